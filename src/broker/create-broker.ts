@@ -1,6 +1,6 @@
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import { type BoundListener, NodeIdentity } from './directories/identity.js'
+import { type BoundListener, NodeIdentity } from './network/identity.js'
 import { withinMemory } from './network/serving.js'
 import { Node } from './node.js'
 import { NodeLogger } from './node-logger.js'

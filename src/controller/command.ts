@@ -3,9 +3,9 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import type { Millis, Random } from '../runtime/ports.js'
-import type { BrokerSessions } from './broker-sessions.js'
+import type { BrokerSessions } from './nodes/broker-sessions.js'
 import type { Notable } from './notable-records.js'
-import type { ReplicaReports } from './replica-reports.js'
+import type { ReplicaReports } from './recovery/replica-reports.js'
 
 /** Facts about the active controller that never change. */
 export interface ControllerIdentity {

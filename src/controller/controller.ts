@@ -5,12 +5,12 @@ import type { MetadataRecord } from '../metadata/record.js'
 import type { MetadataState } from '../metadata/state/metadata-state.js'
 import type { Clock, Millis, Random } from '../runtime/ports.js'
 import { tokenSecretOf } from '../security/delegation-token.js'
-import { fenceBroker } from './broker-changes.js'
-import { BrokerSessions } from './broker-sessions.js'
+import { sweepTokens } from './access/delegation-tokens.js'
 import type { Command, ControllerContext, ControllerIdentity, Outcome } from './command.js'
-import { sweepTokens } from './delegation-tokens.js'
-import { balanceLeaders, electUncleanLeaders } from './elect-leaders.js'
-import { ReplicaReports } from './replica-reports.js'
+import { fenceBroker } from './nodes/broker-changes.js'
+import { BrokerSessions } from './nodes/broker-sessions.js'
+import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
+import { ReplicaReports } from './recovery/replica-reports.js'
 
 /**
  * If this process stalls for less than this part of a session timeout, broker sessions go on. After a longer stall each

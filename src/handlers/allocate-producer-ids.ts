@@ -1,6 +1,6 @@
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
-import { allocateProducerIds as allocateProducerIdsCommand } from '../controller/allocate-producer-ids.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
+import { allocateProducerIds as allocateProducerIdsCommand } from '../controller/nodes/allocate-producer-ids.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

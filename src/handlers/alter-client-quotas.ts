@@ -1,5 +1,5 @@
 import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
-import { alterClientQuotas as alterClientQuotasCommand } from '../controller/alter-client-quotas.js'
+import { alterClientQuotas as alterClientQuotasCommand } from '../controller/configs/alter-client-quotas.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { clusterHandler } from '../request/handler.js'
 import type { Network } from '../runtime/ports.js'

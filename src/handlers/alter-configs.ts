@@ -1,6 +1,6 @@
 import { AlterConfigs, type AlterConfigsRequest } from '#protocol/messages/alter-configs.js'
 import { alterLegacy } from '../config/alter.js'
-import { legacyAlterConfigs } from '../controller/alter-configs.js'
+import { legacyAlterConfigs } from '../controller/configs/alter-configs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'

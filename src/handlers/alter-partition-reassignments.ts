@@ -5,7 +5,7 @@ import {
   type AlterPartitionReassignmentsResponse,
 } from '#protocol/messages/alter-partition-reassignments.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { alterPartitionReassignments as alterPartitionReassignmentsCommand } from '../controller/reassignment.js'
+import { alterPartitionReassignments as alterPartitionReassignmentsCommand } from '../controller/partitions/reassignment.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

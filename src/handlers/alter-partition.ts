@@ -1,6 +1,6 @@
 import { AlterPartition } from '#protocol/messages/alter-partition.js'
-import { alterPartition as alterPartitionCommand } from '../controller/alter-partition.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
+import { alterPartition as alterPartitionCommand } from '../controller/partitions/alter-partition.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

@@ -2,8 +2,8 @@ import {
   AlterUserScramCredentials,
   type AlterUserScramCredentialsRequest,
 } from '#protocol/messages/alter-user-scram-credentials.js'
+import { alterScramCredentials } from '../controller/access/scram-credentials.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { alterScramCredentials } from '../controller/scram-credentials.js'
 import { clusterHandler, type Handler } from '../request/handler.js'
 import { type ForwardingServices, forwarded } from './support/forwarded.js'
 

@@ -1,6 +1,6 @@
 import { AssignReplicasToDirs } from '#protocol/messages/assign-replicas-to-dirs.js'
-import { assignReplicasToDirs as assignReplicasToDirsCommand } from '../controller/assign-replicas-to-dirs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
+import { assignReplicasToDirs as assignReplicasToDirsCommand } from '../controller/partitions/assign-replicas-to-dirs.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

@@ -1,6 +1,6 @@
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
-import { processHeartbeat } from '../controller/broker-heartbeat.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
+import { processHeartbeat } from '../controller/nodes/broker-heartbeat.js'
 import { clusterHandler } from '../request/handler.js'
 import { OWN_PROCESS, type RequestContext } from '../request/request-context.js'
 

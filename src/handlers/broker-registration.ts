@@ -1,5 +1,5 @@
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
-import { registerBroker } from '../controller/register-broker.js'
+import { registerBroker } from '../controller/nodes/register-broker.js'
 import { clusterHandler } from '../request/handler.js'
 import { OWN_PROCESS } from '../request/request-context.js'
 import type { BrokerHeartbeatServices } from './broker-heartbeat.js'

@@ -1,6 +1,6 @@
 import { ControllerRegistration } from '#protocol/messages/controller-registration.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { registerController } from '../controller/register-controller.js'
+import { registerController } from '../controller/nodes/register-controller.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

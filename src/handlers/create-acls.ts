@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
+import { createAcls as createAclsCommand } from '../controller/access/create-acls.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { createAcls as createAclsCommand } from '../controller/create-acls.js'
 import { clusterHandler } from '../request/handler.js'
 import type { AuthorizerServices } from '../security/acl/authorizer.js'
 

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateDelegationToken } from '#protocol/messages/create-delegation-token.js'
-import { createToken } from '../controller/delegation-tokens.js'
+import { createToken } from '../controller/access/delegation-tokens.js'
 import { handler } from '../request/handler.js'
 import { principalText } from '../security/principal.js'
 import { mayManageTokens, type TokenServices } from './support/token-requests.js'

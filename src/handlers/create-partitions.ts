@@ -1,6 +1,6 @@
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { createPartitions as createPartitionsCommand } from '../controller/create-partitions.js'
+import { createPartitions as createPartitionsCommand } from '../controller/topics/create-partitions.js'
 import { handler } from '../request/handler.js'
 import type { QuotaServices } from '../security/quota/client-quotas.js'
 

@@ -1,6 +1,6 @@
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { createTopics as createTopicsCommand } from '../controller/create-topics.js'
+import { createTopics as createTopicsCommand } from '../controller/topics/create-topics.js'
 import { handler } from '../request/handler.js'
 import type { QuotaServices } from '../security/quota/client-quotas.js'
 

@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DeleteAcls } from '#protocol/messages/delete-acls.js'
+import { deleteAcls as deleteAclsCommand } from '../controller/access/delete-acls.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { deleteAcls as deleteAclsCommand } from '../controller/delete-acls.js'
 import { clusterHandler } from '../request/handler.js'
 import type { AuthorizerServices } from '../security/acl/authorizer.js'
 

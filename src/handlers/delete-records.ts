@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords, type DeleteRecordsRequest } from '#protocol/messages/delete-records.js'
 import type { MetadataImage } from '../metadata/image.js'
-import { registryBrokerOf } from '../metadata/registry-topics.js'
+import { registryBrokerOf } from '../metadata/registration/registry-topics.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { isInternalTopic } from '../replication/topic-index.js'

@@ -3,7 +3,7 @@ import { DeleteTopics, type DeleteTopicsRequest, type DeleteTopicsResponse } fro
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { deleteTopics as deleteTopicsCommand } from '../controller/delete-topics.js'
+import { deleteTopics as deleteTopicsCommand } from '../controller/topics/delete-topics.js'
 import { handler } from '../request/handler.js'
 import type { QuotaServices } from '../security/quota/client-quotas.js'
 

@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DescribeClientQuotas, type DescribeClientQuotasRequest } from '#protocol/messages/describe-client-quotas.js'
-import { inEntityOrder, inKeyOrder, QUOTA_ENTITY_TYPES } from '../controller/alter-client-quotas.js'
+import { inEntityOrder, inKeyOrder, QUOTA_ENTITY_TYPES } from '../controller/configs/alter-client-quotas.js'
 import type { ClientQuotaEntry, MetadataImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 

@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ElectLeaders, type ElectLeadersRequest, type ElectLeadersResponse } from '#protocol/messages/elect-leaders.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { electLeaders as electLeadersCommand } from '../controller/elect-leaders.js'
+import { electLeaders as electLeadersCommand } from '../controller/partitions/elect-leaders.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

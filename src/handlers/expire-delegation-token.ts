@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ExpireDelegationToken } from '#protocol/messages/expire-delegation-token.js'
-import { expireToken } from '../controller/delegation-tokens.js'
+import { expireToken } from '../controller/access/delegation-tokens.js'
 import { handler } from '../request/handler.js'
 import { principalText } from '../security/principal.js'
 import { CHANGE_NOT_ALLOWED, mayManageTokens, type TokenServices } from './support/token-requests.js'

@@ -5,11 +5,11 @@ import {
 } from '#protocol/messages/incremental-alter-configs.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { alterIncrementally, DUPLICATE_RESOURCE } from '../config/alter.js'
+import { type ItemError, itemError, NO_ERROR } from '../controller/command.js'
 import {
   type AlterResponse,
   incrementalAlterConfigs as incrementalAlterConfigsCommand,
-} from '../controller/alter-configs.js'
-import { type ItemError, itemError, NO_ERROR } from '../controller/command.js'
+} from '../controller/configs/alter-configs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'

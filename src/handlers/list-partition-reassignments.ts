@@ -1,6 +1,6 @@
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { listPartitionReassignments as listCommand } from '../controller/reassignment.js'
+import { listPartitionReassignments as listCommand } from '../controller/partitions/reassignment.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { RenewDelegationToken } from '#protocol/messages/renew-delegation-token.js'
-import { renewToken } from '../controller/delegation-tokens.js'
+import { renewToken } from '../controller/access/delegation-tokens.js'
 import { handler } from '../request/handler.js'
 import { principalText } from '../security/principal.js'
 import { CHANGE_NOT_ALLOWED, mayManageTokens, type TokenServices } from './support/token-requests.js'

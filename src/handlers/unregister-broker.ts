@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { unregisterBroker as unregisterBrokerCommand } from '../controller/register-broker.js'
+import { unregisterBroker as unregisterBrokerCommand } from '../controller/nodes/register-broker.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { unregisterController as unregisterControllerCommand } from '../controller/register-controller.js'
+import { unregisterController as unregisterControllerCommand } from '../controller/nodes/register-controller.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**

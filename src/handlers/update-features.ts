@@ -1,6 +1,6 @@
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
+import { updateFeatures as updateFeaturesCommand } from '../controller/configs/update-features.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { updateFeatures as updateFeaturesCommand } from '../controller/update-features.js'
 import { KRAFT_VERSION } from '../metadata/supported-features.js'
 import { clusterHandler } from '../request/handler.js'
 

@@ -6,10 +6,10 @@ import type { Logger } from '../runtime/ports.js'
 import { committedSpans, type History } from './history/history.js'
 import { writeHistoryFile } from './history/history-files.js'
 import { HistoryReader } from './history/history-reader.js'
-import type { RaftStart } from './log-queries.js'
+import { MetadataStartError, readQuorumState } from './log/quorum-state.js'
+import type { RaftLog } from './log/raft-log.js'
+import type { RaftStart } from './machine/log-queries.js'
 import { quorumChangesOf } from './network/wire-calls.js'
-import { MetadataStartError, readQuorumState } from './quorum-state.js'
-import type { RaftLog } from './raft-log.js'
 import { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const readBytes = 1024 * 1024

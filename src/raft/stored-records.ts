@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import { metadataRecordsOf } from '../metadata/snapshot-file.js'
-import type { RaftLog } from './raft-log.js'
+import type { RaftLog } from './log/raft-log.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const READ_BYTES = 1024 * 1024

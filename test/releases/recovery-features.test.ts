@@ -1,7 +1,7 @@
 /** The metadata log of a released version has these names in the registrations of brokers. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { reportingFeature, sharePageCache, wasKilled } from '#src/metadata/recovery-features.js'
+import { reportingFeature, sharePageCache, wasKilled } from '#src/metadata/registration/recovery-features.js'
 
 const registered = (...names: string[]) => ({
   features: names.map(name => ({ name, minSupportedVersion: 0, maxSupportedVersion: 0 })),

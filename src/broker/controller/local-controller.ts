@@ -7,12 +7,12 @@ import {
   type ControllerRegistrationRequest,
 } from '#protocol/messages/controller-registration.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
-import { allocateProducerIds } from '../../controller/allocate-producer-ids.js'
-import { processHeartbeat } from '../../controller/broker-heartbeat.js'
 import type { Command } from '../../controller/command.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
-import { registerBroker } from '../../controller/register-broker.js'
-import { registerController } from '../../controller/register-controller.js'
+import { allocateProducerIds } from '../../controller/nodes/allocate-producer-ids.js'
+import { processHeartbeat } from '../../controller/nodes/broker-heartbeat.js'
+import { registerBroker } from '../../controller/nodes/register-broker.js'
+import { registerController } from '../../controller/nodes/register-controller.js'
 import type { LocalRequests } from '../../peers/controller-channel.js'
 import type { Millis } from '../../runtime/ports.js'
 

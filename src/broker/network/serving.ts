@@ -8,9 +8,9 @@ import type { ClientQuotas } from '../../security/quota/client-quotas.js'
 import type { ConnectionRates } from '../../security/quota/connection-rates.js'
 import { Dispatcher } from '../../server/dispatcher.js'
 import { Server, type ServerLimits } from '../../server/server.js'
-import type { NodeIdentity } from '../directories/identity.js'
 import type { BrokerPorts } from '../ports.js'
 import type { AddressOverrides } from './address-overrides.js'
+import type { NodeIdentity } from './identity.js'
 import type { NodeSecurity } from './security.js'
 
 /** Limits the requests in progress per connection, and the memory that they may keep. */

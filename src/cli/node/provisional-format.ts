@@ -4,7 +4,7 @@ import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
-import { quorumStateName } from '../../raft/quorum-state.js'
+import { quorumStateName } from '../../raft/log/quorum-state.js'
 
 const PROVISIONAL_NAME = `${metaPropertiesName}.provisional`
 /** The name of a snapshot that has more than the bootstrap records. */

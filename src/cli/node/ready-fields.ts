@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { BoundListener } from '../../broker/directories/identity.js'
+import type { BoundListener } from '../../broker/network/identity.js'
 import type { ProcessNode } from './process-node.js'
 
 /**

@@ -1,8 +1,8 @@
 import type { TopicChange } from '../delta.js'
 import type { PartitionImage, TopicImage, TopicsImage } from '../image.js'
-import { PassedOverReplicas } from '../passed-over.js'
 import type { MetadataRecordValues } from '../record.js'
 import { changedPartition, NO_PARTITION_CHANGE, partitionOfRecord } from './partition-state.js'
+import { PassedOverReplicas } from './passed-over.js'
 
 interface OwnedTopic extends TopicImage {
   readonly partitions: PartitionImage[]

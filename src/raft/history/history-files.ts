@@ -12,7 +12,7 @@ import { readInt64, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { bool, message } from '#protocol/schema.js'
 import type { Disk, File } from '#storage/disk.js'
-import type { EpochEndOffset } from '../log-queries.js'
+import type { EpochEndOffset } from '../machine/log-queries.js'
 import type { History } from './history.js'
 import { Spans } from './history-tag.js'
 

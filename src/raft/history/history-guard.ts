@@ -13,11 +13,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { type Address, replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import type { EpochEndOffset } from '../log-queries.js'
+import type { EpochEndOffset } from '../machine/log-queries.js'
+import type { FetchCall, FetchedResult, InboundResult, OutboundCall } from '../machine/raft-calls.js'
+import type { RaftConfig } from '../machine/raft-config.js'
 import type { RaftChannel } from '../network/channel.js'
 import { type FetchedRecords, type RequestSender, sendCall, type WireContext } from '../network/wire-calls.js'
-import type { FetchCall, FetchedResult, InboundResult, OutboundCall } from '../raft-calls.js'
-import type { RaftConfig } from '../raft-config.js'
 import {
   agreesToFollow,
   boundedSpans,

@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
-import type { EpochEndOffset } from '../log-queries.js'
+import type { EpochEndOffset } from '../machine/log-queries.js'
 import { boundedSpans, contradict, type EpochSpan, extend, type History, spanOfBatch, spansBelow } from './history.js'
 import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
 

@@ -1,7 +1,7 @@
 import { ascending } from '../../base/lists.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { EpochEndOffset } from '../log-queries.js'
+import type { EpochEndOffset } from '../machine/log-queries.js'
 
 const PEERS_MAX = 1000
 /** A node with another history usually exits at once, so the doctor is told of it for this long. */

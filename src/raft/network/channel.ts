@@ -1,5 +1,5 @@
 import type { Address } from '../../metadata/voters.js'
-import type { CallFailure, OutboundCall } from '../raft-calls.js'
+import type { CallFailure, OutboundCall } from '../machine/raft-calls.js'
 import type { RequestSender } from './wire-calls.js'
 
 /** Connections to the controller listeners of the other nodes in the quorum. */

@@ -3,7 +3,7 @@ import type { Address } from '../../metadata/voters.js'
 import { PeerError } from '../../peers/peer.js'
 import { isConnectionRefused, UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import type { Clock, Millis, Network } from '../../runtime/ports.js'
-import type { OutboundCall } from '../raft-calls.js'
+import type { OutboundCall } from '../machine/raft-calls.js'
 import { CallFailedError, type RaftChannel } from './channel.js'
 import type { RequestSender } from './wire-calls.js'
 

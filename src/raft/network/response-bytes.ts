@@ -2,8 +2,8 @@ import { LogError } from '#storage/log/log-error.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { readRecordsOf } from '#storage/log/unblocked-read.js'
 import type { Logger } from '../../runtime/ports.js'
-import type { FetchSnapshotResult, OutboundResult } from '../raft-calls.js'
-import type { RaftLog } from '../raft-log.js'
+import type { RaftLog } from '../log/raft-log.js'
+import type { FetchSnapshotResult, OutboundResult } from '../machine/raft-calls.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
 const noBytes = Buffer.alloc(0)

@@ -17,7 +17,7 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
 import { controlRecordsOf } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
-import type { FetchedBatch, InboundResult, LeaderHint, OutboundCall } from '../raft-calls.js'
+import type { FetchedBatch, InboundResult, LeaderHint, OutboundCall } from '../machine/raft-calls.js'
 
 /** A response for another partition, or with damaged records. It is treated like a missing response. */
 class UnusableResponseError extends Error {

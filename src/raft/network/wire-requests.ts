@@ -21,7 +21,7 @@ import type {
   LeaderHint,
   OutboundResult,
   ReplicaView,
-} from '../raft-calls.js'
+} from '../machine/raft-calls.js'
 
 /** A result of the machine, with the records or snapshot bytes that belong to it. */
 export interface ResultWithBytes {

@@ -8,7 +8,7 @@ import {
   snapshotFileName,
 } from '../../metadata/snapshot-file.js'
 import type { Logger } from '../../runtime/ports.js'
-import type { RaftLog } from '../raft-log.js'
+import type { RaftLog } from '../log/raft-log.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /**

@@ -4,7 +4,7 @@ import type { CommittedBatch, SnapshotImage, SnapshotSource } from '../../metada
 import { compareSnapshots, SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { VoterSet } from '../../metadata/voters.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import type { RaftLog } from '../raft-log.js'
+import type { RaftLog } from '../log/raft-log.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /** Number of records to write before other work gets its turn. */

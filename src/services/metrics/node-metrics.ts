@@ -1,5 +1,5 @@
 import type { NodeParts } from '../../broker/node-parts.js'
-import type { LifecycleState } from '../../metadata/broker-lifecycle.js'
+import type { LifecycleState } from '../../metadata/registration/broker-lifecycle.js'
 import type { Report } from './catalog.js'
 import { reportDisks } from './disk-metrics.js'
 

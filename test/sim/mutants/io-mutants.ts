@@ -120,7 +120,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lets the last in-sync replica leave when several directories stall',
-    file: 'src/controller/assign-replicas-to-dirs.js',
+    file: 'src/controller/partitions/assign-replicas-to-dirs.js',
     find: 'this.#isLast(partition)',
     put: 'false',
     nodes: 3,

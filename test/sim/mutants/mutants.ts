@@ -99,7 +99,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'applies metadata from before its registration',
     seed: 13,
-    file: 'src/broker/network/registered-gate.js',
+    file: 'src/broker/registered-gate.js',
     find: 'if (isOpen)',
     put: 'if (true)',
     nodes: 3,
@@ -107,7 +107,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'commits metadata that only one voter has',
-    file: 'src/raft/progress.js',
+    file: 'src/raft/machine/progress.js',
     find: 'ends[Math.floor(ends.length / 2)]',
     put: 'ends[0]',
     nodes: 3,
@@ -115,7 +115,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'votes for a candidate with a shorter log',
-    file: 'src/raft/vote-calls.js',
+    file: 'src/raft/machine/vote-calls.js',
     find: '        isUpToDate,',
     put: '        isUpToDate: true,',
     unguarded: {
@@ -129,7 +129,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'votes twice in an epoch',
     seed: 5,
-    file: 'src/raft/election.js',
+    file: 'src/raft/machine/election.js',
     find: 'if (role.voted !== null) {',
     put: 'if (false) {',
     nodes: 5,
@@ -137,7 +137,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'loses its vote in a power failure',
-    file: 'src/raft/quorum-state.js',
+    file: 'src/raft/log/quorum-state.js',
     find: 'disk.replaceFile(',
     put: 'disk.writeFile(',
     nodes: 3,
@@ -190,7 +190,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'keeps a restarted broker in the ISR',
     seed: 2,
-    file: 'src/controller/register-broker.js',
+    file: 'src/controller/nodes/register-broker.js',
     find: 'records: [...cleanup, record]',
     put: 'records: [record]',
     nodes: 3,

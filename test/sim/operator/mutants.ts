@@ -1,6 +1,6 @@
 import type { Mutant } from '../mutants/mutants.js'
 
-const RECOVERY = 'src/controller/unclean-recovery.js'
+const RECOVERY = 'src/controller/recovery/unclean-recovery.js'
 const LAST_COPY = 'the last copy is kept'
 const REFUSED = 'harmful steps are refused'
 /** Only the mistake happens. */
@@ -31,7 +31,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     name: 'guard: elects the last known leader after a power failure',
     seed: 2,
-    file: 'src/controller/partition-change.js',
+    file: 'src/controller/partitions/partition-change.js',
     find: '!recovery.isCompared(lastLeader)',
     put: 'true',
     nodes: 3,
@@ -85,7 +85,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     ...CALM,
     name: 'guard: dials only the stored addresses of voters',
     seed: 2,
-    file: 'src/raft/network/voter-routes.js',
+    file: 'src/raft/addresses/voter-routes.js',
     find: 'this.#routes.size === 0 ? named',
     put: 'true ? named',
     mistake: 'new-addresses',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BrokerSessions } from '#src/controller/broker-sessions.js'
 import { brokerSilentSince } from '#src/controller/broker-silent-since.js'
 import type { ControllerContext } from '#src/controller/command.js'
+import { BrokerSessions } from '#src/controller/nodes/broker-sessions.js'
 import { TestController } from './support.js'
 
 /** A controller that starts at 1000, with brokers 1 and 2. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopics } from '#src/controller/create-topics.js'
 import { internalTopic, TopicMaker } from '#src/controller/internal-topics.js'
+import { createTopics } from '#src/controller/topics/create-topics.js'
 import { anonymousSession } from '#src/security/session.js'
 import { nodeConfig, TestController } from './support.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopics } from '#src/controller/create-topics.js'
+import { createTopics } from '#src/controller/topics/create-topics.js'
 import { directoryOf, TestController } from './support.js'
 
 function withTopic(controller: TestController, ...replicas: readonly (readonly number[])[]): void {

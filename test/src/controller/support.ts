@@ -1,11 +1,11 @@
 /** Test support for the controller: a manual clock, a metadata log in memory, and a controller without a log. */
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
-import { processHeartbeat } from '#src/controller/broker-heartbeat.js'
 import type { Command, ControllerIdentity, Outcome } from '#src/controller/command.js'
 import { Controller } from '#src/controller/controller.js'
+import { processHeartbeat } from '#src/controller/nodes/broker-heartbeat.js'
+import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { type Notable, notableIn } from '#src/controller/notable-records.js'
-import { registerBroker } from '#src/controller/register-broker.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import { bootstrapFeatureRecords } from '#src/metadata/format/bootstrap-records.js'
 import {

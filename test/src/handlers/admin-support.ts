@@ -6,7 +6,7 @@ import type { Api, Fields, RequestInputOf, ResponseOutputOf } from '#protocol/sc
 import { Writer } from '#protocol/writer.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import type { ControllerRequests, RunOptions } from '#src/controller/controller-driver.js'
-import { createTopics } from '#src/controller/create-topics.js'
+import { createTopics } from '#src/controller/topics/create-topics.js'
 import type { PublishedMetadata } from '#src/metadata/delta.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Handler } from '#src/request/handler.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
-import { registerController } from '#src/controller/register-controller.js'
+import { registerController } from '#src/controller/nodes/register-controller.js'
 import { describeCluster } from '#src/handlers/describe-cluster.js'
 import { type CallOptions, call, TestCluster } from './admin-support.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SnapshotWriter } from '#src/metadata/snapshot-file.js'
-import { MetadataStartError } from '#src/raft/quorum-state.js'
+import { MetadataStartError } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { openNode, partitionPath, type RaftNode, snapshotsOf, startNode, stop, topicRecord } from './support/rig.js'
 

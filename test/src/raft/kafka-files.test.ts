@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import * as batch from '#protocol/records/batch.js'
 import { metadataRecordsOf } from '#src/metadata/snapshot-file.js'
-import { readQuorumState } from '#src/raft/quorum-state.js'
+import { readQuorumState } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { directoryPath, openNode, partitionPath, type RaftNode, staticVoters } from './support/rig.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { replicaKey } from '#src/metadata/voters.js'
-import { readQuorumState } from '#src/raft/quorum-state.js'
+import { readQuorumState } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { Cluster } from './support/driver-cluster.js'

@@ -1,4 +1,4 @@
-import { ReplicaPlacement } from '../../../controller/replica-placement.js'
+import { ReplicaPlacement } from '../../../controller/topics/replica-placement.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STATE_OPTION, storedStateText } from '#src/controller/balancer/state.js'
-import { unregisterBroker } from '#src/controller/register-broker.js'
+import { unregisterBroker } from '#src/controller/nodes/register-broker.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { claimValue, RATE_OPTIONS } from '#src/planner/throttles.js'
 import { CHECK_MS, type FileSystem, fileSystem, ModelCluster, TOPIC } from './model-cluster.js'

@@ -1,8 +1,8 @@
 import { strict as assert } from 'node:assert'
 import { describeReplica, isVoter, type QuorumChange } from '#src/metadata/voters.js'
-import type { ElectionState } from '#src/raft/log-queries.js'
-import type { VoteCall } from '#src/raft/raft-calls.js'
-import type { RaftEffect } from '#src/raft/raft-events.js'
+import type { ElectionState } from '#src/raft/machine/log-queries.js'
+import type { VoteCall } from '#src/raft/machine/raft-calls.js'
+import type { RaftEffect } from '#src/raft/machine/raft-events.js'
 import { endOffsetOf, type ModelBatch, type ModelDisk, type ModelSnapshot, type Replica } from './replica.js'
 
 interface Node {

@@ -1,8 +1,8 @@
 import { errorName } from '#protocol/errors.js'
 import type { ReplicaKey } from '#src/metadata/voters.js'
-import type { InboundCall, InboundResult, OutboundCall, OutboundResult } from '#src/raft/raft-calls.js'
-import type { RaftConfig } from '#src/raft/raft-config.js'
-import type { RaftEffect, RaftEvent } from '#src/raft/raft-events.js'
+import type { InboundCall, InboundResult, OutboundCall, OutboundResult } from '#src/raft/machine/raft-calls.js'
+import type { RaftConfig } from '#src/raft/machine/raft-config.js'
+import type { RaftEffect, RaftEvent } from '#src/raft/machine/raft-events.js'
 import type { Ticket } from '#src/runtime/machine.js'
 import {
   describeControl,

@@ -2,11 +2,11 @@ import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import type { SnapshotId } from '#src/metadata/metadata-log.js'
 import type { QuorumChange, Voter } from '#src/metadata/voters.js'
-import type { ElectionState, LogQueries } from '#src/raft/log-queries.js'
-import { Raft } from '#src/raft/raft.js'
-import type { ApiVersionsResult, FetchedBatch, InboundResult, OutboundResult } from '#src/raft/raft-calls.js'
-import type { RaftConfig } from '#src/raft/raft-config.js'
-import type { ControlRecord, RaftEffect, RaftEvent } from '#src/raft/raft-events.js'
+import type { ElectionState, LogQueries } from '#src/raft/machine/log-queries.js'
+import { Raft } from '#src/raft/machine/raft.js'
+import type { ApiVersionsResult, FetchedBatch, InboundResult, OutboundResult } from '#src/raft/machine/raft-calls.js'
+import type { RaftConfig } from '#src/raft/machine/raft-config.js'
+import type { ControlRecord, RaftEffect, RaftEvent } from '#src/raft/machine/raft-events.js'
 
 /** A batch of the simulated log. `text` stands for the records. */
 export interface ModelBatch {

@@ -1,8 +1,8 @@
 import { strict as assert } from 'node:assert'
 import { findVoter, matchesVoter, type QuorumChange, replicaKey, type VoterSet } from '#src/metadata/voters.js'
-import type { InboundCall, InboundResult } from '#src/raft/raft-calls.js'
-import type { RaftConfig } from '#src/raft/raft-config.js'
-import type { RaftEffect, RaftEvent } from '#src/raft/raft-events.js'
+import type { InboundCall, InboundResult } from '#src/raft/machine/raft-calls.js'
+import type { RaftConfig } from '#src/raft/machine/raft-config.js'
+import type { RaftEffect, RaftEvent } from '#src/raft/machine/raft-events.js'
 import type { SeededRandom } from '../../../support/random.js'
 import { SafetyChecker } from './checker.js'
 import {

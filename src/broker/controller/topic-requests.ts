@@ -1,0 +1,91 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { CreateTopics, type CreateTopicsRequest, type CreateTopicsResponse } from '#protocol/messages/create-topics.js'
+import type { TopicClient } from '../../controller/internal-topics.js'
+import type { MetadataPublisher } from '../../metadata/publisher.js'
+import type { ControllerChannel } from '../../peers/controller-channel.js'
+import type { Forwarder } from '../../peers/forwarder.js'
+import { OnceLog } from '../../runtime/once-log.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+
+/** The pause after NOT_CONTROLLER, unless new metadata arrives earlier. */
+const RETRY_MS: Millis = 100
+
+export interface TopicRequestsParts {
+  readonly forwarder: Pick<Forwarder, 'forward'>
+  readonly channel: ControllerChannel
+  readonly publisher: Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** The CreateTopics requests for missing topics. The active controller authorizes them like any others. */
+export class TopicRequests {
+  readonly #parts: TopicRequestsParts
+  /** The internal topics whose denied creation has already been logged. */
+  readonly #reported = new Set<string>()
+  readonly #refusals: OnceLog
+
+  constructor(parts: TopicRequestsParts) {
+    this.#parts = parts
+    this.#refusals = new OnceLog(parts.clock, (fields, message) => parts.logger.warn(fields, message))
+  }
+
+  /**
+   * Sends the request with the principal of `client`, or with this broker's if `client` is null. Resolves when the
+   * published metadata has the topics.
+   */
+  async send(request: CreateTopicsRequest, client: TopicClient | null): Promise<CreateTopicsResponse> {
+    if (client === null) return this.#sendOwn(request)
+    const { correlationId, clientId, session } = client
+    const header = { apiVersion: CreateTopics.versions.to, correlationId, clientId, session }
+    const response = await this.#parts.forwarder.forward(CreateTopics, header, request)
+    // A Metadata response has no field for the reason, so the log must have it.
+    for (const { errorCode, errorMessage } of response.topics) {
+      if (errorCode !== ErrorCode.INVALID_TOPIC_EXCEPTION) continue
+      this.#refusals.warn({ clientId }, `cannot create a topic automatically: ${errorMessage}`)
+    }
+    return response
+  }
+
+  async #sendOwn(request: CreateTopicsRequest): Promise<CreateTopicsResponse> {
+    const { channel, publisher, clock } = this.#parts
+    const deadline = clock.now() + request.timeoutMs
+    let response = await channel.call(CreateTopics, request, deadline)
+    // The channel retries only if NOT_CONTROLLER is the error of the whole response.
+    while (response.topics.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)) {
+      await this.#nextMetadata(clock.now() + RETRY_MS)
+      response = await channel.call(CreateTopics, request, deadline)
+    }
+    for (const { name, errorCode } of response.topics) {
+      if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#report(name)
+      if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) continue
+      while (publisher.image.topics.byName(name) === undefined && clock.now() < deadline) {
+        await this.#nextMetadata(deadline)
+      }
+      // The image changes before the replicas are created, so wait until the subscribers have processed it.
+      if (publisher.publishedOffset < publisher.image.offset) await this.#nextMetadata(deadline)
+    }
+    return response
+  }
+
+  /** Waits until more metadata is published, or until the deadline. */
+  #nextMetadata(deadline: Millis): Promise<void> {
+    const { publisher, clock } = this.#parts
+    const wait = publisher.beginWait(publisher.publishedOffset + 1)
+    return new Promise((resolve, reject) => {
+      const timer = clock.at(deadline, () => {
+        wait.cancel()
+        resolve()
+      })
+      const onStop = (): void => reject(new ApiError(ErrorCode.BROKER_NOT_AVAILABLE, 'the node is stopping'))
+      wait.reached.finally(() => timer.cancel()).then(resolve, onStop)
+    })
+  }
+
+  #report(topic: string): void {
+    if (this.#reported.has(topic)) return
+    this.#reported.add(topic)
+    const message = 'cannot create an internal topic: the principal of this broker needs CREATE on the cluster'
+    this.#parts.logger.error({ topic }, message)
+  }
+}

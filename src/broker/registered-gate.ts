@@ -1,0 +1,41 @@
+import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
+import type { MetadataImage } from '../metadata/image.js'
+import { imageDifference } from '../metadata/image-difference.js'
+import { MetadataState } from '../metadata/state/metadata-state.js'
+
+/**
+ * Withholds metadata from subscribers that act on partitions until this process is registered. Earlier metadata is
+ * about the previous process of this broker, and may name it as leader in an epoch whose records a crash destroyed.
+ * The controller removes these leaderships before it registers the new process, so subscribers never see them.
+ *
+ *   ... leader 3, epoch 0 | broker 3 registers anew: leader 2, epoch 1 | ...
+ *   withheld -------------> the first metadata that subscribers get
+ */
+export class RegisteredGate {
+  readonly #nodeId: number
+  readonly #incarnationId: string
+  readonly #subscribers: readonly MetadataSubscriber[]
+
+  /** `incarnationId` identifies the registration of this process. */
+  constructor(nodeId: number, incarnationId: string, subscribers: readonly MetadataSubscriber[]) {
+    this.#nodeId = nodeId
+    this.#incarnationId = incarnationId
+    this.#subscribers = subscribers
+  }
+
+  /** Wrappers of the subscribers, in the same order, for the publisher. */
+  get subscribers(): readonly MetadataSubscriber[] {
+    return this.#subscribers.map(subscriber => {
+      let isOpen = false
+      return {
+        name: subscriber.name,
+        onMetadata: (delta: MetadataDelta, image: MetadataImage) => {
+          if (isOpen) return subscriber.onMetadata(delta, image)
+          if (image.cluster.broker(this.#nodeId)?.incarnationId !== this.#incarnationId) return
+          isOpen = true
+          return subscriber.onMetadata(imageDifference(new MetadataState(), image), image)
+        },
+      }
+    })
+  }
+}

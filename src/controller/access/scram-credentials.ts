@@ -1,0 +1,66 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from '#protocol/messages/alter-user-scram-credentials.js'
+import { hashMapOrder, javaHash } from '../../base/java-order.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { metadataAllows } from '../../metadata/metadata-version.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, scramKeys } from '../../metadata/scram-keys.js'
+import { type Command, type ItemError, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
+
+type Change = AlterUserScramCredentialsRequest['deletions' | 'upsertions'][number]
+
+/** The size of a salt is limited because it is sent to every client that names the user, before the login. */
+const SALT_BYTES_MAX = 1024
+const TWICE = itemError(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
+
+/** Deletes, creates and replaces SCRAM credentials. Each user may appear once, and succeeds or fails alone. */
+export function alterScramCredentials(
+  request: AlterUserScramCredentialsRequest,
+): Command<AlterUserScramCredentialsResponse> {
+  return ({ image }) => {
+    const changes: readonly Change[] = [...request.deletions, ...request.upsertions]
+    if (changes.length > USER_RECORDS_MAX) {
+      throw new ApiError(ErrorCode.POLICY_VIOLATION, `A request can alter at most ${USER_RECORDS_MAX} credentials.`)
+    }
+    const records = new Map<string, MetadataRecord>()
+    const errors = new Map<string, ItemError>()
+    for (const change of changes) {
+      if (errors.has(change.name)) continue
+      const result = records.delete(change.name) ? TWICE : recordOf(change, image)
+      if ('errorCode' in result) errors.set(change.name, result)
+      else records.set(change.name, result)
+    }
+    const accepted = (asked: readonly Change[]) => asked.map(({ name }) => name).filter(name => records.has(name))
+    const results = [accepted(request.deletions), accepted(request.upsertions), [...errors.keys()]]
+      .flatMap(users => hashMapOrder(users, javaHash))
+      .map(user => ({ user, ...(errors.get(user) ?? NO_ERROR) }))
+    return { records: [...records.values()], response: { results } }
+  }
+}
+
+function recordOf(change: Change, image: MetadataImage): MetadataRecord | ItemError {
+  const { name, mechanism } = change
+  const unacceptable = (message: string): ItemError => itemError(ErrorCode.UNACCEPTABLE_CREDENTIAL, message)
+  if (!metadataAllows(image.features.metadataVersion, 'scram')) {
+    return itemError(ErrorCode.UNSUPPORTED_VERSION, 'The current metadata.version does not support SCRAM')
+  }
+  if (name === '') return unacceptable('Username must not be empty')
+  const scram = SCRAM_MECHANISMS.find(({ type }) => type === mechanism)
+  if (scram === undefined) return itemError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism')
+  if (!('salt' in change)) {
+    return image.scram.credential(mechanism, name) === undefined
+      ? itemError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
+      : { type: 'RemoveUserScramCredentialRecord', version: 0, value: { name, mechanism } }
+  }
+  const { salt, saltedPassword, iterations } = change
+  if (iterations < SCRAM_ITERATIONS_MIN) return unacceptable('Too few iterations')
+  if (iterations > SCRAM_ITERATIONS_MAX) return unacceptable('Too many iterations')
+  if (saltedPassword.length === 0) return unacceptable('Salted password must not be empty')
+  if (salt.length > SALT_BYTES_MAX) return unacceptable(`Salt must not be longer than ${SALT_BYTES_MAX} bytes`)
+  const { storedKey, serverKey } = scramKeys(scram, saltedPassword)
+  const value = { name, mechanism, salt, storedKey, serverKey, iterations }
+  return { type: 'UserScramCredentialRecord', version: 0, value }
+}

@@ -1,0 +1,146 @@
+import type { BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'
+import { NO_LEADER, type PartitionImage } from '../../metadata/image.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
+import { isActiveBroker, isDirectoryGone } from '../cluster-view.js'
+import type { ControllerContext } from '../command.js'
+import { partitionChanger } from '../partitions/partition-changer.js'
+
+/** The event for which leaders and ISRs change. */
+export interface BrokerEvent {
+  /** This broker leaves all ISRs and loses its leaderships. */
+  readonly removed?: number
+  /** This broker may become a leader, although the image does not show it as active yet. */
+  readonly added?: number
+  /** Where the removed broker may lack committed records, so that it leaves the ELR too. */
+  readonly mayLackRecords?: PartitionFilter
+  /** Where it then leaves the ISR as its last member, even without the ELR feature. */
+  readonly mayEmptyIsr?: PartitionFilter
+}
+
+/** Selects the partitions that an event affects. */
+export type PartitionFilter = (partition: PartitionImage) => boolean
+
+function inIsr(brokerId: number): PartitionFilter {
+  return partition => partition.isr.includes(brokerId)
+}
+
+const isLeaderless: PartitionFilter = partition => partition.leader === NO_LEADER
+
+/** Whether a broker leads any partition. */
+export function hasLeaderships({ image }: ControllerContext, brokerId: number): boolean {
+  for (const topic of image.topics.all()) {
+    for (const partition of topic.partitions) if (partition.leader === brokerId) return true
+  }
+  return false
+}
+
+/** The records that change ISR and leader because of an event, in the order of the topics. */
+export function leaderAndIsrChanges(
+  context: ControllerContext,
+  event: BrokerEvent,
+  concerns: PartitionFilter,
+): readonly MetadataRecord[] {
+  const { image } = context
+  const { removed, added, mayLackRecords, mayEmptyIsr } = event
+  const isActive = (replica: number): boolean =>
+    replica !== removed && (replica === added || isActiveBroker(image.cluster, replica))
+  const change = partitionChanger(context)
+  const records: MetadataRecord[] = []
+  for (const topic of image.topics.all()) {
+    for (const [partitionId, partition] of topic.partitions.entries()) {
+      if (!concerns(partition)) continue
+      const isDistrusted = removed !== undefined && mayLackRecords?.(partition) === true
+      const record = change(topic, partitionId, {
+        target: { isr: partition.isr.filter(replica => replica !== removed) },
+        isActive,
+        ...(isDistrusted ? { uncleanShutdownReplicas: [removed], mayEmptyIsr: mayEmptyIsr?.(partition) === true } : {}),
+      })
+      if (record !== null) records.push(record)
+    }
+  }
+  return records
+}
+
+/** Fences a broker: first removes it from its partitions, then marks it as fenced. */
+export function fenceBroker(context: ControllerContext, brokerId: number, brokerEpoch: number): MetadataRecord[] {
+  return [
+    ...leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId)),
+    registrationChange(0, { brokerId, brokerEpoch, fenced: 1 }),
+  ]
+}
+
+/** Unfences a broker: first marks it as unfenced, then makes it leader of partitions that have none. */
+export function unfenceBroker(context: ControllerContext, brokerId: number, brokerEpoch: number): MetadataRecord[] {
+  return [
+    registrationChange(0, { brokerId, brokerEpoch, fenced: -1 }),
+    ...leaderAndIsrChanges(context, { added: brokerId }, isLeaderless),
+  ]
+}
+
+/** Starts controlled shutdown: the broker joins no ISR any more, and other brokers become leaders. */
+export function enterControlledShutdown(
+  context: ControllerContext,
+  brokerId: number,
+  brokerEpoch: number,
+): MetadataRecord[] {
+  const entered = context.image.cluster.broker(brokerId)?.inControlledShutdown ?? false
+  return [
+    ...(entered ? [] : [registrationChange(1, { brokerId, brokerEpoch, inControlledShutdown: 1 })]),
+    ...leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId)),
+  ]
+}
+
+/**
+ * Ends the part of a broker's previous process in its partitions. The broker also leaves the ELRs where it may lack
+ * committed records: in all partitions unless `hasAllWrites`, and in those whose directory the new process lacks.
+ */
+export function brokerStopped(
+  context: ControllerContext,
+  next: BrokerRegistrationRequest,
+  hasAllWrites: boolean,
+): readonly MetadataRecord[] {
+  const { brokerId, logDirs } = next
+  const isReporting = reportsLogEnds(next)
+  const isGone: PartitionFilter = partition => isDirectoryGone(context.image.cluster, partition, brokerId, logDirs)
+  const mayLackRecords: PartitionFilter = partition => !hasAllWrites || isGone(partition)
+  const mayEmptyIsr: PartitionFilter = partition => isReporting && (partition.replicas.length > 1 || isGone(partition))
+  const concerns: PartitionFilter = partition =>
+    partition.isr.includes(brokerId) || (partition.elr.includes(brokerId) && mayLackRecords(partition))
+  return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr }, concerns)
+}
+
+/**
+ * Unregisters a broker for good. It stays in ELRs: if it returns, it registers as a broker after an unclean shutdown.
+ */
+export function unregisterRecords(context: ControllerContext, brokerId: number, brokerEpoch: number): MetadataRecord[] {
+  return [
+    ...leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId)),
+    { type: 'UnregisterBrokerRecord', version: 0, value: { brokerId, brokerEpoch } },
+  ]
+}
+
+interface RegistrationChange {
+  readonly brokerId: number
+  readonly brokerEpoch: number
+  readonly fenced?: -1 | 1
+  readonly inControlledShutdown?: 1
+  readonly logDirs?: readonly string[]
+  readonly cordonedLogDirs?: readonly string[]
+}
+
+/** `version`: the lowest record version with the changed field. */
+export function registrationChange(version: number, change: RegistrationChange): MetadataRecord {
+  return {
+    type: 'BrokerRegistrationChangeRecord',
+    version,
+    value: {
+      brokerId: change.brokerId,
+      brokerEpoch: change.brokerEpoch,
+      fenced: change.fenced ?? 0,
+      inControlledShutdown: change.inControlledShutdown ?? 0,
+      logDirs: [...(change.logDirs ?? [])],
+      cordonedLogDirs: change.cordonedLogDirs === undefined ? null : [...change.cordonedLogDirs],
+    },
+  }
+}

@@ -1,0 +1,23 @@
+import type { Millis } from '../../runtime/ports.js'
+import type { Command } from '../command.js'
+import { fenceBroker } from './broker-changes.js'
+
+/**
+ * Fences a broker before its session expires, because its listener refuses connections and its process seems dead. Ends
+ * the session too, so that the next process of the broker can register at once. If the broker is alive after all, its
+ * next heartbeat unfences it.
+ *
+ * Responds with false and does nothing if the broker has registered again (its epoch is not `brokerEpoch`), if it was
+ * in contact after `silentSince` (ms of this node's clock, default now), or if it runs in this process.
+ */
+export function brokerLooksDead(brokerId: number, brokerEpoch: number, silentSince?: Millis): Command<boolean> {
+  return context => {
+    const { image, sessions, now } = context
+    const broker = image.cluster.broker(brokerId)
+    const session = sessions.get(brokerId)
+    const isIt = broker?.epoch === brokerEpoch && session?.epoch === brokerEpoch
+    if (!isIt || session.lastContact > (silentSince ?? now)) return { records: [], response: false }
+    sessions.expire(brokerId)
+    return { records: broker.fenced ? [] : fenceBroker(context, brokerId, brokerEpoch), response: true }
+  }
+}

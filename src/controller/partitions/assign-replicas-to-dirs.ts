@@ -1,0 +1,128 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type {
+  AssignReplicasToDirsRequest,
+  AssignReplicasToDirsResponse,
+} from '#protocol/messages/assign-replicas-to-dirs.js'
+import { DirectoryId, isOnlineDirectory } from '../../metadata/directory-id.js'
+import { NO_LEADER, type PartitionImage, type TopicImage } from '../../metadata/image.js'
+import { metadataAllows } from '../../metadata/metadata-version.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
+import { hasOnlineReplica, isActiveBroker, isDirectoryGone } from '../cluster-view.js'
+import type { Command, ControllerContext } from '../command.js'
+import { checkBrokerEpoch } from '../nodes/register-broker.js'
+import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
+
+/**
+ * Stores in which log directory each replica of a broker is. A replica in a directory that is not online leaves its
+ * ISR; the records for that follow those of all assignments.
+ *
+ * A broker assigns a replica to LOST to hand it over, which Kafka's brokers never do. That is refused for the last
+ * replica that could lead, because several brokers may decide at the same time. (Kafka's controller accepts it.)
+ */
+export function assignReplicasToDirs(request: AssignReplicasToDirsRequest): Command<AssignReplicasToDirsResponse> {
+  return context => {
+    const { brokerId, brokerEpoch } = request
+    if (!metadataAllows(context.image.features.metadataVersion, 'directoryAssignment')) {
+      throw new ApiError(ErrorCode.UNSUPPORTED_VERSION, 'Directory assignment is not supported yet.')
+    }
+    checkBrokerEpoch(context, brokerId, brokerEpoch)
+    const assigner = new Assigner(context, brokerId)
+    const directories = request.directories.map(({ id, topics }) => ({
+      id,
+      topics: topics.map(({ topicId, partitions }) => ({
+        topicId,
+        partitions: partitions.map(({ partitionIndex }) => ({
+          partitionIndex,
+          errorCode: assigner.assign(id, topicId, partitionIndex),
+        })),
+      })),
+    }))
+    return { records: assigner.finish(), response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories } }
+  }
+}
+
+interface Offline {
+  readonly topic: TopicImage
+  readonly partitionId: number
+}
+
+/** Collects the records of one request. */
+class Assigner {
+  readonly #context: ControllerContext
+  readonly #brokerId: number
+  readonly #changes: SequentialChanges
+  readonly #records: MetadataRecord[] = []
+  /** Replicas in offline directories, by topic and partition. The last assignment of a replica wins. */
+  readonly #offline = new Map<string, Offline>()
+
+  constructor(context: ControllerContext, brokerId: number) {
+    this.#context = context
+    this.#brokerId = brokerId
+    this.#changes = sequentialChanges(context)
+  }
+
+  assign(directory: string, topicId: string, partitionId: number): ErrorCode {
+    const { topics, cluster } = this.#context.image
+    const topic = topics.byId(topicId)
+    if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
+    const partition = this.#changes.partition(topic, partitionId)
+    if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (!partition.replicas.includes(this.#brokerId)) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (directory === DirectoryId.LOST && this.#isLast(partition)) return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+    const refusal = this.#keepOldDirectory(topicId, partitionId, directory)
+    if (refusal !== ErrorCode.NONE) return refusal
+    const directories = new Map([[this.#brokerId, directory]])
+    const record = this.#changes.change(topic, partitionId, { target: { directories }, election: 'online' })
+    if (record !== null) this.#records.push(record)
+    const key = `${topicId}:${partitionId}`
+    this.#offline.delete(key)
+    if (!isOnlineDirectory(directory, cluster.broker(this.#brokerId)!.directories)) {
+      this.#offline.set(key, { topic, partitionId })
+    }
+    return ErrorCode.NONE
+  }
+
+  /**
+   * A broker that has lost a directory creates its replicas anew. The old directory id is then the only evidence that
+   * another disk may have committed records, so it stays until a leader is known to have them. A leader proves that it
+   * has outlived the broker's previous process by replaying the new registration.
+   */
+  #keepOldDirectory(topicId: string, partitionId: number, directoryId: string): ErrorCode {
+    const { image, sessions, reports, now } = this.#context
+    const broker = image.cluster.broker(this.#brokerId)!
+    const partition = image.topics.partitionById(topicId, partitionId)!
+    const { leader, isr, elr } = partition
+    const isEligible = isr.includes(broker.id) || elr.includes(broker.id)
+    if (isEligible || !isDirectoryGone(image.cluster, partition, broker.id)) return ErrorCode.NONE
+    const isReporting = reportsLogEnds(broker)
+    if (leader === NO_LEADER) {
+      if (!isReporting)
+        reports.add(topicId, partitionId, broker.id, { brokerEpoch: broker.epoch, directoryId, log: null }, now)
+      // The broker tries again when the partition changes.
+      return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+    }
+    const isLeaderAlive = (sessions.get(leader)?.metadataOffset ?? -1) >= broker.epoch
+    // Other brokers would log an error for each replica during this short wait.
+    return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
+  }
+
+  #isLast(partition: PartitionImage): boolean {
+    const { cluster } = this.#context.image
+    const canTakeOver = (id: number): boolean =>
+      id !== this.#brokerId && isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id)
+    return partition.isr.includes(this.#brokerId) && !partition.isr.some(canTakeOver)
+  }
+
+  /** The records of all assignments, then those that remove offline replicas from their ISRs. */
+  finish(): readonly MetadataRecord[] {
+    const { cluster } = this.#context.image
+    const isActive = (id: number): boolean => id !== this.#brokerId && isActiveBroker(cluster, id)
+    for (const { topic, partitionId } of this.#offline.values()) {
+      const isr = this.#changes.partition(topic, partitionId)!.isr.filter(replica => replica !== this.#brokerId)
+      const record = this.#changes.change(topic, partitionId, { target: { isr }, isActive })
+      if (record !== null) this.#records.push(record)
+    }
+    return this.#records
+  }
+}

@@ -1,0 +1,278 @@
+import { NO_LEADER, type PartitionImage } from '../../metadata/image.js'
+import { metadataAllows, partitionRecordVersion } from '../../metadata/metadata-version.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import {
+  LeaderRecovery,
+  NO_LEADER_CHANGE,
+  NO_PARTITION_CHANGE,
+  type PartitionChange,
+} from '../../metadata/state/partition-state.js'
+
+/**
+ * - `preferred`: elect the first replica if it is eligible, otherwise as `online`;
+ * - `online`: elect a replica that has all committed records;
+ * - `unclean`: elect a live replica if there is no such one, even if committed records are lost;
+ * - `forced`: the same on request of an operator.
+ */
+export type Election = 'preferred' | 'online' | 'unclean' | 'forced'
+
+/** Elects by the logs that the replicas have reported: see `unclean-recovery.ts`. */
+export interface Recovery {
+  /** Whether the log of this replica can be compared with others. */
+  isCompared(replica: number): boolean
+  /** Whether this replica was killed, so that it needs a comparison to lead a partition without in-sync replicas. */
+  isInDoubt(replica: number): boolean
+  /** `eligible`: the ISR and the ELR. Returns null if the partition must wait. */
+  elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null
+}
+
+/** The intended state of a partition. Omitted fields stay as they are. */
+export interface PartitionTarget {
+  readonly isr?: readonly number[]
+  readonly replicas?: readonly number[]
+  readonly removingReplicas?: readonly number[]
+  readonly addingReplicas?: readonly number[]
+  readonly leaderRecoveryState?: number
+  /** New directory ids by replica. */
+  readonly directories?: ReadonlyMap<number, string>
+}
+
+export interface PartitionChangeInput {
+  readonly topicId: string
+  readonly partitionId: number
+  readonly partition: PartitionImage
+  readonly target: PartitionTarget
+  readonly election: Election
+  /** Whether the broker and the directory of a replica allow it to lead. */
+  readonly isAcceptableLeader: (replica: number) => boolean
+  readonly defaultDirectory: (brokerId: number) => string
+  readonly metadataVersion: number
+  readonly minIsr: number
+  readonly elrEnabled: boolean
+  /** Brokers after an unclean shutdown: they may lack committed records. */
+  readonly uncleanShutdownReplicas?: readonly number[]
+  /** The last member may leave the ISR even without the ELR feature, because unclean recovery will find a leader. */
+  readonly mayEmptyIsr?: boolean
+  readonly recovery: Recovery
+}
+
+export interface Elected {
+  readonly leader: number
+  readonly unclean: boolean
+  /** The directory of the leader's replica, if the metadata names another one. */
+  readonly directory?: string
+}
+
+/** The lists that the steps of `changePartition` refine one after the other. */
+interface Draft {
+  isr: readonly number[]
+  replicas: readonly number[]
+  removing: readonly number[]
+  adding: readonly number[]
+  elr: readonly number[]
+  directories: ReadonlyMap<number, string> | undefined
+}
+
+type Change = { -readonly [K in keyof PartitionChange]: PartitionChange[K] }
+
+/**
+ * The record that moves a partition to its target; null if nothing changes. The steps are:
+ *
+ * 1. Complete a reassignment if its new replicas are in sync.
+ * 2. Add members that leave a too small ISR to the ELR.
+ * 3. Elect a leader.
+ *
+ * Each record raises the partition epoch. A record that contains a leader also raises the leader epoch. That includes
+ * the current leader when a replica is removed.
+ */
+export function changePartition(input: PartitionChangeInput): MetadataRecord | null {
+  const { partition, target } = input
+  const draft: Draft = {
+    isr: target.isr ?? partition.isr,
+    replicas: target.replicas ?? partition.replicas,
+    removing: target.removingReplicas ?? partition.removingReplicas,
+    adding: target.addingReplicas ?? partition.addingReplicas,
+    elr: partition.elr,
+    directories: target.directories,
+  }
+  // The last member of an ISR may never return, so a partition without a leader keeps all its replicas.
+  if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
+    completeReassignment(draft)
+  if (input.elrEnabled) draft.elr = targetElr(input, draft)
+  const change: Change = { ...NO_PARTITION_CHANGE }
+  elect(input, draft, change)
+  if (change.leader === NO_LEADER_CHANGE && !containsAll(draft.replicas, partition.replicas)) {
+    change.leader = partition.leader
+  }
+  // Only an unclean election sets the ISR here, and then the old ELR is void.
+  const elr = change.isr !== null || !input.elrEnabled ? [] : draft.elr
+  if (!equal(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr]
+  const isIsrAllowed = draft.isr.length > 0 || input.elrEnabled || input.mayEmptyIsr === true
+  if (change.isr === null && isIsrAllowed && !equal(draft.isr, partition.isr)) {
+    change.isr = [...draft.isr]
+  }
+  if (
+    change.leader === NO_LEADER_CHANGE &&
+    change.isr !== null &&
+    !metadataAllows(input.metadataVersion, 'isrShrinkKeepsLeaderEpoch') &&
+    !containsAll(change.isr, partition.isr)
+  ) {
+    change.leader = partition.leader
+  }
+  if (input.elrEnabled) updateLastKnownLeader(partition, change)
+  assign(input, draft, change)
+  const recoveryState = target.leaderRecoveryState ?? partition.leaderRecoveryState
+  if (recoveryState !== partition.leaderRecoveryState) change.leaderRecoveryState = recoveryState
+  if (changesNothing(change)) return null
+  return {
+    type: 'PartitionChangeRecord',
+    version: partitionRecordVersion(input.metadataVersion),
+    value: { topicId: input.topicId, partitionId: input.partitionId, ...change },
+  }
+}
+
+/**
+ * Completes a reassignment when all added replicas are in sync. If the replication factor shrinks, all remaining
+ * replicas must be in sync too.
+ */
+function completeReassignment(draft: Draft): void {
+  const { removing, adding } = draft
+  if (removing.length === 0 && adding.length === 0) return
+  const isr = draft.isr.filter(replica => !removing.includes(replica))
+  const replicas = draft.replicas.filter(replica => !removing.includes(replica))
+  if (isr.length === 0 || replicas.length === 0) return
+  if (!containsAll(isr, adding)) return
+  if (adding.length < removing.length && !containsAll(isr, replicas)) return
+  draft.isr = isr
+  draft.replicas = replicas
+  draft.removing = []
+  draft.adding = []
+}
+
+/**
+ * The eligible leader replicas: those outside the ISR that have all committed records, because the ISR is too small to
+ * commit more. A removed replica is not eligible. (Kafka keeps it when a reassignment ends with a small ISR, and then
+ * does not elect the last known leader.)
+ */
+function targetElr({ partition, minIsr, uncleanShutdownReplicas = [] }: PartitionChangeInput, draft: Draft): number[] {
+  if (draft.isr.length >= minIsr) return []
+  const candidates = new Set([...partition.elr, ...partition.isr])
+  return inBucketOrder([...candidates]).filter(
+    replica =>
+      draft.replicas.includes(replica) && !draft.isr.includes(replica) && !uncleanShutdownReplicas.includes(replica),
+  )
+}
+
+/** Sorts broker ids as Kafka's records list them: in the order of a hash table with the fewest buckets. */
+function inBucketOrder(ids: number[]): number[] {
+  let buckets = 16
+  while (ids.length > buckets * 0.75) buckets *= 2
+  return ids.sort((a, b) => bucketOf(a, buckets) - bucketOf(b, buckets))
+}
+
+function bucketOf(id: number, buckets: number): number {
+  return (id ^ (id >>> 16)) & (buckets - 1)
+}
+
+function elect(input: PartitionChangeInput, draft: Draft, change: Change): void {
+  const { partition } = input
+  const { leader, unclean, directory } = electLeader(input, draft)
+  if (leader === partition.leader) return
+  if (directory !== undefined) draft.directories = new Map(draft.directories).set(leader, directory)
+  if (leader !== NO_LEADER && !draft.isr.includes(leader)) {
+    // A leader that commits records alone leaves no other replica eligible.
+    const commitsAlone = input.minIsr <= 1 && !draft.elr.includes(leader)
+    draft.isr = [leader]
+    draft.elr = commitsAlone ? [] : draft.elr.filter(replica => replica !== leader)
+  }
+  change.leader = leader
+  if (!unclean) return
+  change.isr = [leader]
+  if (partition.leaderRecoveryState !== LeaderRecovery.RECOVERING) {
+    change.leaderRecoveryState = LeaderRecovery.RECOVERING
+  }
+}
+
+/** Whether the metadata alone shows that a replica can lead and has all committed records. */
+function isCleanLeader(input: PartitionChangeInput, { isr, elr }: Draft, replica: number): boolean {
+  const isInSync = isr.includes(replica)
+  if (!(isInSync || (isr.length === 0 && elr.includes(replica))) || !input.isAcceptableLeader(replica)) return false
+  // Without the ELR feature, the last member stays in the ISR while its broker restarts.
+  const mayHaveRestarted = !isInSync || (!input.elrEnabled && input.partition.leader === NO_LEADER)
+  return !(mayHaveRestarted && input.recovery.isInDoubt(replica))
+}
+
+function electLeader(input: PartitionChangeInput, draft: Draft): Elected {
+  const { partition, election, isAcceptableLeader, elrEnabled, recovery } = input
+  const isClean = (replica: number): boolean => isCleanLeader(input, draft, replica)
+  const preferred = draft.replicas[0]
+  if (election === 'preferred' && preferred !== undefined && isClean(preferred))
+    return { leader: preferred, unclean: false }
+  if (isClean(partition.leader)) return { leader: partition.leader, unclean: false }
+  const online = draft.replicas.find(isClean)
+  if (online !== undefined) return { leader: online, unclean: false }
+  // Kafka's rule remains for a single replica, and for a broker that does not report its log.
+  const [lastLeader] = partition.lastKnownElr
+  if (
+    elrEnabled &&
+    draft.isr.length === 0 &&
+    draft.elr.length === 0 &&
+    partition.lastKnownElr.length === 1 &&
+    isAcceptableLeader(lastLeader!) &&
+    !recovery.isCompared(lastLeader!)
+  ) {
+    return { leader: lastLeader!, unclean: true }
+  }
+  return recovery.elect(draft.replicas, [...draft.isr, ...draft.elr], election) ?? { leader: NO_LEADER, unclean: false }
+}
+
+/**
+ * Stores the last known leader when the ISR becomes empty, and clears it when a leader is elected. If the partition has
+ * no leader at that moment, because the directory of the last in-sync replica failed, store that replica. Kafka stores
+ * -1, and the partition then needs an administrator when the replica returns.
+ */
+function updateLastKnownLeader(partition: PartitionImage, change: Change): void {
+  const { lastKnownElr, leader } = partition
+  if (change.isr?.length === 0) {
+    const last = leader === NO_LEADER && lastKnownElr.length === 0 ? partition.isr[0] : leader
+    if (last !== undefined && last !== NO_LEADER && (lastKnownElr.length !== 1 || lastKnownElr[0] !== last)) {
+      change.lastKnownElr = [last]
+      return
+    }
+  }
+  const leads = change.leader === NO_LEADER_CHANGE ? leader !== NO_LEADER : change.leader !== NO_LEADER
+  if (leads && lastKnownElr.length > 0) change.lastKnownElr = []
+}
+
+function assign(input: PartitionChangeInput, draft: Draft, change: Change): void {
+  const { partition } = input
+  const isSameAssignment = draft.replicas === partition.replicas && draft.directories === undefined
+  if (draft.replicas.length > 0 && !isSameAssignment) {
+    if (metadataAllows(input.metadataVersion, 'directoryAssignment')) {
+      const directories = draft.replicas.map(replica => {
+        const at = partition.replicas.indexOf(replica)
+        return draft.directories?.get(replica) ?? partition.directories[at] ?? input.defaultDirectory(replica)
+      })
+      if (!equal(directories, partition.directories)) change.directories = directories
+    }
+    if (!equal(draft.replicas, partition.replicas)) change.replicas = [...draft.replicas]
+  }
+  if (!equal(draft.removing, partition.removingReplicas)) change.removingReplicas = [...draft.removing]
+  if (!equal(draft.adding, partition.addingReplicas)) change.addingReplicas = [...draft.adding]
+}
+
+function changesNothing(change: Change): boolean {
+  for (const key of fields) if (change[key] !== NO_PARTITION_CHANGE[key]) return false
+  return true
+}
+
+const fields = Object.keys(NO_PARTITION_CHANGE) as readonly (keyof Change)[]
+
+function equal<Item>(a: readonly Item[], b: readonly Item[]): boolean {
+  return a === b || (a.length === b.length && a.every((item, i) => item === b[i]))
+}
+
+/** Whether `all` contains every member of `some`. */
+export function containsAll(all: readonly number[], some: readonly number[]): boolean {
+  return all === some || some.every(member => all.includes(member))
+}

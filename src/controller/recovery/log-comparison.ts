@@ -1,0 +1,30 @@
+/* Compares the logs of one partition. Two logs with the same leader epoch at an offset are identical up to it. */
+import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
+
+type Log = Pick<LogEnd, 'endOffset' | 'epochs'>
+
+/** Whether `log` has the records that `other` has before `endOffset`. Unreported epochs count as equal. */
+export function contains(log: Log, other: Log, endOffset = other.endOffset): boolean {
+  if (log.endOffset < endOffset) return false
+  const epoch = epochBefore(log, endOffset)
+  const otherEpoch = epochBefore(other, endOffset)
+  return epoch === undefined || otherEpoch === undefined || epoch === otherEpoch
+}
+
+/** The log with the latest leader epoch, and of those the first longest. A log without records has only its length. */
+export function mostComplete<Each extends Log>(logs: readonly Each[]): Each | undefined {
+  let best = logs[0]
+  for (const log of logs) if (isAhead(log, best!)) best = log
+  return best
+}
+
+function isAhead(log: Log, other: Log): boolean {
+  const epoch = log.epochs.at(-1)?.epoch
+  const otherEpoch = other.epochs.at(-1)?.epoch
+  if (epoch !== undefined && otherEpoch !== undefined && epoch !== otherEpoch) return epoch > otherEpoch
+  return log.endOffset > other.endOffset
+}
+
+function epochBefore({ epochs }: Log, offset: number): number | undefined {
+  return epochs.findLast(({ startOffset }) => startOffset < offset)?.epoch
+}

@@ -1,0 +1,65 @@
+import { type MetadataImage, NO_LEADER } from '../../metadata/image.js'
+import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
+import type { Millis } from '../../runtime/ports.js'
+
+/** What a broker has said about its replica of a partition without a leader. */
+export interface ReplicaReport {
+  readonly brokerEpoch: number
+  /** Where the replica is now, which the metadata may not say. */
+  readonly directoryId: string
+  /** Null if the broker does not report log ends. */
+  readonly log: LogEnd | null
+}
+
+/** The reports on one partition, in one epoch without a leader. */
+export interface PartitionReports {
+  readonly topicId: string
+  readonly partitionId: number
+  readonly leaderEpoch: number
+  /** When a broker's process last reported for the first time. */
+  changedAt: Millis
+  /** The controller has logged that it cannot elect a leader. */
+  isLogged: boolean
+  readonly byBroker: Map<number, ReplicaReport>
+}
+
+/** The reports that the active controller has got: at most one per replica. Brokers repeat them for the next one. */
+export class ReplicaReports {
+  readonly #image: MetadataImage
+  readonly #partitions = new Map<string, PartitionReports>()
+
+  constructor(image: MetadataImage) {
+    this.#image = image
+  }
+
+  /** The reports of the current leader epoch. */
+  get(topicId: string, partitionId: number): PartitionReports | undefined {
+    const reports = this.#partitions.get(`${topicId}:${partitionId}`)
+    return reports !== undefined && this.#isCurrent(reports) ? reports : undefined
+  }
+
+  /** Stores a report. Returns false if it is outdated, or the broker has no such replica. */
+  add(topicId: string, partitionId: number, brokerId: number, report: ReplicaReport, now: Millis): boolean {
+    const partition = this.#image.topics.partitionById(topicId, partitionId)
+    if (partition?.leader !== NO_LEADER || !partition.replicas.includes(brokerId)) return false
+    const { leaderEpoch } = partition
+    if (report.log !== null && report.log.leaderEpoch !== leaderEpoch) return false
+    let reports = this.get(topicId, partitionId)
+    if (reports === undefined) {
+      reports = { topicId, partitionId, leaderEpoch, changedAt: now, isLogged: false, byBroker: new Map() }
+      this.#partitions.set(`${topicId}:${partitionId}`, reports)
+    }
+    if (reports.byBroker.get(brokerId)?.brokerEpoch !== report.brokerEpoch) reports.changedAt = now
+    reports.byBroker.set(brokerId, report)
+    return true
+  }
+
+  /** Forgets the partitions that have got a leader or were deleted. */
+  sweep(): void {
+    for (const [key, reports] of this.#partitions) if (!this.#isCurrent(reports)) this.#partitions.delete(key)
+  }
+
+  #isCurrent({ topicId, partitionId, leaderEpoch }: PartitionReports): boolean {
+    return this.#image.topics.partitionById(topicId, partitionId)?.leaderEpoch === leaderEpoch
+  }
+}

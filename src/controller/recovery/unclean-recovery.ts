@@ -1,0 +1,147 @@
+/*
+ * Unclean recovery chooses a leader by the logs that the replicas have reported. It applies when the ISR and the ELR
+ * have no member that can be trusted without a look at its log. The rules are tried in this order:
+ *
+ * 1. A member of the ISR or the ELR has reported: the "witness". Its process was killed, which loses nothing that it
+ *    had written. Any log that contains the witness's log has all committed records. The other replicas get some time
+ *    to report too, in case somebody has changed the witness's files.
+ * 2. All replicas have reported from the directories that the metadata names. Then no disk has more than the most
+ *    complete one. A replica in another directory does not count, because its old disk may only be unmounted.
+ * 3. An operator or the topic accepts a loss. The most complete replica on a running broker leads.
+ *
+ * Otherwise the partition stays without a leader.
+ */
+import { DirectoryId } from '../../metadata/directory-id.js'
+import type { PartitionImage } from '../../metadata/image.js'
+import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
+import { reportsLogEnds, wasKilled } from '../../metadata/registration/recovery-features.js'
+import { directoryOfReplica, hasOnlineReplica, isDirectoryGone } from '../cluster-view.js'
+import type { ControllerContext } from '../command.js'
+import type { Elected, Election, Recovery } from '../partitions/partition-change.js'
+import { contains, mostComplete } from './log-comparison.js'
+import type { PartitionReports, ReplicaReport } from './replica-reports.js'
+
+interface ReportedLog extends LogEnd {
+  readonly replica: number
+}
+
+/** Whether the replicas that have not reported yet have had their time: half of a session timeout. */
+export function isOverdue({ config, now }: ControllerContext, reports: PartitionReports | undefined): boolean {
+  return reports !== undefined && now >= reports.changedAt + config.get('broker.session.timeout.ms') / 2
+}
+
+/** The unclean recovery of one partition, within one command. */
+export class UncleanRecovery implements Recovery {
+  readonly #context: ControllerContext
+  readonly #partition: PartitionImage
+  readonly #reports: PartitionReports | undefined
+  readonly #isActive: (brokerId: number) => boolean
+
+  constructor(
+    context: ControllerContext,
+    partition: PartitionImage,
+    reports: PartitionReports | undefined,
+    isActive: (brokerId: number) => boolean,
+  ) {
+    this.#context = context
+    this.#partition = partition
+    this.#reports = reports
+    this.#isActive = isActive
+  }
+
+  isCompared(replica: number): boolean {
+    return this.#partition.replicas.length > 1 && this.#isReporting(replica)
+  }
+
+  isInDoubt(replica: number): boolean {
+    return this.isCompared(replica) && wasKilled(this.#context.image.cluster.broker(replica))
+  }
+
+  elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null {
+    const logs = replicas.flatMap(replica => {
+      const log = this.#findReport(replica)?.log ?? null
+      return log === null ? [] : [{ ...log, replica }]
+    })
+    const isSilent = (replica: number): boolean =>
+      this.#isReporting(replica) && !logs.some(log => log.replica === replica)
+    const acceptsLoss = election === 'unclean' || election === 'forced'
+    const awaited = acceptsLoss ? replicas.filter(replica => this.#canLead(replica)) : replicas
+    if (awaited.some(isSilent) && !isOverdue(this.#context, this.#reports)) return null
+    const atHome = logs.filter(({ replica }) => !isDirectoryGone(this.#context.image.cluster, this.#partition, replica))
+    return (
+      this.#electByWitness(atHome, eligible) ??
+      (atHome.length === replicas.length ? this.#electAmongAll(atHome) : null) ??
+      (acceptsLoss ? this.#electWithLoss(replicas, logs, election) : null)
+    )
+  }
+
+  #electByWitness(atHome: readonly ReportedLog[], eligible: readonly number[]): Elected | null {
+    const lacksCommitted = (log: ReportedLog): boolean =>
+      atHome.some(other => log.endOffset < other.highWatermark && contains(other, log))
+    const witnesses = atHome.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
+    const witness = mostComplete(witnesses)
+    if (witness === undefined) return null
+    // Among equal logs, a witness wins.
+    const best = mostComplete(
+      [...witnesses, ...atHome].filter(log => this.#canLead(log.replica) && contains(log, witness)),
+    )
+    return best === undefined ? null : { leader: best.replica, unclean: false }
+  }
+
+  /**
+   * The latest epoch does not always win, because a leader can commit older records without writing one of its own:
+   *
+   *   node 1   epoch 1: 0-9                  led again in epoch 3, and committed 5-9
+   *   node 2   epoch 1: 0-4   epoch 2: 5     led for a moment
+   *
+   * So the winner must also contain the log of the last leader, and what any replica knows to be committed.
+   */
+  #electAmongAll(atHome: readonly ReportedLog[]): Elected | null {
+    const best = mostComplete(atHome)!
+    const { lastKnownElr } = this.#partition
+    const isUndisputed = atHome.every(other =>
+      contains(best, other, lastKnownElr.includes(other.replica) ? other.endOffset : other.highWatermark),
+    )
+    const winner = atHome.find(log => this.#canLead(log.replica) && contains(log, best))
+    return isUndisputed && winner !== undefined ? { leader: winner.replica, unclean: true } : null
+  }
+
+  #electWithLoss(replicas: readonly number[], logs: readonly ReportedLog[], election: Election): Elected | null {
+    const running = replicas.filter(replica => this.#canLead(replica) || this.#isRecreated(replica))
+    let leader: number | undefined
+    if (running.every(replica => this.#isReporting(replica))) {
+      // An operator was told of the most complete running replica. If that one is handed over, no lesser one may lead.
+      const counts = election === 'forced' ? this.#isActive : (replica: number) => running.includes(replica)
+      const best = mostComplete(logs.filter(log => counts(log.replica)))
+      leader = best && logs.find(log => running.includes(log.replica) && contains(log, best))?.replica
+    } else {
+      // The logs cannot be compared here. `elect-leaders --unclean` puts the most complete replica first.
+      leader = election === 'forced' ? running[0] : (running.find(replica => this.#canLead(replica)) ?? running[0])
+    }
+    if (leader === undefined) return null
+    if (this.#canLead(leader)) return { leader, unclean: true }
+    return { leader, unclean: true, directory: this.#findReport(leader)!.directoryId }
+  }
+
+  #canLead(replica: number): boolean {
+    return this.#isActive(replica) && hasOnlineReplica(this.#context.image.cluster, this.#partition, replica)
+  }
+
+  /** Whether a running broker has the replica in a working directory, although the metadata names another one. */
+  #isRecreated(replica: number): boolean {
+    const report = this.#findReport(replica)
+    if (report === undefined || !this.#isActive(replica)) return false
+    if (directoryOfReplica(this.#partition, replica) === DirectoryId.LOST) return false
+    return this.#context.image.cluster.broker(replica)!.directories.includes(report.directoryId)
+  }
+
+  #isReporting(replica: number): boolean {
+    return reportsLogEnds(this.#context.image.cluster.broker(replica))
+  }
+
+  /** The report of the broker's current process. The next process may have another disk. */
+  #findReport(replica: number): ReplicaReport | undefined {
+    const report = this.#reports?.byBroker.get(replica)
+    return report?.brokerEpoch === this.#context.image.cluster.broker(replica)?.epoch ? report : undefined
+  }
+}

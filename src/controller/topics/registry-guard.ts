@@ -1,0 +1,30 @@
+/** Refuses the changes that would break the topic of a schema registry, as a topic policy would in Kafka. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { topicConfigOf } from '../../config/topic-config.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import { registryBrokerOf } from '../../metadata/registration/registry-topics.js'
+import type { ControllerContext } from '../command.js'
+
+/** Throws POLICY_VIOLATION if a registry uses the topic. `rule` completes "so it ...". */
+export function expectNoRegistry({ cluster }: MetadataImage, topic: string, rule: string): void {
+  const brokerId = registryBrokerOf(cluster, topic)
+  if (brokerId === null) return
+  const message = `The topic '${topic}' is internal to the schema registry of broker ${brokerId}, so it ${rule}.`
+  throw new ApiError(ErrorCode.POLICY_VIOLATION, message)
+}
+
+/** Refuses a second partition for the topic of a registry, which needs all its records in one order. */
+export function checkRegistryPartitions(image: MetadataImage, topic: string, count: number): void {
+  if (count > 1) expectNoRegistry(image, topic, 'must have one partition')
+}
+
+/**
+ * Checks the cleanup policy of a registry's topic. With a wrong policy, retention or DeleteRecords could delete
+ * schemas. `options` are all options of the topic.
+ */
+export function checkRegistryOptions({ image, config }: ControllerContext, topic: string, options: ConfigMap): void {
+  if (registryBrokerOf(image.cluster, topic) === null) return
+  const policy = topicConfigOf(config, options).cleanupPolicy
+  if (policy.delete || !policy.compact) expectNoRegistry(image, topic, 'must have cleanup.policy=compact')
+}

@@ -1,0 +1,121 @@
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import type {
+  ControllerRegistrationRequest,
+  ControllerRegistrationResponse,
+} from '#protocol/messages/controller-registration.js'
+import { BackOff, doubling } from '../../base/back-off.js'
+import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import type { MetadataDelta, MetadataSubscriber } from '../delta.js'
+import type { MetadataImage } from '../image.js'
+import { METADATA_VERSION, metadataAllows } from '../metadata-version.js'
+import { registeredFeatures } from '../supported-features.js'
+
+export interface ControllerRegistrarParts {
+  readonly controllerId: number
+  /** A new uuid for each process. */
+  readonly incarnationId: string
+  /** Available once the listeners are open. */
+  readonly listeners: () => ControllerRegistrationRequest['listeners']
+  /** Sends a request to the active controller. Rejects with ApiError if there is no response. */
+  readonly register: (request: ControllerRegistrationRequest) => Promise<ControllerRegistrationResponse>
+  readonly isVoter: () => boolean
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const BACK_OFF = doubling(100, 120_000)
+/** How often a controller that was unregistered checks whether it has become a voter again. */
+const unregisteredCheckMs: Millis = 1000
+/** Two processes with one node id replace each other's registration. Without a pause, they would flood the log. */
+const contestPauseMs: Millis = 10_000
+
+/**
+ * Registers a controller whenever the metadata does not contain its current process. A process that was unregistered
+ * and is no voter stays unregistered. Kafka's registers again, and after its stop that registration blocks upgrades of
+ * features.
+ */
+export class ControllerRegistrar implements MetadataSubscriber {
+  readonly name = 'controller registrar'
+  readonly #parts: ControllerRegistrarParts
+  #image: MetadataImage | null = null
+  #inFlight = false
+  #wasRegistered = false
+  #timer: Timer | null = null
+  readonly #backOff = new BackOff(BACK_OFF)
+  #nextContestAt: Millis = -Infinity
+  #closed = false
+
+  constructor(parts: ControllerRegistrarParts) {
+    this.#parts = parts
+  }
+
+  onMetadata(delta: MetadataDelta, image: MetadataImage): void {
+    this.#image = image
+    const { controllerId, incarnationId } = this.#parts
+    this.#wasRegistered ||= image.cluster.controllers.get(controllerId)?.incarnationId === incarnationId
+    if (delta.fromSnapshot || delta.controllers.size > 0 || delta.features.has(METADATA_VERSION)) this.#check()
+  }
+
+  /** The active controller changed. */
+  controllerChanged(): void {
+    this.#backOff.reset()
+    this.#check()
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#timer?.cancel()
+  }
+
+  #check(): void {
+    const { controllerId, incarnationId, clock } = this.#parts
+    const image = this.#image
+    if (this.#closed || this.#inFlight || image === null || !image.features.hasMetadataVersion) return
+    if (!metadataAllows(image.features.metadataVersion, 'controllerRegistration')) return
+    if (image.cluster.controllers.get(controllerId)?.incarnationId === incarnationId) return
+    this.#timer?.cancel()
+    this.#timer = null
+    if (this.#wasRegistered && !image.cluster.controllers.has(controllerId) && !this.#parts.isVoter()) {
+      this.#timer = clock.at(clock.now() + unregisteredCheckMs, () => this.#check())
+      return
+    }
+    const rival = this.#wasRegistered ? image.cluster.controllers.get(controllerId) : undefined
+    if (rival !== undefined) {
+      if (clock.now() < this.#nextContestAt) {
+        this.#timer = clock.at(this.#nextContestAt, () => this.#check())
+        return
+      }
+      this.#nextContestAt = clock.now() + contestPauseMs
+      const message = `another process has registered as controller ${controllerId}: check that node.id is unique`
+      this.#parts.logger.warn({ incarnationId: rival.incarnationId }, message)
+    }
+    this.#inFlight = true
+    this.#register().then(registered => {
+      this.#inFlight = false
+      if (this.#closed) return
+      // The new registration should appear in the metadata soon. If it does not, register again.
+      this.#timer = clock.at(clock.now() + (registered ? BACK_OFF.maxMs : this.#backOff.next()), () => this.#check())
+    })
+  }
+
+  async #register(): Promise<boolean> {
+    const { controllerId, incarnationId, listeners, register, logger } = this.#parts
+    try {
+      const request = {
+        controllerId,
+        incarnationId,
+        zkMigrationReady: false,
+        listeners: listeners(),
+        features: registeredFeatures(),
+      }
+      const { errorCode, errorMessage } = await register(request)
+      if (errorCode === ErrorCode.NONE) return true
+      const fields = { code: errorName(errorCode as ErrorCode), errorMessage }
+      logger.warn(fields, 'controller registration was rejected, retrying')
+      return false
+    } catch (error) {
+      logger.warn({ err: error }, 'controller registration failed, retrying')
+      return false
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/*
+ * What the registration of a broker says for unclean recovery. These facts travel as supported features with only the
+ * level 0, like the topic of a registry, so they are in the metadata log and survive a change of the controller.
+ */
+import type { SupportedFeature } from '../image.js'
+
+/** The broker reports the ends of its logs. The name continues with its page cache id, if it has one. */
+const REPORTING_PREFIX = 'ottla.log.ends:'
+
+/** The controller adds this to the registration of a broker whose previous process was killed. */
+export const KILLED_FEATURE: SupportedFeature = { name: 'ottla.killed', minSupportedVersion: 0, maxSupportedVersion: 0 }
+
+type Registered = { readonly features: readonly SupportedFeature[] } | undefined
+
+export function reportingFeature(pageCacheId: string | null): SupportedFeature {
+  return { name: REPORTING_PREFIX + (pageCacheId ?? ''), minSupportedVersion: 0, maxSupportedVersion: 0 }
+}
+
+/** False for Kafka's brokers, and for versions of Ottla without unclean recovery. */
+export function reportsLogEnds(broker: Registered): boolean {
+  return findPageCacheId(broker) !== undefined
+}
+
+/** Whether the later process can read everything that the earlier one has written, synced or not. */
+export function sharePageCache(earlier: Registered, later: Registered): boolean {
+  const id = findPageCacheId(earlier) ?? ''
+  return id !== '' && id === findPageCacheId(later)
+}
+
+export function wasKilled(broker: Registered): boolean {
+  return broker?.features.some(({ name }) => name === KILLED_FEATURE.name) === true
+}
+
+function findPageCacheId(broker: Registered): string | undefined {
+  return broker?.features.find(({ name }) => name.startsWith(REPORTING_PREFIX))?.name.slice(REPORTING_PREFIX.length)
+}

@@ -1,0 +1,146 @@
+import { ErrorCode } from '#protocol/errors.js'
+import type { RefusedAddress } from '../../metadata/voter-links.js'
+import {
+  type Address,
+  addressOn,
+  describeAddress,
+  endpointsOf,
+  isVoter,
+  kraftVersions,
+  replicaKey,
+  sameAddress,
+} from '../../metadata/voters.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { Raft } from '../machine/raft.js'
+import type { UpdateVoterCall } from '../machine/raft-calls.js'
+import type { Ask, ResultWithBytes } from '../network/wire-requests.js'
+import type { LinkSurvey } from './link-survey.js'
+import type { RouteParts } from './voter-routes.js'
+
+/** The error for a refused address. A Kafka voter logs it and tries again, whereas INVALID_REQUEST would stop it. */
+export const ADDRESS_REFUSED = ErrorCode.NETWORK_EXCEPTION
+
+/** The shortest time between two warnings about one address. */
+const REPEAT_MS: Millis = 60_000
+/** A voter repeats its request after two fetch timeouts. The result of a check is kept for this many. */
+const KEPT_FETCH_TIMEOUTS = 3
+
+export interface CheckParts extends RouteParts {
+  readonly raft: Pick<Raft, 'epoch' | 'isLeaderOf' | 'kraftVersion' | 'leaderId'>
+  readonly survey: LinkSurvey
+  /** Passes a request to the machine without a check. */
+  readonly ask: Ask
+}
+
+interface Check {
+  readonly address: Address
+  running: Promise<void> | null
+  result: { readonly problem: string | null; readonly expiresAt: Millis } | null
+}
+
+/** Lets the leader store the new address of a voter only after that voter has answered there. */
+export class AddressChecks {
+  readonly #parts: CheckParts
+  /** The last check and the last warning, by the id of the voter. */
+  readonly #checks = new Map<number, Check>()
+  readonly #warnings = new Map<number, { readonly address: Address; readonly at: Millis }>()
+  #ownUpdateAt: Millis = 0
+  /** The last epoch in which this node, as the leader, has accepted its own address. */
+  #ownUpdateEpoch = -1
+
+  constructor(parts: CheckParts) {
+    this.#parts = parts
+  }
+
+  /** The addresses that voters currently advertise in vain. */
+  get refused(): RefusedAddress[] {
+    return [...this.#checks].flatMap(([voter, check]) => {
+      const problem = this.#currentResult(check)?.problem ?? null
+      return problem === null ? [] : [{ voter, address: describeAddress(check.address), problem }]
+    })
+  }
+
+  /** Answers UpdateRaftVoter. */
+  async update(call: UpdateVoterCall): Promise<ResultWithBytes> {
+    const { config, clock, raft, voters, ask } = this.#parts
+    const address = this.#newAddress(call)
+    if (address === null) return ask(call)
+    const known = this.#checks.get(call.voter.id)
+    const check =
+      known !== undefined && sameAddress(known.address, address) ? known : { address, running: null, result: null }
+    this.#checks.set(call.voter.id, check)
+    check.running ??= this.#run(call, check)
+    // The voter does not fetch while it waits. So the result of a slow check goes to its next request.
+    await pauseUntil(clock, clock.now() + config.fetchTimeoutMs / 4, check.running)
+    const result = this.#currentResult(check)
+    if (result?.problem === null || !raft.isLeaderOf(call.epoch)) return ask(call)
+    // A static quorum needs the voter's directory id to become dynamic, so accept that with the known address.
+    if (raft.kraftVersion === 0) await ask({ ...call, endpoints: endpointsOf(voters(), call.voter.id) })
+    const error = result === null ? ErrorCode.REQUEST_TIMED_OUT : ADDRESS_REFUSED
+    const hint = { epoch: call.epoch, leaderId: config.nodeId, leaderEndpoints: config.localEndpoints }
+    return { response: { api: 'updateVoter', error, ...hint }, bytes: Buffer.alloc(0) }
+  }
+
+  /** Lets a leader request the update of its own address, as a follower would. Call it often. */
+  async updateOwn(): Promise<void> {
+    const { config, clock, raft } = this.#parts
+    const { epoch } = raft
+    if (this.#ownUpdateEpoch === epoch || !raft.isLeaderOf(epoch) || this.#ownUpdateAt > clock.now()) return
+    const voter = replicaKey(config.nodeId, config.directoryId)
+    const versions = { minKRaftVersion: kraftVersions.min, maxKRaftVersion: kraftVersions.max }
+    const call = { api: 'updateVoter', epoch, voter, endpoints: config.localEndpoints, ...versions } as const
+    if (this.#newAddress(call) === null) {
+      this.#ownUpdateEpoch = epoch
+      return
+    }
+    this.#ownUpdateAt = clock.now() + 2 * config.fetchTimeoutMs
+    // The request is rejected only when the node stops.
+    const error = (await this.update(call).catch(() => null))?.response.error
+    if (error === ErrorCode.NONE) this.#ownUpdateEpoch = epoch
+    else if (error !== ADDRESS_REFUSED) this.#ownUpdateAt = clock.now() + config.fetchTimeoutMs / 8
+  }
+
+  /** Logs on a follower that the leader has refused its address. */
+  noteRefusal(leaderId: number): void {
+    const { nodeId, localEndpoints, listenerName } = this.#parts.config
+    const address = addressOn(localEndpoints, listenerName)
+    if (address !== null) this.#warn(nodeId, address, `the leader, node ${leaderId}, does not reach this node there`)
+  }
+
+  /** The address to check; null if it is unchanged, or if the machine rejects the request anyway. */
+  #newAddress({ voter, endpoints, epoch }: UpdateVoterCall): Address | null {
+    const { config, raft, voters } = this.#parts
+    if (!raft.isLeaderOf(epoch) || !isVoter(voters(), voter) || voters().length === 1) return null
+    const address = addressOn(endpoints, config.listenerName)
+    return sameAddress(address, addressOn(endpointsOf(voters(), voter.id), config.listenerName)) ? null : address
+  }
+
+  async #run({ voter }: UpdateVoterCall, check: Check): Promise<void> {
+    const { config, clock, survey, probe } = this.#parts
+    // The followers judge the leader's address better than the leader: it reaches itself at "localhost", and may not
+    // reach itself through a NAT. It probes itself only if no follower reports.
+    const links = voter.id === config.nodeId ? await survey.run('all') : []
+    const reports = links.filter(({ to, address }) => to === voter.id && address === describeAddress(check.address))
+    const { problem } = reports.find(link => link.problem === null) ?? reports[0] ?? (await probe(voter, check.address))
+    check.running = null
+    check.result = { problem, expiresAt: clock.now() + KEPT_FETCH_TIMEOUTS * config.fetchTimeoutMs }
+    if (problem !== null && this.#parts.raft.leaderId === config.nodeId) this.#warn(voter.id, check.address, problem)
+  }
+
+  #currentResult({ result }: Check): Check['result'] {
+    return result !== null && result.expiresAt > this.#parts.clock.now() ? result : null
+  }
+
+  #warn(voterId: number, address: Address, problem: string): void {
+    const { clock, logger } = this.#parts
+    const last = this.#warnings.get(voterId)
+    if (last !== undefined && sameAddress(last.address, address) && clock.now() - last.at < REPEAT_MS) return
+    this.#warnings.set(voterId, { address, at: clock.now() })
+    logger.warn(
+      { voterId, address: describeAddress(address) },
+      `the address ${describeAddress(address)} of voter ${voterId} is refused: ${problem}. The quorum keeps the ` +
+        `previous address. Check the controller listener in listeners and advertised.listeners of node ${voterId}`,
+    )
+  }
+}

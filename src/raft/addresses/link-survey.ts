@@ -1,0 +1,77 @@
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
+import { askForLinks, type LinkScope, readLinkReport, type VoterLink } from '../../metadata/voter-links.js'
+import { type Address, addressOn, describeAddress, type ReplicaKey } from '../../metadata/voters.js'
+import { pauseUntil } from '../../runtime/pause.js'
+import type { Raft } from '../machine/raft.js'
+import type { RaftChannel } from '../network/channel.js'
+import type { RouteParts, VoterRoutes } from './voter-routes.js'
+
+export interface SurveyParts extends RouteParts {
+  readonly raft: Pick<Raft, 'leaderId' | 'leaderAddress'>
+  readonly routes: VoterRoutes
+  readonly channel: RaftChannel
+}
+
+/** Tries the links between the voters on request. Requests that arrive during a survey share its result. */
+export class LinkSurvey {
+  readonly #parts: SurveyParts
+  readonly #running = new Map<LinkScope, Promise<VoterLink[]>>()
+
+  constructor(parts: SurveyParts) {
+    this.#parts = parts
+  }
+
+  run(scope: LinkScope): Promise<VoterLink[]> {
+    const running = this.#running.get(scope) ?? this.#survey(scope).finally(() => this.#running.delete(scope))
+    this.#running.set(scope, running)
+    return running
+  }
+
+  async #survey(scope: LinkScope): Promise<VoterLink[]> {
+    const { config, raft, voters } = this.#parts
+    const surveys = voters().map(async ({ key, endpoints }): Promise<VoterLink[]> => {
+      const named = (key.id === raft.leaderId ? raft.leaderAddress : null) ?? addressOn(endpoints, config.listenerName)
+      if (key.id === config.nodeId || named === null) return []
+      const { problem, found } = await this.#reach(key, named)
+      const detour = problem !== null && found !== null ? describeAddress(found) : null
+      const link = { from: config.nodeId, to: key.id, address: describeAddress(named), problem, detour }
+      return scope === 'own' || found === null ? [link] : [link, ...(await this.#ask(key.id, found))]
+    })
+    return (await Promise.all(surveys)).flat()
+  }
+
+  /** Returns the problem of the named address, and an address at which the voter answers. */
+  async #reach(voter: ReplicaKey, named: Address): Promise<{ problem: string | null; found: Address | null }> {
+    const { config, clock, routes, probe } = this.#parts
+    // The leader waits for this node's report, so the probes get only a part of its timeout.
+    const waitMs = 0.75 * config.requestTimeoutMs
+    const deadline = clock.now() + waitMs
+    let problem: string | null = `no answer within ${waitMs} ms`
+    let found: Address | null = null
+    const direct = probe(voter, named).then(result => {
+      problem = result.problem
+    })
+    await pauseUntil(clock, deadline - waitMs / 2, direct)
+    if (problem === null) return { problem, found: named }
+    const detours = routes.alternatives(voter.id, named).map(async address => {
+      if ((await probe(voter, address)).isConfirmed) found ??= address
+    })
+    await pauseUntil(clock, deadline, Promise.all([direct, ...detours]))
+    return { problem, found: problem === null ? named : found }
+  }
+
+  #ask(nodeId: number, address: Address): Promise<readonly VoterLink[]> {
+    const request = {
+      topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
+      ...askForLinks('own'),
+    }
+    return this.#parts.channel
+      .to(nodeId, address, 'describeQuorum')
+      .send(DescribeQuorum, 0, request)
+      .then(
+        response => readLinkReport(response).links.filter(({ from }) => from === nodeId),
+        () => [],
+      )
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Finds out whether a certain node answers at an address.
+ *
+ * The probe is a pre-vote, which Kafka understands too. It names the cluster, the node and its directory, and any other
+ * receiver rejects it. A receiver compares the node only if the epoch is not below its own, and adopts a higher epoch.
+ * So the probe first asks in epoch 0, and then in the epoch that the receiver has named. That changes nothing there.
+ */
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import type { ReplicaKey } from '../../metadata/voters.js'
+import type { InboundResult, VoteCall } from '../machine/raft-calls.js'
+import { failureOf } from '../network/channel.js'
+
+/** Elections can raise the epoch between two requests. */
+const ATTEMPTS_MAX = 4
+/** A problem is cut to this length, because it may quote text from the peer. */
+const PROBLEM_LENGTH_MAX = 200
+
+export interface ProbeResult {
+  /** What is wrong with the address; null if nothing is. */
+  readonly problem: string | null
+  /** Whether the node has confirmed its identity. Kafka 3.9 cannot, because it has no pre-votes. */
+  readonly isConfirmed: boolean
+}
+
+export async function probeVoter(
+  send: (call: VoteCall) => Promise<InboundResult>,
+  candidate: ReplicaKey,
+  voter: ReplicaKey,
+): Promise<ProbeResult> {
+  try {
+    for (let attempt = 1, epoch = 0; ; attempt++) {
+      const response = await send({ api: 'vote', voter, candidate, epoch, lastEpoch: 0, lastOffset: 0, preVote: true })
+      if (response.error === ErrorCode.NONE) return { problem: null, isConfirmed: true }
+      if (response.error === ErrorCode.INVALID_VOTER_KEY) return failed('another node or disk answers there')
+      if (response.api !== 'vote' || response.epoch <= epoch || attempt === ATTEMPTS_MAX) {
+        return failed(`the answer is ${errorName(response.error)}`)
+      }
+      epoch = response.epoch
+    }
+  } catch (error) {
+    if (failureOf(error) === 'unsupportedVersion') return { problem: null, isConfirmed: false }
+    return failed(failureOf(error) === 'refused' ? 'nobody listens there' : (error as Error).message)
+  }
+}
+
+function failed(problem: string): ProbeResult {
+  return { problem: problem.slice(0, PROBLEM_LENGTH_MAX).replace(/\p{Cc}/gu, ' '), isConfirmed: false }
+}

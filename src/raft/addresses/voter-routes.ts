@@ -1,0 +1,115 @@
+import { BackOff, doubling } from '../../base/back-off.js'
+import {
+  type Address,
+  addressOn,
+  describeAddress,
+  endpointsOf,
+  type ReplicaKey,
+  sameAddress,
+  type VoterSet,
+} from '../../metadata/voters.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import type { RaftConfig } from '../machine/raft-config.js'
+import type { ProbeResult } from './voter-probe.js'
+
+/** The pause between two searches for a node doubles between these limits. */
+const BACK_OFF = doubling(100, 4000)
+const ROUTES_MAX = 100
+
+export interface RouteParts {
+  readonly config: RaftConfig
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly voters: () => VoterSet
+  readonly probe: (voter: ReplicaKey, address: Address) => Promise<ProbeResult>
+}
+
+interface Route {
+  detour: Address | null
+  /** Whether the node has answered at the named address since the last search began. */
+  isDirect: boolean
+  /** The earliest time of the next search; Infinity during a search. */
+  searchAt: Millis
+  readonly backOff: BackOff
+}
+
+/**
+ * Finds voters that have moved. The raft machine calls a node at its *named* address, which comes from the voter set or
+ * from the leader. Only a leader can correct the voter set, so an election must be possible with wrong addresses.
+ *
+ * When a call fails, the node is searched at all addresses that this node's file has for it. An address at which it
+ * confirms its identity becomes a *detour*. The detour ends when the machine names another address, or when the node
+ * answers at the named one again. Routes do not affect safety, because each vote names its receiver.
+ */
+export class VoterRoutes {
+  readonly #parts: RouteParts
+  /** By node and named address. */
+  readonly #routes = new Map<string, Route>()
+
+  constructor(parts: RouteParts) {
+    this.#parts = parts
+  }
+
+  /** The address to dial in place of the named one. */
+  resolve(nodeId: number, named: Address): Address {
+    return this.#routes.size === 0 ? named : (this.#routes.get(routeKey(nodeId, named))?.detour ?? named)
+  }
+
+  /** The addresses other than the named one at which the node may be. */
+  alternatives(nodeId: number, named: Address): Address[] {
+    const { staticVoters, bootstrapServers, listenerName } = this.#parts.config
+    const withId = staticVoters.flatMap(voter => voter.endpoints)
+    const all = [
+      ...[staticVoters, this.#parts.voters()].flatMap(set => addressOn(endpointsOf(set, nodeId), listenerName) ?? []),
+      ...bootstrapServers.filter(server => !withId.some(other => sameAddress(server, other))),
+    ]
+    return all.filter((one, at) => !sameAddress(one, named) && all.findIndex(two => sameAddress(one, two)) === at)
+  }
+
+  /** The node has answered at its named address. */
+  confirm(nodeId: number, named: Address): void {
+    const route = this.#routes.get(routeKey(nodeId, named))
+    if (route === undefined) return
+    route.detour = null
+    route.isDirect = true
+    route.backOff.reset()
+  }
+
+  /** Probes all addresses of a node at once, so that one that hangs delays nothing. Does nothing during the pause. */
+  async search(voter: ReplicaKey, named: Address): Promise<void> {
+    const { clock, logger, probe } = this.#parts
+    const key = routeKey(voter.id, named)
+    const route = this.#routes.get(key) ?? {
+      detour: null,
+      isDirect: false,
+      searchAt: 0,
+      backOff: new BackOff(BACK_OFF),
+    }
+    const alternatives = route.searchAt > clock.now() ? [] : this.alternatives(voter.id, named)
+    if (route.searchAt > clock.now() || (alternatives.length === 0 && route.detour === null)) return
+    this.#routes.set(key, route)
+    if (this.#routes.size > ROUTES_MAX) this.#routes.delete(this.#routes.keys().next().value!)
+    const before = route.detour
+    if (before !== null && !alternatives.some(address => sameAddress(address, before))) route.detour = null
+    route.searchAt = Infinity
+    route.isDirect = false
+    const tryAddress = async (address: Address): Promise<void> => {
+      if (!(await probe(voter, address)).isConfirmed) {
+        if (sameAddress(route.detour, address)) route.detour = null
+      } else if (address === named) this.confirm(voter.id, named)
+      else if (!route.isDirect) route.detour ??= address
+    }
+    await Promise.all([named, ...alternatives].map(tryAddress))
+    route.searchAt = clock.now() + route.backOff.next()
+    if (route.detour === null || sameAddress(route.detour, before)) return
+    const address = describeAddress(route.detour)
+    logger.warn(
+      { voterId: voter.id, address },
+      `found voter ${voter.id} at ${address} instead of ${describeAddress(named)}`,
+    )
+  }
+}
+
+function routeKey(nodeId: number, named: Address): string {
+  return `${nodeId}@${describeAddress(named)}`
+}

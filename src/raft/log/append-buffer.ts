@@ -1,0 +1,61 @@
+import { RecordBatchTooLargeError } from '../../metadata/metadata-log.js'
+import type { MetadataRecord } from '../../metadata/record.js'
+import { encodeFrame } from '../../metadata/record-frame.js'
+import { metadataBatchBytesMax } from './raft-log.js'
+
+/** Upper bounds: what a record adds to its frame in a batch, and the size of a batch header. */
+const recordOverheadBytes = 22
+const batchOverheadBytes = 61
+
+/** Records that will form one batch. */
+export interface BufferedBatch {
+  readonly epoch: number
+  readonly records: MetadataRecord[]
+  readonly frames: Buffer[]
+}
+
+/**
+ * Collects the appends of one turn of the event loop into as few batches as possible. The records of one append stay in
+ * the same batch.
+ */
+export class AppendBuffer {
+  #batches: BufferedBatch[] = []
+  #openBytes = 0
+  #recordCount = 0
+
+  /** Number of buffered records. */
+  get recordCount(): number {
+    return this.#recordCount
+  }
+
+  /** Throws RecordBatchTooLargeError, and adds nothing, if the records do not fit into one batch. */
+  add(epoch: number, records: readonly MetadataRecord[]): void {
+    const frames = records.map(encodeFrame)
+    const bytes = frames.reduce((sum, frame) => sum + frame.length + recordOverheadBytes, 0)
+    if (bytes + batchOverheadBytes > metadataBatchBytesMax) {
+      throw new RecordBatchTooLargeError(
+        `${records.length} records of ${bytes} bytes cannot be appended atomically: the maximum batch size is ` +
+          `${metadataBatchBytesMax} bytes`,
+      )
+    }
+    let open = this.#batches.at(-1)
+    if (open === undefined || open.epoch !== epoch || this.#openBytes + bytes > metadataBatchBytesMax) {
+      open = { epoch, records: [], frames: [] }
+      this.#batches.push(open)
+      this.#openBytes = batchOverheadBytes
+    }
+    for (const record of records) open.records.push(record)
+    for (const frame of frames) open.frames.push(frame)
+    this.#openBytes += bytes
+    this.#recordCount += records.length
+  }
+
+  /** Returns the buffered batches in order and empties the buffer. */
+  take(): readonly BufferedBatch[] {
+    const batches = this.#batches
+    this.#batches = []
+    this.#openBytes = 0
+    this.#recordCount = 0
+    return batches
+  }
+}

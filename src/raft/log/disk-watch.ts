@@ -1,0 +1,87 @@
+import { atPatiently } from '../../runtime/pause.js'
+import type { Clock, Millis, Timer } from '../../runtime/ports.js'
+import type { DiskState } from '../machine/raft-events.js'
+import type { RaftLog } from './raft-log.js'
+
+export interface DiskLimits {
+  /** The disk is stalled while a wait for it is older than this. */
+  readonly stallMs: Millis
+  /** A node takes no more records or snapshot parts from the leader while this many bytes wait for their write. */
+  readonly unwrittenBytesMax: number
+}
+
+/**
+ * Tells the raft machine when the queued writes of the metadata log are stalled or have reached their limit. It counts
+ * only its own writes, because the directory may also hold partitions that fill its queue.
+ */
+export class DiskWatch {
+  readonly #log: RaftLog
+  readonly #clock: Clock
+  readonly #limits: DiskLimits
+  readonly #onChange: (state: DiskState) => void
+  /** The running waits for the disk, oldest first. */
+  readonly #waits = new Set<{ readonly since: Millis }>()
+  #state: DiskState = { isStalled: false, isFull: false }
+  #unwrittenBytes = 0
+  #isCounting = false
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(log: RaftLog, clock: Clock, limits: DiskLimits, onChange: (state: DiskState) => void) {
+    this.#log = log
+    this.#clock = clock
+    this.#limits = limits
+    this.#onChange = onChange
+  }
+
+  /** Times a wait for the disk. The caller handles its error. */
+  watch(work: Promise<void>): void {
+    if (this.#log.io.mode === 'inline') return
+    const wait = { since: this.#clock.now() }
+    this.#waits.add(wait)
+    if (this.#waits.size === 1) this.#update()
+    const end = (): void => {
+      this.#waits.delete(wait)
+      this.#update()
+    }
+    work.then(end, end)
+  }
+
+  /** Counts bytes that were appended to a file of the metadata log until they are written. */
+  noteAppend(bytes: number): void {
+    if (this.#log.isWritten) return
+    this.#unwrittenBytes += bytes
+    if (this.#unwrittenBytes >= this.#limits.unwrittenBytesMax) this.#update()
+    if (!this.#isCounting) this.#countDown()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #countDown(): void {
+    const bytes = this.#unwrittenBytes
+    this.#isCounting = bytes > 0 && !this.#isClosed
+    if (!this.#isCounting) return
+    const counted = (): void => {
+      this.#unwrittenBytes -= bytes
+      this.#countDown()
+    }
+    // A failed write takes the directory offline, which stops the node.
+    this.watch(this.#log.whenWritten().then(counted))
+  }
+
+  #update(): void {
+    if (this.#isClosed) return
+    const [oldest] = this.#waits
+    const stallsAt = oldest === undefined ? Infinity : oldest.since + this.#limits.stallMs
+    const isStalled = stallsAt <= this.#clock.now()
+    const isFull = this.#unwrittenBytes >= this.#limits.unwrittenBytesMax
+    this.#timer?.cancel()
+    this.#timer = isStalled || stallsAt === Infinity ? null : atPatiently(this.#clock, stallsAt, () => this.#update())
+    if (isStalled === this.#state.isStalled && isFull === this.#state.isFull) return
+    this.#state = { isStalled, isFull }
+    this.#onChange(this.#state)
+  }
+}

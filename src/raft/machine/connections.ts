@@ -1,0 +1,88 @@
+import type { Millis } from '../../runtime/ports.js'
+import type { OutboundCall } from './raft-calls.js'
+
+/** A request without a response so far. */
+export interface CallUnderWay {
+  readonly correlationId: number
+  readonly nodeId: number
+  readonly call: OutboundCall
+  /** When the request times out. */
+  readonly deadline: Millis
+}
+
+/**
+ * Allows one request per node at a time, and none during the retry backoff after a failure. A change of role forgets
+ * all requests, because their responses no longer matter.
+ */
+export class QuorumConnections {
+  readonly #requestTimeoutMs: Millis
+  readonly #retryBackoffMs: Millis
+  readonly #underWay = new Map<number, CallUnderWay>()
+  readonly #backoffUntil = new Map<number, Millis>()
+  #nextCorrelationId = 1
+
+  constructor(requestTimeoutMs: Millis, retryBackoffMs: Millis) {
+    this.#requestTimeoutMs = requestTimeoutMs
+    this.#retryBackoffMs = retryBackoffMs
+  }
+
+  /** When the node can be called; not after `now` if it can be called immediately. */
+  readyAt(nodeId: number): Millis {
+    const call = this.#underWay.get(nodeId)
+    return Math.max(call?.deadline ?? 0, this.#backoffUntil.get(nodeId) ?? 0)
+  }
+
+  /** Whether a request to the node is in flight and has not timed out. */
+  isBusy(nodeId: number, now: Millis): boolean {
+    const call = this.#underWay.get(nodeId)
+    return call !== undefined && call.deadline > now
+  }
+
+  get isAnyUnderWay(): boolean {
+    return this.#underWay.size > 0
+  }
+
+  /** Whether the last request to the node failed (until its backoff ends) or timed out. */
+  isFailing(nodeId: number, now: Millis): boolean {
+    const call = this.#underWay.get(nodeId)
+    if (call !== undefined && call.deadline <= now) return true
+    return (this.#backoffUntil.get(nodeId) ?? 0) > now
+  }
+
+  /** Registers a request and returns its correlation id. It replaces one that has timed out. */
+  begin(nodeId: number, call: OutboundCall, now: Millis): number {
+    const correlationId = this.#nextCorrelationId++
+    this.#underWay.set(nodeId, { correlationId, nodeId, call, deadline: now + this.#requestTimeoutMs })
+    this.#backoffUntil.delete(nodeId)
+    return correlationId
+  }
+
+  /** The request with this correlation id; undefined if it was forgotten. */
+  find(correlationId: number): CallUnderWay | undefined {
+    for (const call of this.#underWay.values()) if (call.correlationId === correlationId) return call
+    return undefined
+  }
+
+  /** The request is complete. If `ok` is false, the retry backoff begins. */
+  end(call: CallUnderWay, ok: boolean, now: Millis): void {
+    if (this.#underWay.get(call.nodeId) !== call) return
+    this.#underWay.delete(call.nodeId)
+    if (!ok) this.#backoffUntil.set(call.nodeId, now + this.#retryBackoffMs)
+  }
+
+  /** Treats a request without a response as failed. */
+  giveUp(nodeId: number, now: Millis): void {
+    const call = this.#underWay.get(nodeId)
+    if (call !== undefined) this.end(call, false, now)
+  }
+
+  /** Sets a backoff that is longer than the usual one. */
+  backOff(nodeId: number, until: Millis): void {
+    this.#backoffUntil.set(nodeId, until)
+  }
+
+  /** Forgets all requests. Backoffs stay. */
+  reset(): void {
+    this.#underWay.clear()
+  }
+}

@@ -1,0 +1,95 @@
+/** Counting votes, and the rules for granting one (KIP-595, KIP-996). */
+
+import { hasDirectory, type ReplicaKey, sameReplica, type VoterSet } from '../../metadata/voters.js'
+import type { ElectionState } from './log-queries.js'
+
+/** One election. Each voter counts once; a majority decides. */
+export class Election {
+  readonly #votes = new Map<number, 'granted' | 'rejected' | null>()
+
+  /** `localId` votes for itself. */
+  constructor(voters: VoterSet, localId: number) {
+    for (const voter of voters) this.#votes.set(voter.key.id, null)
+    this.record(localId, true)
+  }
+
+  /** Records a vote. Nodes that are not voters are ignored. */
+  record(voterId: number, granted: boolean): void {
+    if (this.#votes.has(voterId)) this.#votes.set(voterId, granted ? 'granted' : 'rejected')
+  }
+
+  get isWon(): boolean {
+    return this.#count('granted') >= this.#majority
+  }
+
+  /** Even with all missing votes there would be no majority. */
+  get isLost(): boolean {
+    return this.#count('granted') + this.#count(null) < this.#majority
+  }
+
+  /** Voters that have not responded. */
+  get missing(): readonly number[] {
+    return this.#ids(null)
+  }
+
+  /** Voters that granted their vote, in ascending order. */
+  get granting(): readonly number[] {
+    return this.#ids('granted')
+  }
+
+  get #majority(): number {
+    return Math.floor(this.#votes.size / 2) + 1
+  }
+
+  #count(vote: 'granted' | 'rejected' | null): number {
+    return this.#ids(vote).length
+  }
+
+  #ids(wanted: 'granted' | 'rejected' | null): number[] {
+    const ids: number[] = []
+    for (const [id, vote] of this.#votes) if (vote === wanted) ids.push(id)
+    return ids
+  }
+}
+
+/** A request for a vote. */
+export interface VoteQuestion {
+  readonly preVote: boolean
+  readonly candidate: ReplicaKey
+  /** The candidate's log is at least as complete as this node's log. */
+  readonly isUpToDate: boolean
+}
+
+/** The parts of a role that matter for votes. */
+export interface VotingRole {
+  readonly name: 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned'
+  /** -1 if unknown. */
+  readonly leaderId: number
+  /** The replica that got this node's vote in this epoch. */
+  readonly voted: ReplicaKey | null
+  /** Whether a follower has fetched from its leader successfully. */
+  readonly hasFetched: boolean
+}
+
+/** Whether a node grants its vote. It is already in the epoch of the request. */
+export function mayGrantVote(role: VotingRole, question: VoteQuestion): boolean {
+  if (role.name === 'leader') return false
+  if (question.preVote) {
+    if (role.name === 'follower' && role.hasFetched) return false
+    return question.isUpToDate
+  }
+  if (role.name !== 'unattached' && role.name !== 'prospective') return false
+  if (role.voted !== null) {
+    return (
+      role.voted.id === question.candidate.id &&
+      (!hasDirectory(role.voted) || sameReplica(role.voted, question.candidate))
+    )
+  }
+  return role.leaderId === -1 && question.isUpToDate
+}
+
+/** Whether both states give the same quorum-state file. */
+export function sameElection(a: ElectionState, b: ElectionState): boolean {
+  const sameVote = a.voted === null ? b.voted === null : b.voted !== null && sameReplica(a.voted, b.voted)
+  return a.epoch === b.epoch && a.leaderId === b.leaderId && sameVote
+}

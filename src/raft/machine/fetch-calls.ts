@@ -1,0 +1,307 @@
+/** Fetch and FetchSnapshot: how followers copy records and snapshots from the leader. */
+import { ErrorCode } from '#protocol/errors.js'
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import { replicaKey, sameReplica } from '../../metadata/voters.js'
+import type { Ticket } from '../../runtime/machine.js'
+import type { RaftCore } from './core.js'
+import type { EpochEndOffset } from './log-queries.js'
+import type {
+  FetchCall,
+  FetchedBatch,
+  FetchedResult,
+  FetchedSnapshotResult,
+  FetchResult,
+  FetchSnapshotCall,
+  FetchSnapshotResult,
+} from './raft-calls.js'
+import type { Follower, Leader } from './roles.js'
+
+/** The snapshot written by `format`. It is never sent to other nodes. */
+const bootstrapSnapshotId: SnapshotId = { endOffset: 0, epoch: 0 }
+
+/** Limits of waiting fetches, in total and per replica. */
+const parkedFetchesMax = 1000
+const parkedFetchesOfReplicaMax = 4
+
+// Leader
+
+/** Answers a fetch. Returns null if nothing is new: then the fetch waits. */
+export function handleFetch(core: RaftCore, ticket: Ticket, call: FetchCall): FetchResult | null {
+  const isMalformed =
+    call.waitMsMax < 0 || call.fetchOffset < 0 || call.lastFetchedEpoch < 0 || call.lastFetchedEpoch > call.epoch
+  if (isMalformed) return core.fetchError(ErrorCode.INVALID_REQUEST)
+  const response = completeFetch(core, call, true)
+  const { role } = core
+  const isNews =
+    response.error !== ErrorCode.NONE ||
+    response.read !== null ||
+    response.diverging !== null ||
+    response.snapshotId !== null ||
+    call.highWatermark < response.highWatermark
+  if (isNews || call.waitMsMax === 0 || role.name !== 'leader') return response
+  park(core, role, ticket, call)
+  return null
+}
+
+/** Builds the response from the current log. A new valid fetch also shows how far the replica's log goes. */
+function completeFetch(core: RaftCore, call: FetchCall, isArrival: boolean): FetchResult {
+  const error = core.leaderOnly(call.epoch)
+  const role = core.role
+  if (error !== ErrorCode.NONE || role.name !== 'leader') return core.fetchError(error)
+  const { diverging, snapshotId } = validate(core, call.fetchOffset, call.lastFetchedEpoch)
+  const isValid = diverging === null && snapshotId === null
+  if (isArrival && isValid && call.replica.id >= 0 && call.replica.id !== core.local.id) {
+    role.progress.recordFetch(call.replica, call.fetchOffset, core.endOffset, core.now)
+    advanceLeader(core, role)
+  }
+  const hasRecords = isValid && call.fetchOffset < core.endOffset
+  return {
+    api: 'fetch',
+    ...core.hint(ErrorCode.NONE),
+    highWatermark: role.progress.highWatermark,
+    logStartOffset: core.log.startOffset,
+    diverging,
+    snapshotId,
+    read: hasRecords
+      ? { offset: call.fetchOffset, bytesMax: Math.min(call.bytesMax, core.config.fetchBytesMax) }
+      : null,
+  }
+}
+
+/**
+ * Checks whether a log that ends at `offset` with `epoch` matches this log up to there. If not, returns where the logs
+ * diverge, or the snapshot to fetch instead.
+ */
+function validate(
+  core: RaftCore,
+  offset: number,
+  epoch: number,
+): { readonly diverging: EpochEndOffset | null; readonly snapshotId: SnapshotId | null } {
+  const { earliestSnapshot, latestSnapshot, startOffset } = core.log
+  // A follower with an empty log catches up faster with a snapshot, even if the log is complete.
+  if (offset === 0 && latestSnapshot !== null && latestSnapshot.endOffset > bootstrapSnapshotId.endOffset) {
+    return { diverging: null, snapshotId: latestSnapshot }
+  }
+  if (startOffset === 0 && offset === 0) return { diverging: null, snapshotId: null }
+  if (earliestSnapshot !== null) {
+    const isBefore = offset < startOffset || epoch < earliestSnapshot.epoch
+    if (isBefore || (offset === startOffset && epoch !== earliestSnapshot.epoch)) {
+      return { diverging: null, snapshotId: latestSnapshot }
+    }
+  }
+  const end = core.positions.endOffsetForEpoch(epoch)
+  return { diverging: end.epoch !== epoch || end.endOffset < offset ? end : null, snapshotId: null }
+}
+
+function park(core: RaftCore, leader: Leader, ticket: Ticket, call: FetchCall): void {
+  // A new fetch often means that the replica gave up its earlier one. Allow several, so that two nodes with the same id
+  // do not keep cancelling each other's fetches.
+  const own = [...leader.parked.values()].filter(parked => sameReplica(parked.call.replica, call.replica))
+  if (call.replica.id >= 0 && own.length >= parkedFetchesOfReplicaMax) unpark(core, leader, own[0]!.ticket)
+  if (leader.parked.size >= parkedFetchesMax) unpark(core, leader, leader.parked.keys().next().value!)
+  leader.parked.set(ticket, { ticket, call, deadline: core.now + call.waitMsMax })
+}
+
+function unpark(core: RaftCore, leader: Leader, ticket: Ticket): void {
+  const parked = leader.parked.get(ticket)
+  if (parked === undefined) return
+  leader.parked.delete(ticket)
+  core.response(ticket, completeFetch(core, parked.call, false))
+}
+
+/** Answers the waiting fetches that have new data or have timed out. */
+export function serveParked(core: RaftCore): void {
+  const role = core.role
+  if (role.name !== 'leader') return
+  for (const { ticket, call, deadline } of [...role.parked.values()]) {
+    const isNews = core.endOffset > call.fetchOffset || role.progress.highWatermark > call.highWatermark
+    if (isNews || deadline <= core.now) unpark(core, role, ticket)
+  }
+}
+
+/** Raises the high watermark if a majority has more records. */
+export function advanceLeader(core: RaftCore, leader: Leader): void {
+  if (leader.progress.advance()) core.positions.raiseHighWatermark(leader.progress.highWatermark)
+}
+
+export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): FetchSnapshotResult {
+  const { id, position } = call
+  const respond = (error: ErrorCode, size = 0, bytesMax = 0): FetchSnapshotResult => ({
+    api: 'fetchSnapshot',
+    ...core.hint(error),
+    id,
+    size,
+    position,
+    bytesMax,
+  })
+
+  const error = core.leaderOnly(call.epoch)
+  const role = core.role
+  if (error !== ErrorCode.NONE || role.name !== 'leader') return respond(error)
+  const isBootstrap = call.id.endOffset === 0 && call.id.epoch === 0
+  const size = isBootstrap ? null : core.log.snapshotSize(call.id)
+  if (size === null) return respond(ErrorCode.SNAPSHOT_NOT_FOUND)
+  if (call.position < 0 || call.position >= size) return respond(ErrorCode.POSITION_OUT_OF_RANGE)
+  if (call.replica.id >= 0) role.progress.recordContact(call.replica, core.now)
+  const bytesMax = Math.min(call.bytesMax, core.config.fetchSnapshotBytesMax, size - position)
+  return respond(ErrorCode.NONE, size, Math.max(1, bytesMax))
+}
+
+// Follower
+
+/** The next request to the leader: a fetch, or a part of a snapshot. */
+export function nextFetch(
+  core: RaftCore,
+  follower: Follower | null,
+  isAnonymous = core.isAnonymous,
+): FetchCall | FetchSnapshotCall {
+  const { config, epoch } = core
+  const replica = isAnonymous ? replicaKey(-1) : core.local
+  if (follower !== null && follower.snapshot !== null) {
+    const { id, position } = follower.snapshot
+    return { api: 'fetchSnapshot', replica, epoch, id, position, bytesMax: config.fetchSnapshotBytesMax }
+  }
+  return {
+    api: 'fetch',
+    replica,
+    epoch,
+    fetchOffset: core.endOffset,
+    lastFetchedEpoch: core.lastEpoch,
+    highWatermark: core.highWatermark,
+    waitMsMax: isAnonymous ? 0 : config.fetchWaitMsMax,
+    bytesMax: config.fetchBytesMax,
+  }
+}
+
+/**
+ * Processes a fetch response. Returns whether it was useful; if not, the follower waits before it asks the leader
+ * again.
+ */
+export function handleFetchResponse(core: RaftCore, call: FetchCall, response: FetchedResult): boolean {
+  const follower = core.role
+  if (response.error !== ErrorCode.NONE || follower.name !== 'follower' || response.leaderId !== follower.leaderId)
+    return false
+  core.correctLeaderEndpoints(follower, response.leaderEndpoints)
+  if (follower.snapshot !== null) {
+    // This is the response to an earlier fetch, which was sent while the leader was unknown or did not respond. It only
+    // shows that the leader is alive.
+    noteSuccess(core, follower)
+    return true
+  }
+  // Ignore the response if the log has changed since the request.
+  if (call.fetchOffset !== core.endOffset || call.lastFetchedEpoch !== core.lastEpoch) return false
+  if (response.diverging !== null) truncateTo(core, response.diverging)
+  else if (response.snapshotId !== null) {
+    const id = response.snapshotId
+    if (id.epoch < 0 || id.endOffset < 0 || id.endOffset < core.highWatermark) {
+      core.warn(`leader ${follower.leaderId} sent an invalid snapshot id ${id.endOffset}-${id.epoch}`)
+      return false
+    }
+    follower.snapshot = { id, position: 0, size: -1 }
+  } else {
+    // A stalled voter takes only committed records. So its log stops growing when the quorum needs it, its syncs catch
+    // up however slow they are, and it acknowledges records again.
+    const isCommitted = (batch: FetchedBatch): boolean => batch.lastOffset < response.highWatermark
+    const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
+    if (!appendFetched(core, follower, { ...response, batches })) return false
+    follower.leaderHighWatermark = Math.max(follower.leaderHighWatermark, response.highWatermark)
+    advanceFollower(core)
+  }
+  noteSuccess(core, follower)
+  return true
+}
+
+/**
+ * Truncates the log to the last offset at which it may match the leader's log:
+ *
+ *   own {epoch 1: 0..20}{epoch 2: 20..35}, leader's end of epoch 2 is 30 -> 30
+ *   own {epoch 1: 0..20}{epoch 3: 20..35}, leader's end of epoch 2 is 30 -> 20
+ */
+function truncateTo(core: RaftCore, leaderEnd: EpochEndOffset): void {
+  const own = core.positions.endOffsetForEpoch(leaderEnd.epoch)
+  core.truncate(own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset)
+}
+
+function appendFetched(core: RaftCore, follower: Follower, response: FetchedResult): boolean {
+  let endOffset = core.endOffset
+  let lastEpoch = core.lastEpoch
+  const taken: FetchedBatch[] = []
+  for (const batch of response.batches) {
+    // A batch of a later epoch may only come from the leader of that epoch.
+    if (batch.epoch > core.epoch) break
+    if (batch.baseOffset !== endOffset || batch.epoch < lastEpoch || batch.lastOffset < batch.baseOffset) {
+      core.warn(
+        `leader ${follower.leaderId} sent a batch at offset ${batch.baseOffset}, epoch ${batch.epoch}; expected offset ${endOffset}`,
+      )
+      return false
+    }
+    endOffset = batch.lastOffset + 1
+    lastEpoch = batch.epoch
+    taken.push(batch)
+  }
+  if (taken.length === 0) return response.batches.length === 0
+  core.emit({ type: 'appendFetched', handle: response.handle, batchCount: taken.length, endOffset })
+  for (const batch of taken) for (const change of batch.changes) core.history.add(change)
+  core.positions.extend(endOffset, lastEpoch)
+  return true
+}
+
+/**
+ * The follower's high watermark: that of the leader, limited to the records that are on this node's disk. With a
+ * stalled disk it also covers those in memory. They are committed, so the node gets them again after a crash.
+ */
+export function advanceFollower(core: RaftCore): void {
+  const role = core.role
+  if (role.name !== 'follower') return
+  const held = core.disk.isStalled ? core.endOffset : core.syncedOffset
+  core.positions.raiseHighWatermark(Math.min(role.leaderHighWatermark, held))
+}
+
+export function handleFetchSnapshotResponse(
+  core: RaftCore,
+  call: FetchSnapshotCall,
+  response: FetchedSnapshotResult,
+): boolean {
+  const follower = core.role
+  if (follower.name !== 'follower' || follower.snapshot === null) return false
+  const { snapshot } = follower
+  const isOther = snapshot.id.endOffset !== response.id.endOffset || snapshot.id.epoch !== response.id.epoch
+  if (response.error === ErrorCode.SNAPSHOT_NOT_FOUND || response.error === ErrorCode.POSITION_OUT_OF_RANGE) {
+    // The leader has a newer snapshot. The next fetch will name it.
+    follower.snapshot = null
+    noteSuccess(core, follower)
+    return true
+  }
+  if (response.error !== ErrorCode.NONE) return false
+  const isWrong = isOther || response.position !== snapshot.position || call.position !== snapshot.position
+  const isOversized =
+    response.byteCount === 0 ||
+    response.position + response.byteCount > response.size ||
+    (snapshot.size !== -1 && snapshot.size !== response.size)
+  if (isWrong || isOversized) {
+    core.warn(
+      `leader ${follower.leaderId} sent an invalid part of snapshot ${snapshot.id.endOffset} at position ${snapshot.position}`,
+    )
+    follower.snapshot = null
+    return false
+  }
+  core.emit({ type: 'writeSnapshot', id: snapshot.id, position: snapshot.position, handle: response.handle })
+  snapshot.position += response.byteCount
+  snapshot.size = response.size
+  if (snapshot.position === snapshot.size) core.emit({ type: 'installSnapshot', id: snapshot.id })
+  noteSuccess(core, follower)
+  return true
+}
+
+/** The snapshot was installed or rejected. */
+export function endSnapshot(core: RaftCore, id: SnapshotId): void {
+  const role = core.role
+  if (role.name === 'follower' && role.snapshot !== null && role.snapshot.id.endOffset === id.endOffset) {
+    role.snapshot = null
+  }
+}
+
+function noteSuccess(core: RaftCore, follower: Follower): void {
+  follower.hasFetched = true
+  follower.fetchDeadline = core.now + core.config.fetchTimeoutMs
+}

@@ -1,0 +1,41 @@
+/** Checks for role changes. A violation is a bug, and the process must stop. */
+import { strict as assert } from 'node:assert'
+import type { RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
+import type { Prospective, Role, Unattached } from './roles.js'
+
+/** A node's own view of its epoch. */
+interface Known {
+  readonly config: { readonly nodeId: number }
+  readonly epoch: number
+  /** -1 if unknown. */
+  readonly leaderId: number
+}
+
+export function expectRising(known: Known, epoch: number): void {
+  assert(epoch >= known.epoch, `epochs never decrease: ${known.epoch} -> ${epoch}`)
+}
+
+/** Call before a node follows `leaderId` in `epoch`. */
+export function expectOneLeader(
+  known: Known,
+  epoch: number,
+  leaderId: number,
+  endpoints: readonly RaftEndpoint[],
+): void {
+  expectRising(known, epoch)
+  assert(leaderId !== known.config.nodeId && endpoints.length > 0)
+  const isOther = epoch === known.epoch && known.leaderId !== -1 && known.leaderId !== leaderId
+  assert(!isOther, `one leader per epoch: ${known.leaderId} leads epoch ${epoch}, not ${leaderId}`)
+}
+
+/** Call before a node votes for `candidate`. */
+export function expectOneVote(
+  role: Role,
+  epoch: number,
+  candidate: ReplicaKey,
+): asserts role is Unattached | Prospective {
+  assert(role.name === 'unattached' || role.name === 'prospective', `a ${role.name} cannot vote`)
+  const { voted } = role
+  const isOther = voted !== null && voted.id !== candidate.id
+  assert(!isOther, `one vote per epoch: that of epoch ${epoch} is for ${voted?.id}, not for ${candidate.id}`)
+}

@@ -1,0 +1,43 @@
+/** What the raft machine reads from disk: the state at startup, and queries to the log and its snapshots. */
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import type { QuorumChange, ReplicaKey } from '../../metadata/voters.js'
+
+/** The content of the file `quorum-state`. */
+export interface ElectionState {
+  readonly epoch: number
+  /** -1 if unknown. */
+  readonly leaderId: number
+  /** The replica that got this node's vote in the epoch. */
+  readonly voted: ReplicaKey | null
+}
+
+/** An epoch and its end offset. */
+export interface EpochEndOffset {
+  readonly epoch: number
+  readonly endOffset: number
+}
+
+/** Queries to the log. The machine expects results that include all effects of its earlier steps. */
+export interface LogQueries {
+  readonly startOffset: number
+  /** The newest and the oldest snapshot on disk. */
+  readonly latestSnapshot: SnapshotId | null
+  readonly earliestSnapshot: SnapshotId | null
+  /** The end offset of the largest epoch that is not above `epoch`; null if there is none. */
+  endOffsetOf(epoch: number): EpochEndOffset | null
+  /** The epoch of the record at `offset`; -1 if unknown. */
+  epochOf(offset: number): number
+  /** The size of a snapshot in bytes; null if it does not exist. */
+  snapshotSize(id: SnapshotId): number | null
+}
+
+/** The state on disk at startup. */
+export interface RaftStart {
+  /** null if there is no file `quorum-state`. */
+  readonly election: ElectionState | null
+  readonly endOffset: number
+  /** The epoch of the last record, or of the snapshot before an empty log; 0 if there is neither. */
+  readonly lastEpoch: number
+  /** Control records of the newest snapshot and of the log after it, in order. */
+  readonly changes: readonly QuorumChange[]
+}

@@ -1,0 +1,244 @@
+/** Expired timers and requests that can be sent now, for each role. */
+
+import { type Address, addressOn, endpointsOf, findVoter, sameAddress } from '../../metadata/voters.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { RaftCore } from './core.js'
+import { nextFetch, serveParked } from './fetch-calls.js'
+import type { Follower, Leader, Resigned } from './roles.js'
+import { ownVoterCall, settleChange } from './voter-calls.js'
+
+/** Limits the role changes in one step. One change can cause another, but never this many. */
+const changesMax = 20
+
+/** Does everything that is due, and returns the next deadline. */
+export function poll(core: RaftCore): Millis {
+  for (let changes = 0; changes < changesMax; changes++) {
+    const { role, epoch } = core
+    const deadline = pollRole(core)
+    if (core.role === role && core.epoch === epoch) return deadline
+  }
+  throw new Error(`too many role changes in one step: ${core.role.name} in epoch ${core.epoch}`)
+}
+
+function pollRole(core: RaftCore): Millis {
+  if (core.isShutDown) return Infinity
+  const { role } = core
+  const isStopping = core.shutdownDeadline !== null
+  switch (role.name) {
+    case 'leader':
+      return pollLeader(core, role)
+    case 'resigned':
+      return pollResigned(core, role)
+    case 'follower':
+      return isStopping ? finishShutdown(core) : pollFollower(core, role)
+    case 'candidate':
+    case 'prospective': {
+      if (isStopping) return finishShutdown(core)
+      if (!core.mayLead) {
+        core.becomeUnattached(core.epoch, core.leaderId)
+      } else if (role.electionDeadline <= core.now) {
+        if (role.name === 'candidate') core.becomeProspective()
+        else core.loseProspective(role)
+      } else if (!role.election.isLost) {
+        return Math.min(role.electionDeadline, sendVotes(core, role.election.missing, role.name === 'prospective'))
+      }
+      return role.electionDeadline
+    }
+    case 'unattached': {
+      if (isStopping) return finishShutdown(core)
+      if (core.mayLead && role.electionDeadline <= core.now) {
+        core.becomeProspective()
+        return Infinity
+      }
+      // After a vote, wait: the winner sends BeginQuorumEpoch.
+      const isWaiting = role.voted !== null && role.leaderId === -1 && core.mayLead
+      const next = isWaiting ? Infinity : fetchFromAnybody(core)
+      return core.mayLead ? Math.min(role.electionDeadline, next) : next
+    }
+  }
+}
+
+function finishShutdown(core: RaftCore): Millis {
+  core.isShutDown = true
+  core.emit({ type: 'shutdownReady' })
+  return Infinity
+}
+
+function pollLeader(core: RaftCore, leader: Leader): Millis {
+  const { progress } = leader
+  const mustResign = settleChange(core, leader) || progress.checkQuorumDeadline <= core.now
+  if (mustResign || core.shutdownDeadline !== null) {
+    core.becomeResigned()
+    return Infinity
+  }
+  serveParked(core)
+  for (const voter of progress.votersToNotify(core.now)) {
+    const { epoch, config } = core
+    const sent = core.call(voter.key.id, core.addressOf(voter.endpoints), {
+      api: 'beginQuorumEpoch',
+      voter: voter.key,
+      leaderId: config.nodeId,
+      epoch,
+      leaderEndpoints: config.localEndpoints,
+    })
+    if (sent) progress.notified(voter.key.id, core.now)
+  }
+  let next = Math.min(progress.checkQuorumDeadline, leader.pending?.deadline ?? Infinity)
+  for (const parked of leader.parked.values()) next = Math.min(next, parked.deadline)
+  for (const voter of progress.votersToNotify(core.now)) next = Math.min(next, retryAt(core, voter.key.id))
+  return Math.min(next, progress.nextNotificationAfter(core.now))
+}
+
+/** When a node that is busy or in backoff can be called again. */
+function retryAt(core: RaftCore, nodeId: number): Millis {
+  const at = core.connections.readyAt(nodeId)
+  // The node is ready but was not called, so it has no address on our listener. Only a voter change can fix that.
+  return at > core.now ? at : Infinity
+}
+
+function pollResigned(core: RaftCore, role: Resigned): Millis {
+  const { config, epoch, history } = core
+  const isStopping = core.shutdownDeadline !== null
+  if (isStopping && (role.unacknowledged.size === 0 || core.shutdownDeadline! <= core.now)) return finishShutdown(core)
+  if (!isStopping && core.isOnlyVoter) {
+    core.becomeCandidate()
+    return Infinity
+  }
+  // Other nodes do not tell a removed voter who wins the election, so it must ask.
+  const isOut = config.quickElections && !core.mayLead && role.unacknowledged.size === 0
+  if (!isStopping && (isOut || role.electionDeadline <= core.now)) {
+    core.becomeUnattached(epoch + 1)
+    return Infinity
+  }
+  let next = isStopping ? core.shutdownDeadline! : role.electionDeadline
+  for (const id of role.unacknowledged) {
+    core.call(id, core.addressOf(endpointsOf(history.voters, id)), {
+      api: 'endQuorumEpoch',
+      leaderId: config.nodeId,
+      epoch,
+      preferredCandidates: role.preferredCandidates,
+      leaderEndpoints: config.localEndpoints,
+    })
+    next = Math.min(next, retryAt(core, id))
+  }
+  return next
+}
+
+/**
+ * Requests votes only when the log is synced. Voters grant the same candidate their vote again after its restart, so it
+ * must not lose records in a power failure.
+ */
+function sendVotes(core: RaftCore, missing: readonly number[], preVote: boolean): Millis {
+  let next = Infinity
+  if (core.syncedOffset < core.endOffset) return next
+  for (const id of missing) {
+    const voter = findVoter(core.history.voters, id)
+    if (voter === undefined) continue
+    core.call(id, core.addressOf(voter.endpoints), {
+      api: 'vote',
+      voter: voter.key,
+      candidate: core.local,
+      epoch: core.epoch,
+      lastEpoch: core.lastEpoch,
+      lastOffset: core.endOffset,
+      preVote,
+    })
+    next = Math.min(next, retryAt(core, id))
+  }
+  return next
+}
+
+function pollFollower(core: RaftCore, follower: Follower): Millis {
+  if (core.mayLead && follower.fetchDeadline <= core.now) {
+    core.becomeProspective()
+    if (core.role.name === 'prospective' && !follower.leaderHasResigned) askBootstrapServers(core)
+    return Infinity
+  }
+  // Fetch only when the previous records are on disk: the next fetch tells the leader that they are.
+  const isUnsynced = core.syncedOffset < core.endOffset && !core.isAnonymous
+  if (isUnsynced || core.disk.isFull) return core.mayLead ? follower.fetchDeadline : Infinity
+  // A complete snapshot is being installed.
+  if (follower.snapshot !== null && follower.snapshot.position === follower.snapshot.size) return Infinity
+  const { leaderId } = follower
+  const address = core.addressOf(follower.leaderEndpoints)
+  if (!core.mayLead && (follower.fetchDeadline <= core.now || core.connections.isFailing(leaderId, core.now))) {
+    // The leader does not respond. Ask other nodes, which may know a newer leader.
+    core.connections.giveUp(leaderId, core.now)
+    return fetchFromAnybody(core)
+  }
+  if (core.isAnonymous) {
+    const next = fetchAnonymously(core, follower, address)
+    return core.mayLead ? Math.min(next, follower.fetchDeadline) : next
+  }
+  if (follower.updateVoterDeadline <= core.now && core.connections.readyAt(leaderId) <= core.now) {
+    follower.updateVoterDeadline = core.now + 2 * core.config.fetchTimeoutMs
+    const call = ownVoterCall(core, follower.hasUpdatedLeader)
+    if (call !== null) core.call(leaderId, address, call)
+  }
+  core.call(leaderId, address, nextFetch(core, follower))
+  // If UpdateRaftVoter is due but the leader is busy, it is sent after the pending response.
+  const updateAt = follower.updateVoterDeadline > core.now ? follower.updateVoterDeadline : Infinity
+  const next = Math.min(retryAt(core, leaderId), updateAt)
+  return core.mayLead ? Math.min(next, follower.fetchDeadline) : next
+}
+
+/**
+ * Polls the leader, and returns when to do it again. A fetch that waits at the leader would delay the first
+ * acknowledgement after the disk has recovered.
+ */
+function fetchAnonymously(core: RaftCore, follower: Follower, address: Address | null): Millis {
+  if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt
+  if (core.call(follower.leaderId, address, nextFetch(core, follower))) {
+    follower.anonymousFetchAt = core.now + core.config.fetchWaitMsMax / 5
+    return follower.anonymousFetchAt
+  }
+  return retryAt(core, follower.leaderId)
+}
+
+/** The other voters, and with negative ids the bootstrap servers at further addresses. */
+function knownPlaces(core: RaftCore) {
+  const { config, history } = core
+  const places: { readonly nodeId: number; readonly address: Address }[] = []
+  for (const voter of history.voters) {
+    const address = addressOn(voter.endpoints, config.listenerName)
+    if (address !== null && voter.key.id !== config.nodeId) places.push({ nodeId: voter.key.id, address })
+  }
+  for (const [index, address] of config.bootstrapServers.entries()) {
+    const isSame = (other: Address): boolean => sameAddress(other, address)
+    const isKnown = config.localEndpoints.some(isSame) || places.some(place => isSame(place.address))
+    if (!isKnown) places.push({ nodeId: -2 - index, address })
+  }
+  return places
+}
+
+/**
+ * Asks the bootstrap servers for the leader during a pre-vote, because all voters in this node's log may have left the
+ * quorum. The fetch is anonymous: the leader must not count this node as a follower.
+ */
+function askBootstrapServers(core: RaftCore): void {
+  if (core.disk.isFull) return
+  for (const { nodeId, address } of knownPlaces(core)) {
+    if (nodeId < 0) core.call(nodeId, address, nextFetch(core, null, true))
+  }
+}
+
+/**
+ * Asks a voter or bootstrap server for the leader; the voters in the log may be outdated. Returns when to ask again.
+ */
+function fetchFromAnybody(core: RaftCore): Millis {
+  if (core.disk.isFull) return Infinity
+  const { connections } = core
+  const places = knownPlaces(core)
+  const leader = core.addressOf(core.leaderEndpoints)
+  if (leader !== null && !places.some(place => place.nodeId === core.leaderId)) {
+    places.push({ nodeId: core.leaderId, address: leader })
+  }
+  // Ask one node at a time. A late response is still useful.
+  const busy = places.filter(place => connections.isBusy(place.nodeId, core.now))
+  if (busy.length > 0) return Math.min(...busy.map(place => connections.readyAt(place.nodeId)))
+  const ready = places.filter(place => connections.readyAt(place.nodeId) <= core.now)
+  if (ready.length === 0) return Math.min(Infinity, ...places.map(place => connections.readyAt(place.nodeId)))
+  const { nodeId, address } = ready[core.random(ready.length)]!
+  core.call(nodeId, address, nextFetch(core, null))
+  return connections.readyAt(nodeId)
+}

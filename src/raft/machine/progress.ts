@@ -1,0 +1,257 @@
+import {
+  describeReplica,
+  hasDirectory,
+  matchesVoter,
+  type RaftEndpoint,
+  type ReplicaKey,
+  type VoterSet,
+} from '../../metadata/voters.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { ReplicaView } from './raft-calls.js'
+
+/** Observers that have not fetched for this long are forgotten. */
+const observerTimeoutMs = 300_000
+/** Maximum number of observers to track. The one with the oldest fetch is dropped. */
+const observersMax = 10_000
+/** The leader resigns if no majority has fetched within this many fetch timeouts. */
+const checkQuorumFactor = 1.5
+
+interface Replica {
+  key: ReplicaKey
+  endpoints: readonly RaftEndpoint[]
+  /** Everything below this offset is on the replica's disk; -1 if unknown. */
+  endOffset: number
+  lastFetchTime: Millis
+  /** The directory id in the last fetch; null if that had none. */
+  fetchingDirectoryId: string | null
+  /** The leader's log end offset at the replica's last fetch. */
+  leaderEndAtFetch: number
+  lastCaughtUpTime: Millis
+  /** When to send the next BeginQuorumEpoch. */
+  beginDueAt: Millis
+}
+
+/**
+ * What a leader knows about the replicas in its epoch: their log end offsets, the high watermark, and whether a
+ * majority still follows.
+ *
+ *   voters 1 (leader) 2 3, ends {1:50}{2:40}{3:30}, sorted 50 40 30, index floor(3 / 2) -> 40
+ *
+ * The high watermark must be after the start of the leader's epoch. Records of earlier epochs alone may still be
+ * replaced by another leader, even if a majority has them.
+ */
+export class LeaderProgress {
+  readonly #local: ReplicaKey
+  readonly #epochStartOffset: number
+  readonly #fetchTimeoutMs: Millis
+  #voters = new Map<number, Replica>()
+  readonly #observers = new Map<string, Replica>()
+  readonly #fetchedVoters = new Set<number>()
+  #checkQuorumDeadline: Millis
+  #localEndOffset = -1
+  #highWatermark = -1
+  /** The leader's own disk is stalled, so only the other voters can commit records. */
+  isStalled = false
+
+  constructor(local: ReplicaKey, voters: VoterSet, epochStartOffset: number, fetchTimeoutMs: Millis, now: Millis) {
+    this.#local = local
+    this.#epochStartOffset = epochStartOffset
+    this.#fetchTimeoutMs = fetchTimeoutMs
+    this.#checkQuorumDeadline = now + fetchTimeoutMs * checkQuorumFactor
+    this.setVoters(voters, now)
+  }
+
+  /** -1 until a record of this epoch is committed. */
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+
+  /** When the leader must resign without a majority of followers; Infinity if it is the only voter. */
+  get checkQuorumDeadline(): Millis {
+    return this.#voters.size === 1 && this.#isVoter(this.#local) ? Infinity : this.#checkQuorumDeadline
+  }
+
+  /** Applies a new voter set, as soon as its record is appended. */
+  setVoters(voters: VoterSet, now: Millis): void {
+    const old = this.#voters
+    // While the leader was the only voter, it did not track fetches.
+    if (this.checkQuorumDeadline === Infinity)
+      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
+    this.#voters = new Map()
+    for (const voter of voters) {
+      const known = old.get(voter.key.id)
+      let replica = known !== undefined && matchesVoter(known.key, voter.key) ? known : undefined
+      if (replica !== undefined) old.delete(voter.key.id)
+      const observerKey = describeReplica(voter.key)
+      replica ??= this.#observers.get(observerKey)
+      this.#observers.delete(observerKey)
+      replica ??= newReplica(voter.key, now)
+      replica.key = voter.key
+      replica.endpoints = voter.endpoints
+      if (matchesVoter(voter.key, this.#local)) replica.endOffset = this.#localEndOffset
+      this.#voters.set(voter.key.id, replica)
+    }
+    for (const replica of old.values()) {
+      this.#fetchedVoters.delete(replica.key.id)
+      replica.endpoints = []
+      if (!matchesVoter(replica.key, this.#local)) this.#observers.set(describeReplica(replica.key), replica)
+    }
+  }
+
+  /** The leader's own log is on disk up to this offset. */
+  setLocalEndOffset(endOffset: number): void {
+    this.#localEndOffset = endOffset
+    const replica = this.#voters.get(this.#local.id)
+    if (replica !== undefined && matchesVoter(replica.key, this.#local)) replica.endOffset = endOffset
+  }
+
+  /** A replica fetches from `fetchOffset`, so it has everything below. `leaderEnd` is the leader's log end offset. */
+  recordFetch(key: ReplicaKey, fetchOffset: number, leaderEnd: number, now: Millis): void {
+    const replica = this.#replicaOf(key, now)
+    if (this.#isDuplicate(replica, key, now)) return
+    replica.fetchingDirectoryId = hasDirectory(key) ? key.directoryId : null
+    if (fetchOffset >= leaderEnd) {
+      replica.lastCaughtUpTime = Math.max(replica.lastCaughtUpTime, now)
+    } else if (replica.leaderEndAtFetch > 0 && fetchOffset >= replica.leaderEndAtFetch) {
+      replica.lastCaughtUpTime = Math.max(replica.lastCaughtUpTime, replica.lastFetchTime)
+    }
+    replica.leaderEndAtFetch = leaderEnd
+    replica.lastFetchTime = Math.max(replica.lastFetchTime, now)
+    replica.endOffset = fetchOffset
+    this.recordContact(key, now)
+  }
+
+  /** A fetch of records or of a snapshot shows that the replica is alive and accepts this leader. */
+  recordContact(key: ReplicaKey, now: Millis): void {
+    const replica = this.#voters.get(key.id)
+    if (replica === undefined || !matchesVoter(replica.key, key) || this.#isDuplicate(replica, key, now)) return
+    replica.beginDueAt = now + this.#fetchTimeoutMs / 2
+    this.#fetchedVoters.add(key.id)
+    const majority = Math.floor(this.#voters.size / 2) + 1
+    // A stalled leader counts itself only if no majority is possible without it. Then no other leader would do better.
+    const countsItself = this.#isVoter(this.#local) && (!this.isStalled || this.#voters.size === majority)
+    if (this.#fetchedVoters.size >= (countsItself ? majority - 1 : majority)) {
+      this.#fetchedVoters.clear()
+      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
+    }
+  }
+
+  /** Recomputes the high watermark and returns whether it increased. It never decreases, even when voters change. */
+  advance(): boolean {
+    const ends = [...this.#voters.values()].map(replica => replica.endOffset).sort((a, b) => b - a)
+    const candidate = ends[Math.floor(ends.length / 2)] ?? -1
+    if (candidate <= this.#epochStartOffset || candidate <= this.#highWatermark) return false
+    this.#highWatermark = candidate
+    return true
+  }
+
+  /** Voters that need a BeginQuorumEpoch request. */
+  votersToNotify(now: Millis): readonly { readonly key: ReplicaKey; readonly endpoints: readonly RaftEndpoint[] }[] {
+    return [...this.#voters.values()].filter(replica => replica.key.id !== this.#local.id && replica.beginDueAt <= now)
+  }
+
+  /** BeginQuorumEpoch was sent. */
+  notified(id: number, now: Millis): void {
+    const replica = this.#voters.get(id)
+    if (replica !== undefined) replica.beginDueAt = now + this.#fetchTimeoutMs / 2
+  }
+
+  /** When the next voter needs a BeginQuorumEpoch request; Infinity if none will. */
+  nextNotificationAfter(now: Millis): Millis {
+    let next = Infinity
+    for (const replica of this.#voters.values()) {
+      if (replica.key.id !== this.#local.id && replica.beginDueAt > now) next = Math.min(next, replica.beginDueAt)
+    }
+    return next
+  }
+
+  /** The other voters, in descending order of their log end offsets. */
+  get successors(): readonly ReplicaKey[] {
+    return [...this.#voters.values()]
+      .filter(replica => replica.key.id !== this.#local.id)
+      .sort((a, b) => b.endOffset - a.endOffset || a.key.id - b.key.id)
+      .map(replica => replica.key)
+  }
+
+  /** Whether an observer has reached the end of the log and fetched within the last hour. */
+  isCaughtUp(key: ReplicaKey, now: Millis): boolean {
+    const observer = this.#observers.get(describeReplica(key))
+    return observer !== undefined && observer.lastCaughtUpTime >= 0 && observer.lastFetchTime > now - 3_600_000
+  }
+
+  /** Replicas for DescribeQuorum. The leader shows its current time and log end offset for itself. */
+  view(
+    leaderEnd: number,
+    now: Millis,
+  ): { readonly voters: readonly ReplicaView[]; readonly observers: readonly ReplicaView[] } {
+    this.#forgetSilentObservers(now)
+    const show = (replica: Replica): ReplicaView => {
+      const isLocal = matchesVoter(replica.key, this.#local)
+      return {
+        key: replica.key,
+        endOffset: isLocal ? leaderEnd : replica.endOffset,
+        lastFetchTime: isLocal ? now : replica.lastFetchTime,
+        lastCaughtUpTime: isLocal ? now : replica.lastCaughtUpTime,
+      }
+    }
+    return { voters: [...this.#voters.values()].map(show), observers: [...this.#observers.values()].map(show) }
+  }
+
+  /**
+   * A static voter has no directory id, so a second process with its node id matches it too. Nobody asks that process
+   * for its vote, so its log must not count for a commit. A new disk counts once the previous one has fallen silent.
+   */
+  #isDuplicate({ fetchingDirectoryId, lastFetchTime }: Replica, key: ReplicaKey, now: Millis): boolean {
+    const isOtherDisk = fetchingDirectoryId !== null && hasDirectory(key) && key.directoryId !== fetchingDirectoryId
+    return isOtherDisk && now < lastFetchTime + this.#fetchTimeoutMs
+  }
+
+  #isVoter(key: ReplicaKey): boolean {
+    const replica = this.#voters.get(key.id)
+    return replica !== undefined && matchesVoter(replica.key, key)
+  }
+
+  #replicaOf(key: ReplicaKey, now: Millis): Replica {
+    const voter = this.#voters.get(key.id)
+    if (voter !== undefined && matchesVoter(voter.key, key)) return voter
+    const name = describeReplica(key)
+    let observer = this.#observers.get(name)
+    if (observer === undefined) {
+      if (this.#observers.size >= observersMax) this.#forgetOldestObserver()
+      observer = newReplica(key, now)
+      this.#observers.set(name, observer)
+    }
+    return observer
+  }
+
+  #forgetSilentObservers(now: Millis): void {
+    for (const [name, observer] of this.#observers) {
+      if (now - observer.lastFetchTime >= observerTimeoutMs) this.#observers.delete(name)
+    }
+  }
+
+  #forgetOldestObserver(): void {
+    let oldest: string | null = null
+    let time = Infinity
+    for (const [name, observer] of this.#observers) {
+      if (observer.lastFetchTime < time) {
+        oldest = name
+        time = observer.lastFetchTime
+      }
+    }
+    if (oldest !== null) this.#observers.delete(oldest)
+  }
+}
+
+function newReplica(key: ReplicaKey, now: Millis): Replica {
+  return {
+    key,
+    endpoints: [],
+    endOffset: -1,
+    lastFetchTime: -1,
+    fetchingDirectoryId: null,
+    leaderEndAtFetch: -1,
+    lastCaughtUpTime: -1,
+    beginDueAt: now,
+  }
+}

@@ -1,0 +1,45 @@
+import type { Address, RaftEndpoint, VoterSet } from '../../metadata/voters.js'
+import type { Millis } from '../../runtime/ports.js'
+
+export interface RaftConfig {
+  readonly nodeId: number
+  /** The id of the directory with the metadata log. */
+  readonly directoryId: string
+  /** Whether this node can be a voter. Such a node syncs fetched records before its next fetch. */
+  readonly isController: boolean
+  /** The first of `controller.listener.names`, which the nodes of the quorum use. */
+  readonly listenerName: string
+  /** Addresses of this node's controller listeners. */
+  readonly localEndpoints: readonly RaftEndpoint[]
+  /** `controller.quorum.voters`; empty for a dynamic quorum. */
+  readonly staticVoters: VoterSet
+  /** `controller.quorum.bootstrap.servers`. The node asks them for the leader while it knows none. */
+  readonly bootstrapServers: readonly Address[]
+  readonly electionTimeoutMs: Millis
+  readonly electionBackoffMsMax: Millis
+  readonly fetchTimeoutMs: Millis
+  readonly requestTimeoutMs: Millis
+  readonly retryBackoffMs: Millis
+  /** How long a leader may hold a fetch without new records. */
+  readonly fetchWaitMsMax: Millis
+  readonly fetchBytesMax: number
+  readonly fetchSnapshotBytesMax: number
+  /** `controller.quorum.auto.join.enable`. */
+  readonly autoJoin: boolean
+  /**
+   * Whether followers start an election as soon as the leader's host refuses connections, instead of after the fetch
+   * timeout.
+   */
+  readonly electWhenLeaderRefuses: boolean
+  /**
+   * Avoids delays around elections that Kafka has:
+   *
+   * - a voter that starts without a leader sends pre-votes immediately;
+   * - a former leader that restarts names preferred candidates;
+   * - a candidate that lost tries again soon;
+   * - a follower soon tells a new leader about its own changes.
+   */
+  readonly quickElections: boolean
+  /** How long a leader that shuts down waits for the acknowledgements of its resignation. */
+  readonly shutdownMsMax: Millis
+}

@@ -1,0 +1,106 @@
+/** Events that the raft machine receives, and effects that it returns. */
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import type { Address, QuorumChange, VoterSet } from '../../metadata/voters.js'
+import type { Ticket } from '../../runtime/machine.js'
+import type { ElectionState } from './log-queries.js'
+import type { CallFailure, InboundCall, InboundResult, OutboundCall, OutboundResult } from './raft-calls.js'
+
+/** A control record to append. */
+export type ControlRecord =
+  | { readonly type: 'leaderChange'; readonly leaderId: number; readonly voters: number[]; readonly granting: number[] }
+  | { readonly type: 'kraftVersion'; readonly kraftVersion: number }
+  | { readonly type: 'voters'; readonly voters: VoterSet }
+
+/** How the queued writes of the metadata log are doing. In the I/O mode inline, both are always false. */
+export interface DiskState {
+  /** A write or a sync is overdue. */
+  readonly isStalled: boolean
+  /** The bytes that wait for their write have reached their limit. */
+  readonly isFull: boolean
+}
+
+export type RaftEvent =
+  /** Always the first event. */
+  | { readonly type: 'start' }
+  /** `deadline` has passed. */
+  | { readonly type: 'tick' }
+  /** Appends records as the leader of `epoch`, which must be the current epoch. */
+  | { readonly type: 'append'; readonly epoch: number; readonly recordCount: number; readonly handle: unknown }
+  /** The fdatasync with this token is complete. */
+  | { readonly type: 'synced'; readonly token: number }
+  | { readonly type: 'disk'; readonly state: DiskState }
+  | { readonly type: 'call'; readonly ticket: Ticket; readonly call: InboundCall }
+  /** The client of this request has disconnected. */
+  | { readonly type: 'cancel'; readonly ticket: Ticket }
+  | { readonly type: 'response'; readonly correlationId: number; readonly response: InboundResult }
+  | { readonly type: 'callFailed'; readonly correlationId: number; readonly failure: CallFailure }
+  /** A snapshot from the leader was installed, and the log starts after it. */
+  | { readonly type: 'snapshotInstalled'; readonly id: SnapshotId; readonly changes: readonly QuorumChange[] }
+  /** The snapshot was damaged and was deleted. */
+  | { readonly type: 'snapshotRejected'; readonly id: SnapshotId }
+  /** Old snapshots, and the log before the oldest remaining one, were deleted. */
+  | { readonly type: 'logCleaned' }
+  /** Resigns as the leader of `epoch`. */
+  | { readonly type: 'resign'; readonly epoch: number }
+  /** The node is shutting down. A leader resigns first. */
+  | { readonly type: 'shutdown' }
+
+/**
+ * Perform effects in order. Their writes may wait in a queue, but no later call or response may leave the node before
+ * `persistElection`, `truncate` and `installSnapshot` are complete. Only a fetch that promises nothing may.
+ */
+export type RaftEffect =
+  /** Replace the file `quorum-state` durably. */
+  | { readonly type: 'persistElection'; readonly state: ElectionState }
+  | {
+      readonly type: 'call'
+      readonly correlationId: number
+      /** The id of the receiver. It is below -1 for a bootstrap server, whose id is unknown. */
+      readonly nodeId: number
+      readonly address: Address
+      readonly call: OutboundCall
+    }
+  | { readonly type: 'response'; readonly ticket: Ticket; readonly response: OutboundResult }
+  | {
+      readonly type: 'append'
+      readonly baseOffset: number
+      readonly epoch: number
+      readonly recordCount: number
+      readonly handle: unknown
+    }
+  | {
+      readonly type: 'appendControl'
+      readonly baseOffset: number
+      readonly epoch: number
+      readonly records: readonly ControlRecord[]
+    }
+  /** Append the first `batchCount` fetched batches. */
+  | {
+      readonly type: 'appendFetched'
+      readonly handle: unknown
+      readonly batchCount: number
+      readonly endOffset: number
+    }
+  | { readonly type: 'truncate'; readonly endOffset: number }
+  /** Start an fdatasync. When all records appended so far are on disk, pass a `synced` event with this token. */
+  | { readonly type: 'sync'; readonly token: number }
+  /** Everything below this offset is committed. */
+  | { readonly type: 'highWatermark'; readonly offset: number }
+  /** `epochStartOffset` is the start of the new epoch if this node leads, otherwise null. */
+  | {
+      readonly type: 'leaderChanged'
+      readonly leaderId: number
+      readonly epoch: number
+      readonly epochStartOffset: number | null
+    }
+  /** Write a part of a snapshot. Position 0 starts a new file. */
+  | { readonly type: 'writeSnapshot'; readonly id: SnapshotId; readonly position: number; readonly handle: unknown }
+  /**
+   * All parts were written. Check the snapshot and let the log start after it, then pass `snapshotInstalled` or
+   * `snapshotRejected`.
+   */
+  | { readonly type: 'installSnapshot'; readonly id: SnapshotId }
+  /** Log a warning: a peer violated the protocol. */
+  | { readonly type: 'warn'; readonly message: string }
+  /** The node may stop: the other voters know about the resignation, or do not respond. */
+  | { readonly type: 'shutdownReady' }

@@ -1,0 +1,123 @@
+/** The roles of a replica of the metadata log, with the state that each needs. */
+
+import type { SnapshotId } from '../../metadata/metadata-log.js'
+import type { RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
+import type { Ticket } from '../../runtime/machine.js'
+import type { Millis } from '../../runtime/ports.js'
+import type { Election } from './election.js'
+import type { LeaderProgress } from './progress.js'
+import type { FetchCall, UpdateVoterCall } from './raft-calls.js'
+
+/** No leader is known, or its address is unknown. */
+export interface Unattached {
+  readonly name: 'unattached'
+  readonly leaderId: number
+  readonly voted: ReplicaKey | null
+  readonly electionDeadline: Millis
+}
+
+/** Sends pre-votes, to find out whether it would win an election. */
+export interface Prospective {
+  readonly name: 'prospective'
+  readonly leaderId: number
+  readonly leaderEndpoints: readonly RaftEndpoint[]
+  readonly voted: ReplicaKey | null
+  readonly election: Election
+  readonly electionDeadline: Millis
+  readonly leaderHasResigned: boolean
+}
+
+export interface Candidate {
+  readonly name: 'candidate'
+  readonly election: Election
+  electionDeadline: Millis
+}
+
+/** A fetch that waits for new records. */
+export interface ParkedFetch {
+  readonly ticket: Ticket
+  readonly call: FetchCall
+  readonly deadline: Millis
+}
+
+/** A voter change with a waiting client. */
+export interface PendingChange {
+  readonly kind: 'addVoter' | 'removeVoter'
+  readonly ticket: Ticket
+  readonly deadline: Millis
+  /** The voter to add, until its record is appended. */
+  readonly adding: {
+    readonly key: ReplicaKey
+    readonly endpoints: readonly RaftEndpoint[]
+    readonly ack: boolean
+  } | null
+  /** The offset of the record; -1 until it is appended. */
+  readonly offset: number
+}
+
+export interface Leader {
+  readonly name: 'leader'
+  readonly epochStartOffset: number
+  readonly progress: LeaderProgress
+  /** By ticket. */
+  readonly parked: Map<Ticket, ParkedFetch>
+  pending: PendingChange | null
+  /** Voters that sent UpdateRaftVoter while kraft.version is 0, which has no record for it. */
+  readonly reported: Map<number, UpdateVoterCall>
+}
+
+export interface Follower {
+  readonly name: 'follower'
+  readonly leaderId: number
+  leaderEndpoints: readonly RaftEndpoint[]
+  readonly voted: ReplicaKey | null
+  fetchDeadline: Millis
+  hasFetched: boolean
+  /** The leader sent EndQuorumEpoch, so start an election early. */
+  leaderHasResigned: boolean
+  /** The leader's high watermark in its last response. */
+  leaderHighWatermark: number
+  /** The snapshot that is being fetched, and how many of its bytes were received. */
+  snapshot: { readonly id: SnapshotId; position: number; size: number } | null
+  /** When to send the next UpdateRaftVoter or AddRaftVoter request, if one is needed. */
+  updateVoterDeadline: Millis
+  hasUpdatedLeader: boolean
+  /** The earliest time of the next fetch without an id; see `RaftCore.isAnonymous`. */
+  anonymousFetchAt: Millis
+}
+
+/** A former leader: sends EndQuorumEpoch and waits for the next epoch. */
+export interface Resigned {
+  readonly name: 'resigned'
+  readonly unacknowledged: Set<number>
+  readonly preferredCandidates: readonly ReplicaKey[]
+  readonly electionDeadline: Millis
+}
+
+export type Role = Unattached | Prospective | Candidate | Leader | Follower | Resigned
+
+/** The leader that a node in this role knows; -1 if unknown. */
+export function leaderOf(role: Role, nodeId: number): number {
+  switch (role.name) {
+    case 'leader':
+      return nodeId
+    case 'follower':
+    case 'prospective':
+    case 'unattached':
+      return role.leaderId
+    default:
+      return -1
+  }
+}
+
+/** The endpoints of that leader. `own` are the endpoints of this node. */
+export function leaderEndpointsOf(role: Role, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
+  if (role.name === 'leader') return own
+  return role.name === 'follower' || role.name === 'prospective' ? role.leaderEndpoints : []
+}
+
+/** The deadline of a pending election, which stays the same in a later epoch; null if there is none. */
+export function comingElection(role: Role): Millis | null {
+  if (role.name === 'unattached' || role.name === 'candidate') return role.electionDeadline
+  return role.name === 'follower' && role.leaderHasResigned ? role.fetchDeadline : null
+}

@@ -1,0 +1,275 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
+import { electLeaders } from '#src/controller/partitions/elect-leaders.js'
+import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
+import { createTopics } from '#src/controller/topics/create-topics.js'
+import { NO_LEADER } from '#src/metadata/image.js'
+import { encodeLogEnds, type LogEnd } from '#src/metadata/registration/log-ends-tag.js'
+import { reportingFeature } from '#src/metadata/registration/recovery-features.js'
+import { registeredFeatures } from '#src/metadata/supported-features.js'
+import { directoryOf, TestController } from '../support.js'
+
+type Return = 'clean' | 'killed' | 'rebooted' | 'empty disk' | 'directory left out' | 'old copy'
+
+/** One partition. Its brokers have stopped in the order of their ids, so the last one was the last leader. */
+class Outage {
+  readonly controller: TestController
+  readonly #kafka: readonly number[]
+  #boots = 0
+
+  constructor({ replicas = [1, 2, 3], minIsr = 2, elr = 1, unclean = false, kafka = [] as number[] } = {}) {
+    this.controller = new TestController({ elr })
+    this.#kafka = kafka
+    for (const id of replicas) this.start(id, 'killed')
+    const configs = [
+      { name: 'min.insync.replicas', value: String(minIsr) },
+      { name: 'unclean.leader.election.enable', value: String(unclean) },
+    ]
+    const assignments = [{ partitionIndex: 0, brokerIds: replicas }]
+    const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs }]
+    this.controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false }))
+    for (const id of replicas) this.controller.heartbeat(id, { wantFence: true })
+  }
+
+  get topicId() {
+    return this.controller.image.topics.byName('t')!.id
+  }
+
+  get partition() {
+    return this.controller.image.topics.partition('t', 0)!
+  }
+
+  register(id: number, how: Return): void {
+    const { controller } = this
+    const epoch = controller.image.cluster.broker(id)?.epoch ?? -1
+    const pageCache = how === 'rebooted' || how === 'empty disk' ? `boot ${++this.#boots}` : 'first boot'
+    const markers: Partial<Record<Return, number>> = {
+      clean: epoch,
+      'directory left out': epoch,
+      'old copy': epoch - 1,
+    }
+    controller.controller.sessions.expire(id)
+    controller.register(id, {
+      features: [...registeredFeatures(), ...(this.#kafka.includes(id) ? [] : [reportingFeature(pageCache)])],
+      logDirs: [directoryOf(how === 'empty disk' || how === 'directory left out' ? 100 + id : id)],
+      previousBrokerEpoch: markers[how] ?? -1,
+    })
+  }
+
+  /** Starts a broker, which reports its log if `endOffset` is given. This and the next methods return the leader. */
+  start(id: number, how: Return, endOffset?: number, log: Partial<LogEnd> = {}): number | undefined {
+    this.register(id, how)
+    this.controller.heartbeat(id)
+    if (endOffset !== undefined) this.report(id, endOffset, log)
+    return this.controller.image.topics.partition('t', 0)?.leader
+  }
+
+  report(id: number, endOffset: number, log: Partial<LogEnd> = {}): number {
+    const directoryId = this.controller.image.cluster.broker(id)!.directories[0]!
+    const place = { topicId: this.topicId, partition: 0, leaderEpoch: this.partition.leaderEpoch, directoryId }
+    const epochs = endOffset === 0 ? [] : [{ epoch: 0, startOffset: 0 }]
+    const ends = [{ ...place, endOffset, highWatermark: 0, epochs, ...log }]
+    this.controller.heartbeat(id, encodeLogEnds({ ends, damaged: [] }))
+    return this.partition.leader
+  }
+
+  reportLater(id: number, endOffset: number): number {
+    this.controller.now += 5000
+    return this.report(id, endOffset)
+  }
+
+  force(): number {
+    this.controller.run(electLeaders({ electionType: 1, topicPartitions: null, timeoutMs: 1 }))
+    return this.partition.leader
+  }
+
+  /** Assigns the replica to the directory that its broker has now. Returns the error code. */
+  assign(brokerId: number) {
+    const broker = this.controller.image.cluster.broker(brokerId)!
+    const topics = [{ topicId: this.topicId, partitions: [{ partitionIndex: 0 }] }]
+    const request = { brokerId, brokerEpoch: broker.epoch, directories: [{ id: broker.directories[0]!, topics }] }
+    return this.controller.run(assignReplicasToDirs(request)).response.directories![0]!.topics![0]!.partitions![0]!
+      .errorCode
+  }
+
+  reassign(replicas: number[] | null): void {
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas }] }]
+    this.controller.run(alterPartitionReassignments({ timeoutMs: 1, allowReplicationFactorChange: true, topics }))
+  }
+
+  count(pattern: RegExp): number {
+    return this.controller.notable.filter(({ message }) => pattern.test(message)).length
+  }
+}
+
+const FORKED = {
+  epochs: [
+    { epoch: 0, startOffset: 0 },
+    { epoch: 1, startOffset: 5 },
+  ],
+}
+
+for (const [name, options] of Object.entries({
+  'with the ELR': {},
+  'without the ELR': { elr: 0 },
+  'with min.insync.replicas=1': { minIsr: 1 },
+})) {
+  for (const how of ['rebooted', 'old copy'] as const) {
+    test(`${name}, ${how}: the most complete replica leads when all have reported`, () => {
+      const outage = new Outage(options)
+      outage.start(3, how, 5)
+      outage.start(2, 'rebooted', 7)
+      assert.equal(outage.reportLater(3, 5), NO_LEADER)
+      assert.equal(outage.start(1, 'rebooted', 9), 1)
+      assert.deepEqual([outage.partition.isr, outage.partition.elr], [[1], []])
+    })
+  }
+
+  test(`${name}: a missing disk of the last leader is awaited, and the log names the command once`, () => {
+    const outage = new Outage(options)
+    outage.start(1, 'rebooted', 7)
+    outage.start(2, 'rebooted', 8)
+    outage.start(3, 'empty disk', 0)
+    assert.equal(outage.assign(3), ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE)
+    outage.reportLater(1, 7)
+    assert.equal(outage.reportLater(3, 0), NO_LEADER)
+    assert.equal(outage.count(/a disk of node 3 may have more.*elect-leaders --unclean/), 1)
+    assert.equal(outage.start(3, 'rebooted', 9), 3)
+  })
+
+  test(`${name}: a damaged replica is not trusted after a clean shutdown`, () => {
+    const outage = new Outage(options)
+    outage.register(3, 'clean')
+    const damaged = [{ topicId: outage.topicId, partition: 0 }]
+    outage.controller.heartbeat(3, { wantFence: true, ...encodeLogEnds({ ends: [], damaged }) })
+    outage.controller.heartbeat(3)
+    assert.equal(outage.report(3, 0), NO_LEADER)
+    outage.start(1, 'clean', 7)
+    assert.equal(outage.start(2, 'clean', 9), 2)
+  })
+
+  test(`${name}: a killed last leader leads alone after a wait, without a warning`, () => {
+    const outage = new Outage(options)
+    assert.equal(outage.start(3, 'killed', 9), NO_LEADER)
+    assert.equal(outage.reportLater(3, 9), 3)
+    assert.equal(outage.count(/lost|last known/), 0)
+  })
+
+  test(`${name}: a killed last leader yields to a longer log`, () => {
+    const outage = new Outage(options)
+    outage.start(3, 'killed', 5)
+    outage.start(2, 'rebooted', 7)
+    assert.equal(outage.start(1, 'rebooted', 9), 1)
+    assert.deepEqual(outage.partition.isr, [1])
+  })
+
+  test(`${name}: a single replica leads without a report, but only from its own directory`, () => {
+    for (const how of ['clean', 'killed', 'rebooted'] as const) {
+      assert.equal(new Outage({ ...options, replicas: [1] }).start(1, how), 1)
+    }
+    for (const how of ['empty disk', 'directory left out'] as const) {
+      const outage = new Outage({ ...options, replicas: [1] })
+      outage.start(1, how, 0)
+      outage.assign(1)
+      assert.equal(outage.start(1, 'directory left out', 0), NO_LEADER)
+      assert.equal(outage.start(1, 'old copy', 9), 1)
+      outage.start(1, how, 0)
+      assert.equal(outage.force(), 1)
+      assert.deepEqual(outage.partition.directories, [directoryOf(101)])
+    }
+  })
+
+  test(`${name}: a reassignment removes no replica of a partition without a leader`, () => {
+    const outage = new Outage(options)
+    outage.reassign([3])
+    assert.deepEqual(outage.partition.replicas, [3, 1, 2])
+  })
+}
+
+test('two killed replicas go on without the third, also under the next controller', () => {
+  const outage = new Outage()
+  outage.start(1, 'killed', 9)
+  assert.equal(outage.reportLater(1, 9), NO_LEADER, 'the others may have committed more without node 1')
+  outage.start(2, 'killed', 9)
+  outage.controller.failOver()
+  assert.equal(outage.report(2, 9), NO_LEADER)
+  assert.equal(outage.reportLater(2, 9), 2)
+})
+
+test('a killed replica proves nothing if another knows of more committed records', () => {
+  const outage = new Outage()
+  outage.start(1, 'killed', 7, { highWatermark: 7 })
+  outage.start(2, 'killed', 5)
+  assert.equal(outage.reportLater(2, 5), NO_LEADER)
+})
+
+test('a report ends with its process, and with its leader epoch', () => {
+  const outage = new Outage()
+  outage.start(1, 'rebooted', 9)
+  outage.start(2, 'rebooted', 7)
+  outage.start(1, 'rebooted')
+  assert.equal(outage.start(3, 'rebooted', 5), NO_LEADER)
+  assert.equal(outage.report(1, 9, { leaderEpoch: outage.partition.leaderEpoch - 1 }), NO_LEADER)
+  assert.equal(outage.report(1, 6), 2)
+})
+
+test('a later epoch wins over a longer log, but not over the last leader, a witness or committed records', () => {
+  const elect = (how: Return, end: number, highWatermark: number) => {
+    const outage = new Outage()
+    outage.start(1, 'rebooted', 9, { highWatermark })
+    outage.start(2, 'rebooted', 6, FORKED)
+    return outage.start(3, how, end)
+  }
+  assert.equal(elect('rebooted', 5, 5), 2)
+  assert.equal(elect('rebooted', 9, 5), NO_LEADER)
+  assert.equal(elect('rebooted', 5, 9), NO_LEADER)
+  assert.equal(elect('killed', 9, 5), 3)
+})
+
+test('a forced election waits for the running replicas, and takes the most complete', () => {
+  const outage = new Outage()
+  outage.start(1, 'empty disk', 0)
+  outage.start(2, 'rebooted')
+  assert.equal(outage.force(), NO_LEADER)
+  outage.report(2, 7)
+  assert.equal(outage.force(), 2)
+})
+
+test('a topic that allows unclean elections gets the most complete running replica, also by a cancelled move', () => {
+  const outage = new Outage({ unclean: true })
+  outage.start(4, 'killed')
+  outage.reassign([4])
+  outage.start(1, 'rebooted')
+  outage.start(2, 'rebooted')
+  outage.reassign(null)
+  assert.equal(outage.report(1, 5), NO_LEADER)
+  assert.equal(outage.report(2, 7), 2)
+})
+
+test('a replica gets its new directory when its leader has shown that it is alive', () => {
+  const outage = new Outage()
+  assert.equal(outage.start(3, 'clean'), 3)
+  outage.start(1, 'empty disk')
+  assert.equal(outage.assign(1), ErrorCode.LEADER_NOT_AVAILABLE)
+  outage.controller.heartbeat(3)
+  assert.equal(outage.assign(1), ErrorCode.NONE)
+})
+
+test("Kafka's broker leads as the last known leader from its own disk, and from an empty one only by force", () => {
+  const outage = new Outage({ kafka: [3], minIsr: 1 })
+  assert.equal(outage.start(3, 'killed'), 3)
+  outage.start(3, 'empty disk')
+  outage.assign(3)
+  assert.equal(outage.start(3, 'directory left out'), NO_LEADER)
+  outage.assign(3)
+  assert.equal(outage.force(), 3)
+})
+
+test('malformed log ends are refused', () => {
+  const unknownTaggedFields = [{ tag: 30_000, data: Buffer.from([9]) }]
+  assert.throws(() => new Outage().controller.heartbeat(1, { unknownTaggedFields }), {
+    code: ErrorCode.INVALID_REQUEST,
+  })
+})
