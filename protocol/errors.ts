@@ -1,6 +1,4 @@
-/**
- * The error codes of the protocol, by Kafka's names.
- */
+/** The error codes of the protocol, by Kafka's names. */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,

@@ -1,6 +1,6 @@
 import { ProtocolError } from './protocol-error.js'
 
-/** The number of array elements in one message. Without a limit, a small frame could decode to a very large object. */
+/** The most array elements in one message. Without a limit, a small frame could decode to a very large object. */
 export const ELEMENTS_MAX = 2_000_000
 
 /** The longest string in a message, in bytes of UTF-8. */
@@ -145,7 +145,7 @@ export class Reader {
     return this.buffer.base64urlSlice(at, at + 16)
   }
 
-  /** Checks the number of array elements against the remaining bytes. Each element takes at least one. */
+  /** Checks an array's length against the remaining bytes, because each element takes at least one byte. */
   count(elements: number): number {
     if (elements > this.end - this.position) {
       throw new ProtocolError(`${elements} elements announced at ${this.position}, ${this.remaining} bytes left`)

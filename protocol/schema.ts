@@ -168,9 +168,9 @@ export const uint32: Field<number> = field(plain('uint32', null, null))
 export const int64: Field<number> = field(plain('int64', null, null))
 /** A 64-bit integer for which INT64_MAX is a valid value, represented as Infinity. */
 export const int64Unbounded: Field<number> = field(plain('int64Unbounded', null, null))
-/** A 64-bit integer that other programs do not limit. Beyond 2^53 it is decoded as the nearest safe integer. */
+/** A 64-bit integer that may hold any value. Beyond 2^53 it is decoded as the nearest safe integer. */
 export const int64Clamped: Field<number> = field(plain('int64Clamped', null, null))
-/** A 64-bit integer of which all bits count, such as a hash. */
+/** A 64-bit integer as a bigint, for values such as hashes that must not be rounded. */
 export const int64Exact: Field<bigint> = field(plain('int64Exact', null, null))
 export const float64: Field<number> = field(plain('float64', null, null))
 export const string: Field<string> = field(plain('string', null, null))
@@ -211,7 +211,7 @@ export interface Api<Q extends Fields = Fields, R extends Fields = Fields> {
   readonly name: string
   readonly versions: VersionRange
   readonly flexible: VersionRange
-  /** The kinds of listener that serve it. */
+  /** The kinds of listener that serve this API. */
   readonly listeners: readonly ListenerKind[]
   /** The highest version is not offered unless unstable versions are enabled. */
   readonly latestVersionUnstable: boolean

@@ -16,7 +16,7 @@ const OWN_BYTES_MAX = 2 ** 29
 export class Writer {
   #buffer: Buffer
   #position = 0
-  /** The first own byte that is not in a chunk yet. */
+  /** The position in `#buffer` of the first byte that is not part of a chunk yet. */
   #chunkStart = 0
   #chunks: Uint8Array[] | null = null
   #chunkedBytes = 0
@@ -140,7 +140,7 @@ export class Writer {
 
   /** Calls `write` and puts the length of what it wrote in front, as an unsigned varint. */
   sized(write: () => void): void {
-    // Most lengths take one byte. Remember its position relative to the own bytes, because the buffer may be replaced.
+    // Reserve one byte for the length. Its position is relative to the chunk, because the buffer may be replaced.
     const sizeAt = this.#need(1) - this.#chunkStart
     const start = this.length
     const chunkCount = this.#chunks?.length ?? 0
@@ -159,7 +159,7 @@ export class Writer {
     writeUnsignedVarint(buffer, at, size)
   }
 
-  /** The byte for the length is in an earlier chunk, because a reference followed it. */
+  /** Writes a length whose reserved byte is in a finished chunk, because a large field was referenced after it. */
   #setSizeOfChunk(index: number, sizeAt: number, size: number): void {
     const chunk = this.#chunks![index]!
     const varint = Buffer.allocUnsafe(varintLength(size))

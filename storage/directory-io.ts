@@ -13,14 +13,14 @@ export type IoMode = 'inline' | 'adaptive' | 'queued'
 /** The kinds of operations that run off the event loop. Each has its own threads, so none waits for another kind. */
 export type IoKind = 'write' | 'read' | 'sync' | 'probe'
 
-/** Lends buffers for queued bytes. A new one costs more than the write, because the system maps it page by page. */
+/** A pool of buffers for queued writes. Allocating a new large buffer would take longer than the write. */
 export interface BufferSource {
   /** Returns a buffer of at least `bytes`. */
   take(bytes: number): Buffer
   give(buffer: Buffer): void
 }
 
-/** What a directory is doing. Times are on the monotonic clock, in ms, and are Infinity if nothing waits. */
+/** The current I/O load of a directory. Times are monotonic ms; each `...Since` is Infinity while idle. */
 export interface IoLoad {
   /** Operations that wait or run, of all kinds. */
   readonly operations: number
@@ -48,12 +48,12 @@ export interface IoLoad {
  */
 export interface DirectoryIo {
   readonly mode: IoMode
-  /** The disk for all paths in the directory. Nothing else may change them. */
+  /** The disk for all paths in this directory. All changes of its files must go through this object. */
   readonly disk: Disk
   readonly load: IoLoad
-  /** While this is set, the adaptive mode queues appends too. An inline append that takes long sets it. */
+  /** Whether the device counts as slow, so that the adaptive mode queues appends. A slow inline append sets this. */
   isSlow: boolean
-  /** The queue is at its limit. It takes more, so callers that add much must wait for `whenRoom` first. */
+  /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
   /** Gets the duration of each operation that ran off the event loop, and of each slow inline append. */
   onTime: ((kind: IoKind, elapsedMs: number) => void) | null
@@ -62,7 +62,7 @@ export interface DirectoryIo {
   isWritten(folder: string): boolean
   /** Resolves when the operations on a folder that were added so far have completed. Rejects with a disk error. */
   whenWritten(folder: string): Promise<void>
-  /** The same for all folders. */
+  /** Resolves when the operations that were added so far have completed, in all folders. */
   whenAllWritten(): Promise<void>
   /** Resolves when the queue is not full, or when the directory has failed. */
   whenRoom(): Promise<void>
@@ -71,7 +71,7 @@ export interface DirectoryIo {
    * files of the folder at `path`. If it fails, no later operation happens.
    */
   runInOrder(folder: string, job: (calls: FileCalls, path: string) => Steps<void>): void
-  /** Runs a job that no operation waits for. Its failure does not stop the queue. */
+  /** Runs a job outside the write queue. It delays no other operation, and its failure does not stop the queue. */
   runInBackground<T>(job: (calls: FileCalls) => Steps<T>): Promise<T>
 
   /**
@@ -79,13 +79,13 @@ export interface DirectoryIo {
    * run again after any of its reads. Outside of this call, reads block. The inline mode never throws ColdRead.
    */
   withoutWaiting<T>(read: () => T): T
-  /** Whether the caller runs within `withoutWaiting`. Long scans ask this, and throw a ColdRead that does the scan. */
+  /** Whether the code now runs inside `withoutWaiting`. A long scan then throws ColdRead, to run off the loop. */
   readonly mustNotWait: boolean
   /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
   read<T>(read: () => T): Promise<T>
-  /** Makes the device answer a small read. At most one probe runs at a time. Never rejects. */
+  /** Measures the device's latency with a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
-  /** Brings the free space that the disk reports up to date. Null if the disk would ask the system anyway. */
+  /** Refreshes the cached figure of free space. Returns null if `disk.space` currently bypasses that cache. */
   measureSpace(): Promise<void> | null
   /** Drops the operations that have not started, as a crash would, and closes all files. */
   abandon(): void

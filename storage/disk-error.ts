@@ -4,7 +4,7 @@ export function isDiskError(error: unknown): boolean {
   return error instanceof Error && typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)
 }
 
-/** Whether a file does not exist. */
+/** Whether the error says that a file does not exist. */
 export function isMissing(error: unknown): boolean {
   return (error as { code?: unknown } | null)?.code === 'ENOENT'
 }

@@ -1,6 +1,6 @@
 /**
- * The disk port. Appends, reads and bookkeeping are synchronous, and on the disk of the system they may block. The logs
- * of a node use the disk of their DirectoryIo, which has the same interface and keeps that waiting off the event loop.
+ * The port for file access. Most methods are synchronous, and block on the real file system. Logs therefore use
+ * `DirectoryIo.disk`, which has the same interface but does not block the event loop.
  *
  * Every method throws (or rejects with) the operating system's error, whose `code` is kept (ENOSPC, EIO, EACCES, ...).
  */
@@ -32,7 +32,7 @@ export interface Disk {
    */
   writeFile(path: string, content: Uint8Array): void
   rename(from: string, to: string): void
-  /** Gives a file a second name, also in another folder (a hard link). Not every file system can. */
+  /** Creates a hard link. Some file systems do not support that. */
   link?(from: string, to: string): void
   /** Removes a file; no error if it is not there. */
   remove(path: string): void
@@ -56,13 +56,13 @@ export interface Disk {
    * null if another process holds it.
    */
   lock(path: string): Lock | null
-  /** The operations for the queue of a log directory; null if this system has none. */
+  /** Returns the asynchronous operations that a write queue needs; null if this disk cannot offer them. */
   threads?(): DiskThreads | null
 }
 
 /**
- * The operations of `Disk` and `File` that have no asynchronous form there, off the event loop. Files are those of the
- * same disk. The caller limits how many operations run at once, and never runs two that change the same file.
+ * Asynchronous forms of the synchronous methods of `Disk` and `File`. Each `file` must come from the same disk. The
+ * caller limits how many operations run at once, and never runs two that change the same file.
  */
 export interface DiskThreads {
   open(path: string, options?: OpenOptions): Promise<File>
@@ -120,7 +120,7 @@ export interface File {
    * pages until its peer has read them, so the bytes must not be overwritten.
    */
   sendCached?(socket: number, position: number, length: number): number
-  /** Lets the system take these bytes out of the page cache, if it can. They must be on the device. */
+  /** Advises the operating system to evict these bytes from the page cache. They must be synced already. */
   dropCached?(position: number, length: number): void
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number>
@@ -130,8 +130,8 @@ export interface File {
    */
   append(chunks: readonly Uint8Array[]): void
   /**
-   * For files whose appends go through a queue. Returns true if the next append will have reached the system when it
-   * returns. Nothing else may change the file before that append.
+   * Asks that the next append bypass the write queue. If the result is true, that append is written synchronously, and
+   * nothing else may change the file before it.
    */
   reserveInline?(): boolean
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */

@@ -14,7 +14,7 @@ type Result<T> = T | Promise<T>
 
 export type Steps<T> = Generator<unknown, T, unknown>
 
-/** The operations of Disk and File. */
+/** The operations that a job can use. Their results are values on the event loop, and promises on threads. */
 export interface FileCalls {
   open(path: string, options?: OpenOptions): Result<File>
   read(file: File, target: Uint8Array, position: number): Result<number>
@@ -24,7 +24,7 @@ export interface FileCalls {
   list(path: string): Result<readonly string[]>
   link(from: string, to: string): Result<void>
   rename(from: string, to: string): Result<void>
-  /** It is no error if the folder exists. */
+  /** Creates a folder, unless it exists. */
   makeDirectory(path: string): Result<void>
   syncDirectory(path: string): Result<void>
   removeDirectory(path: string): Result<void>
@@ -34,7 +34,7 @@ export function* done<T>(result: Result<T>): Steps<T> {
   return (yield result) as T
 }
 
-/** Throws ENOTSUP if the disk has no links. */
+/** Creates a hard link. Throws ENOTSUP if the disk does not support links. */
 export function linkFile(disk: Pick<Disk, 'link'>, from: string, to: string): void {
   if (disk.link === undefined) throw Object.assign(new Error(`ENOTSUP: cannot link ${from}`), { code: 'ENOTSUP' })
   disk.link(from, to)
@@ -89,7 +89,7 @@ export async function runJobOnThreads<T>(
     if (step.done === true) return step.value
     outcome = (await Promise.allSettled([step.value]))[0]
   }
-  // The job closes the files that it has, but the last call may have opened another one.
+  // If the last call opened a file, close it here, because the aborted job never receives it.
   if (outcome.status === 'fulfilled') (outcome.value as Partial<File> | null | undefined)?.close?.()
   steps.return(undefined as T)
   throw failure()

@@ -8,11 +8,11 @@ export const indexSuffix = '.index'
 export const timeIndexSuffix = '.timeindex'
 export const txnIndexSuffix = '.txnindex'
 export const snapshotSuffix = '.snapshot'
-/** To be removed. */
+/** Marks a file that waits for its removal. */
 export const deletedSuffix = '.deleted'
-/** Compaction is writing it. */
+/** Marks a segment that compaction is still writing. */
 export const cleanedSuffix = '.cleaned'
-/** Compaction has written and synced it. It replaces older segments next. */
+/** Marks a segment that compaction has written and synced, and that is about to replace older segments. */
 export const swapSuffix = '.swap'
 
 export const epochCheckpointName = 'leader-epoch-checkpoint'
@@ -51,8 +51,8 @@ export function folderName(topic: string, partition: number): string {
 }
 
 /**
- * The name of a marked folder: `<topic>-<partition>.<32 hexadecimal digits>-<state>`. Long topic names are shortened.
- * Future replicas keep theirs, because it is needed later.
+ * Builds the folder name `<topic>-<partition>.<32 hexadecimal digits>-<state>`. A long topic name is shortened, except
+ * for a future replica, whose topic is read from the folder name after a restart.
  */
 export function markedFolderName(topic: string, partition: number, unique: string, state: FolderState): string {
   const suffix = `-${partition}.${unique}-${state}`

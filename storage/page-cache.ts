@@ -17,10 +17,7 @@ export class PageCache {
     this.#pagesMax = pagesMax
   }
 
-  /**
-   * Returns a unique number for an owner of pages. After a change of its file, an owner takes a new number, and the old
-   * pages are evicted in time.
-   */
+  /** Returns a new id under which an index file caches its pages. Taking another id invalidates the old pages. */
   newOwner(): number {
     return (this.#nextOwner += 1)
   }

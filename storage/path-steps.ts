@@ -1,18 +1,18 @@
 /** An operation off the event loop that finds its file by a path. */
 export interface PathStep {
   readonly path: string
-  /** A synchronous call is about to change `changed`, which is the path of the step or a folder above it. */
+  /** Called before a synchronous call renames or removes `changed`, which is `path` or a folder above it. */
   beforeChange(changed: string): void
 }
 
-/** The error of a step whose folder was moved. Another folder may have taken the name in the meantime. */
+/** Creates the ENOENT error for a path that was renamed or removed, and may now lead to another file. */
 export function movedError(path: string): Error {
   return Object.assign(new Error(`ENOENT: ${path} was moved or removed`), { code: 'ENOENT' })
 }
 
 /**
- * Keeps synchronous calls from overtaking asynchronous ones. A thread resolves a path some time after its operation was
- * started. By then the event loop may have renamed or replaced the file, and the thread would act on another one.
+ * Warns running asynchronous operations before a synchronous call changes their path. A thread resolves a path some
+ * time after its operation was started, so after a rename it could act on the wrong file.
  */
 export class PathSteps {
   readonly #steps = new Set<PathStep>()

@@ -55,7 +55,7 @@ export const ConsumerGroupMemberMetadataValue = message({
     subscribedTopicRegex: string.nullable(),
     rebalanceTimeoutMs: int32.default(-1),
     serverAssignor: string.nullable(),
-    // Null is not the default, so it is written. Without the tag, Kafka would see a member of the classic protocol.
+    // Null must be written explicitly. If the tag were missing, Kafka would treat the member as a classic member.
     classicMemberMetadata: struct({
       sessionTimeoutMs: int32,
       supportedProtocols: array(struct({ name: string, metadata: bytes })),

@@ -1,4 +1,4 @@
-/** Records of `__consumer_offsets`: classic groups and committed offsets. The key of a message is the record type. */
+/** Records of `__consumer_offsets`: classic groups and committed offsets. */
 import { array, bytes, int32, int64, int64Clamped, message, string, struct, uuid } from '../schema.js'
 
 /** Key of the state of a classic group. */

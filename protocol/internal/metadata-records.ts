@@ -1,4 +1,4 @@
-/** Records of the metadata log, `__cluster_metadata`. The key is the record type of the frame. */
+/** Records of the metadata log, `__cluster_metadata`. `key` is the number of the record type. */
 import {
   array,
   bool,
@@ -326,7 +326,7 @@ export const UnregisterControllerRecord = message({
   fields: { controllerId: int32 },
 })
 
-/** All metadata records. The type of a record is its key here. */
+/** The schemas of all metadata records. */
 export const METADATA_RECORDS = [
   RegisterBrokerRecord,
   UnregisterBrokerRecord,

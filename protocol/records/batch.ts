@@ -92,7 +92,7 @@ export function partitionLeaderEpoch(buffer: Uint8Array, position: number): numb
   return readInt32(buffer, position + 12)
 }
 
-/** 0, 1 or 2. It has the same position in every format. */
+/** The format version of the batch: 0, 1 or 2. It has the same position in every format. */
 export function magic(buffer: Uint8Array, position: number): number {
   return (buffer[position + 16]! << 24) >> 24
 }
@@ -257,7 +257,7 @@ export function batchSizeAt(buffer: Uint8Array, position: number, end: number): 
   throw new InvalidRecordError('CORRUPT_MESSAGE', `Record batch is corrupt (${why})`)
 }
 
-/** Like `batchSizeAt`, but the buffer may end after the attributes. */
+/** Like `batchSizeAt`, but does not check that the size is large enough for a complete header. */
 export function batchExtentAt(buffer: Uint8Array, position: number, end: number): number {
   const left = end - position
   if (left < logOverheadBytes) return 0
@@ -275,7 +275,7 @@ export function batchExtentAt(buffer: Uint8Array, position: number, end: number)
   return left < size ? 0 : size
 }
 
-/** The smallest size by magic. Magic 0 has two lengths, magic 1 also a timestamp, magic 2 a header. */
+/** The smallest valid size of a batch or message with this magic. */
 function headerBytesMin(version: number): number {
   if (version === currentMagic) return batchHeaderBytes
   return version === 1 ? 34 : 26

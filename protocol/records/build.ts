@@ -9,7 +9,7 @@ export interface NewRecord {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers?: readonly RecordHeader[]
-  /** The offset, if it does not follow that of the previous record, as in compacted batches. */
+  /** An explicit offset, for gaps as in compacted batches. By default, the previous record's offset plus one. */
   readonly offset?: number
 }
 
@@ -22,9 +22,9 @@ export interface BatchHeaderOptions {
   /** Default 'none'. */
   readonly compression?: CompressionType
   readonly compressionLevel?: number | undefined
-  /** If given, the batch has LogAppendTime with this time in ms. The stored records keep their own. */
+  /** If set, the batch gets the type LogAppendTime and this time in ms. The records' timestamps stay unchanged. */
   readonly logAppendTimeMs?: number | null
-  /** Default -1, also for epoch and sequence. */
+  /** The producer's id, epoch and sequence each default to -1. */
   readonly producerId?: number
   readonly producerEpoch?: number
   readonly baseSequence?: number
@@ -32,9 +32,9 @@ export interface BatchHeaderOptions {
   readonly isControl?: boolean
   /** The time from which on compaction may remove the tombstones of the batch, in ms (KIP-534). */
   readonly deleteHorizonMs?: number | null
-  /** The last offset of the batch, if its last record was removed. */
+  /** Overrides the last offset of the batch, for when compaction has removed its last record. */
   readonly lastOffset?: number
-  /** The greatest timestamp of the batch, if its record was removed. */
+  /** Overrides the greatest timestamp of the batch, for when compaction has removed that record. */
   readonly maxTimestamp?: number
 }
 
@@ -231,7 +231,7 @@ export interface CopiedBatchOptions extends BatchHeaderOptions {
   readonly lastOffset: number
 }
 
-/** Begins a new batch. With a good `bytesExpected`, its memory does not have to grow. */
+/** Begins a new batch. `bytesExpected` is the initial capacity for records, which grows if necessary. */
 export function copyRecords(bytesExpected: number): RecordCopier {
   let buffer = Buffer.allocUnsafe(batch.batchHeaderBytes + bytesExpected + 64)
   let at = batch.batchHeaderBytes

@@ -105,7 +105,7 @@ export function buildControlBatch(
 const coordinatorEpochAt = 73
 const markerTemplates = new Map<'ABORT' | 'COMMIT', Buffer>()
 
-/** A marker whose epochs, producer and times are missing. All markers of a type have the same layout. */
+/** Returns a cached marker batch. The caller copies it, and fills in the producer, epochs and timestamps. */
 function markerTemplate(type: 'ABORT' | 'COMMIT'): Buffer {
   let template = markerTemplates.get(type)
   if (template === undefined) {
@@ -152,5 +152,5 @@ export function readControlMarker(buffer: Uint8Array, position: number): Control
   return { type: controlTypeOf(recordKey(cursor)), value: recordValue(cursor) }
 }
 
-/** Control batches are never compressed. If one is anyway, limit its size. */
+/** The limit for decompressing a control batch. Valid control batches are never compressed. */
 const markerBatchBytesMax = 1024 * 1024

@@ -7,7 +7,7 @@ import { RecordScanner } from './scanner.js'
 
 export interface TimestampQuery {
   readonly timestamp: number
-  /** Whether only this timestamp matches. Otherwise greater ones do, too. */
+  /** Whether the timestamp must match exactly. Otherwise any later timestamp matches too. */
   readonly isExact: boolean
   /** Records before this offset do not match. */
   readonly offsetMin: number

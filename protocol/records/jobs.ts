@@ -75,7 +75,7 @@ export type JobOutcome =
       readonly recordErrors: readonly RecordError[]
     }
 
-/** The steps of a job. They may change its bytes. */
+/** Runs a job as a generator that yields between steps. It may modify `job.bytes`. */
 export function* jobSteps(job: BatchJob, isHuge: boolean): Generator<void, JobOutcome, void> {
   try {
     if (job.kind === 'check') return { is: 'done', result: yield* check(job, isHuge) }
@@ -117,7 +117,7 @@ function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: b
   }
 }
 
-/** Runs a job to its end with `attempt`, which runs its steps somewhere. */
+/** Runs a job through `attempt`, and repeats it as a huge job if it exceeds the normal memory limit. */
 export async function completeJob<Job extends BatchJob>(
   job: Job,
   attempt: (job: BatchJob, isHuge: boolean) => Promise<JobOutcome>,

@@ -84,10 +84,7 @@ function readFields(buffer: Uint8Array, position: number): Fields {
   return { key: field(), value: field() }
 }
 
-/**
- * The offset of a message, or the first one of a wrapper, which must be decompressed for that (to at most
- * `inflatedBytesMax`).
- */
+/** Returns the first offset of a message. A wrapper is decompressed for that, up to `inflatedBytesMax`. */
 export function legacyBaseOffset(buffer: Uint8Array, position: number, inflatedBytesMax: number): number {
   for (const record of readLegacyRecords(buffer, position, inflatedBytesMax)) return record.offset
   throw invalid('Found invalid compressed record set with no inner records')

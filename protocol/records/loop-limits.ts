@@ -8,12 +8,12 @@ import { zstdInflatedBytesMax } from './compression/zstd.js'
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** The number of records that one step reads. */
+/** The most records in a batch that is checked on the event loop. */
 export const recordsOnLoopMax = 100_000
 
 /**
- * Data above `compressed` probably inflates to more than `inflated`, so the event loop does not try. Most formats do
- * not tell their size, and a failed attempt is wasted.
+ * The largest input (`compressed`) and output (`inflated`) for decompression on the event loop. The input is limited
+ * too, because most formats do not state their output size, and an aborted attempt is wasted.
  */
 const inflating = {
   none: { compressed: Infinity, inflated: Infinity },
@@ -23,7 +23,7 @@ const inflating = {
   zstd: { compressed: 2 * MIB, inflated: 8 * MIB },
 } as const
 
-/** From this size on, the headers of zstd data are read first. They tell its size almost exactly. */
+/** For zstd data of at least this size, the output size is first estimated from the block headers. */
 const zstdMeasuredBytesMin = 128 * KIB
 
 /** The size up to which the event loop decompresses `buffer[start, end)`; 0 if it does not try. */
@@ -43,5 +43,5 @@ export function deflatedOnLoopBytesMax(type: CompressionType, level: number | un
   return type === 'gzip' ? 256 * KIB : MIB
 }
 
-/** The size up to which the event loop searches a batch. That uses the slow decoders, and a request may need many. */
+/** The most bytes that a timestamp search inflates on the event loop. It is low, as its decoders are slow. */
 export const searchedOnLoopBytesMax = 256 * KIB

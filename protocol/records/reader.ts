@@ -134,7 +134,7 @@ export interface BatchDescription {
   readonly isTransactional: boolean
   readonly isControl: boolean
   readonly deleteHorizonMs: number | null
-  /** null for magic 0 and 1. */
+  /** The number of records; null for magic 0 and 1. */
   readonly recordsCount: number | null
 }
 

@@ -25,10 +25,10 @@ interface CheckedRecord {
 
 /** How many records of a batch are named in the response; the others are only counted. */
 const recordErrorsMax = 10_000
-/** How many of these records are also named in the error message. */
+/** How many invalid records are named in the error message. */
 const shownErrorsMax = 3
 
-/** Converts an option to Kafka's type long. The greatest long needs a special case, because no double equals it. */
+/** Converts a number to a Java long. Long.MAX_VALUE needs a special case, because no double equals it. */
 function long(value: number): bigint {
   return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.round(value))
 }
@@ -85,7 +85,7 @@ export class RecordErrors {
     throw new InvalidRecordError('INVALID_RECORD', text, this.#errors)
   }
 
-  /** Texts with numbers are costly, so they are empty for a record that is only counted. */
+  /** Returns why a record is rejected, or null. Unless `isNamed` is set, the text may be empty, to save time. */
   #problemOf(record: CheckedRecord, isNamed: boolean): string | null {
     const { timestampType, timestampBeforeMaxMs, timestampAfterMaxMs, isCompacted } = this.#policy
     const { topicPartition, nowMs } = this.#context

@@ -24,7 +24,7 @@ export interface RecordCursor {
   /** Milliseconds after the base timestamp of the batch; exact up to 2^53. */
   timestampDelta: number
   offsetDelta: number
-  /** The start of the key length. From there on, the bytes of the record do not depend on its batch. */
+  /** The position of the key length field. The rest of the record can be copied to another batch unchanged. */
   contentStart: number
   keyStart: number
   /** -1 for a null key. */

@@ -1,6 +1,6 @@
 import { InvalidRecordError } from './error.js'
 
-/** The fields of a record in their order. After the last one it must end where its length says. */
+/** The states of the scanner: the fields of a record, in their order. */
 const LENGTH = 0
 const ATTRIBUTES = 1
 const TIMESTAMP_DELTA = 2
@@ -33,7 +33,7 @@ export function recordTooLarge(bytes: number, bytesMax: number): InvalidRecordEr
 
 /**
  * Reads the records of a v2 batch from pieces that may end anywhere, even inside a number. Keys and values are skipped,
- * so a record may be larger than memory. It refuses what `readRecord` refuses, which is faster but needs all bytes.
+ * so a record may be larger than memory. It makes the same checks as `readRecord`, but is slower.
  */
 export class RecordScanner {
   readonly #count: number

@@ -8,7 +8,7 @@ import type { WasmExports } from './wasm.js'
  *   | scratch, 4 MiB | one block for a target elsewhere, 1 MiB | one compressed block, 1 MiB |
  */
 
-/** The size of the memory that is kept. Larger memory is released after use. */
+/** The size of the reused buffer. Larger requests get a new buffer each time. */
 export const scratchBytesMax = 4 * 1024 * 1024
 const blockBytesMax = 1024 * 1024
 const blockAt = scratchBytesMax + slackBytes
@@ -18,7 +18,7 @@ const memoryBytes = inputAt + blockBytesMax + slackBytes
 interface Memory {
   readonly bytes: Buffer
   readonly scratch: Buffer
-  /** Null if the engine cannot run them. */
+  /** The WebAssembly decoders; null if the engine cannot run them. */
   readonly decoders: WasmExports<BlockFormat> | null
 }
 

@@ -68,13 +68,13 @@ export interface AppendContext {
   readonly topicPartition: string
   /** The broker's clock, in ms. */
   readonly nowMs: number
-  /** false for batches of this broker, which may be control batches and whose offsets and sequences are not checked. */
+  /** False for batches that the broker wrote. They may be control batches, and skip the checks of client headers. */
   readonly isFromClient: boolean
 }
 
 /** A valid batch. The caller owns the object and may reuse it. */
 export interface ValidatedBatch {
-  /** The bytes to append: those of the caller, unless the batch had to be rewritten. */
+  /** The buffer with the batch to append. It is the caller's buffer, unless the batch was rewritten. */
   buffer: Uint8Array
   position: number
   sizeInBytes: number
@@ -239,7 +239,7 @@ function walk(cursor: RecordCursor, count: number): void {
 
 const cursor = recordCursor(noBytes, 0, 0)
 
-/** The event loop looks for the first error in damaged data only up to this size, because the search has no limit. */
+/** A damaged batch above this size is diagnosed on a thread, because finding its first error can take long. */
 const damagedOnLoopBytesMax = 4096
 
 /** The size up to which the batch may be decompressed now. Throws LargeBatchError if it is known to take too long. */
@@ -513,7 +513,7 @@ function tooLargeWhenRewritten(bytes: number, policy: AppendPolicy, context: App
   return fail('MESSAGE_TOO_LARGE', text)
 }
 
-/** A batch with a producer id needs an epoch. A missing sequence was rejected before. */
+/** Rejects a batch that has a producer id but no producer epoch. */
 function checkProducer(buffer: Uint8Array, position: number): void {
   if (batch.producerId(buffer, position) === -1 || batch.producerEpoch(buffer, position) !== -1) return
   throw fail('UNKNOWN_SERVER_ERROR', 'Invalid negative producer epoch')

@@ -8,7 +8,7 @@
 
 /** A sequence of instructions. */
 export type Code = readonly number[]
-/** Instructions that leave one value, or a constant. */
+/** An operand: either instructions that push one value, or a constant. */
 export type Value = Code | number
 
 function unsigned(value: number): number[] {
@@ -74,7 +74,7 @@ export const op = {
   sequence: (...body: Code[]): Code => body.flat(),
   when: (condition: Code, ...body: Code[]): Code => [...condition, 0x04, noResult, ...body.flat(), end],
   either: (condition: Code, yes: Code, no: Code): Code => [...condition, 0x04, noResult, ...yes, 0x05, ...no, end],
-  /** Runs `body`, and again as long as `condition` holds after it. */
+  /** Emits a do-while loop: runs `body`, and repeats it while `condition` holds. */
   repeat: (body: readonly Code[], condition: Value): Code => [
     ...[0x03, noResult, ...body.flat()],
     ...[...push(condition), 0x0d, 0x00, end],

@@ -3,10 +3,7 @@ import { soon } from '../runtime/node/real-time.js'
 /** The number of items that `mapConcurrently` works on at the same time. */
 const CONCURRENT_MAX = 32
 
-/**
- * Lets the node serve other clients during long work. This is needed because requests within the process never wait for
- * the event loop.
- */
+/** Yields to the event loop. A long series of in-process requests would otherwise starve other clients. */
 export function yieldToOthers(): Promise<void> {
   return new Promise(resolve => soon(resolve))
 }
@@ -17,7 +14,7 @@ export async function allFinished<T>(promises: readonly Promise<T>[]): Promise<T
   return Promise.all(promises)
 }
 
-/** Maps items, several at a time. After a failure, it rejects when no work is in progress any more. */
+/** Maps items in parallel groups. If an item fails, it rejects after the rest of that group has settled. */
 export async function mapConcurrently<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
   for (let at = 0; at < items.length; at += CONCURRENT_MAX) {

@@ -3,11 +3,11 @@ import type { Path } from './place.js'
 /** The content of a JSON or YAML file. */
 export interface ParsedDocument {
   readonly value: unknown
-  /** Where a part of the value is in the text; if it is missing, where its closest parent is. */
+  /** Returns the offset in the text of the value at `path`, or of its closest parent if the value is missing. */
   readonly offsetOf: (path: Path) => number
 }
 
-/** Levels of lists and objects. */
+/** The deepest allowed nesting of lists and objects. */
 export const DEPTH_MAX = 100
 
 /** A syntax error. The message quotes nothing from the file, which may contain passwords. */

@@ -14,18 +14,18 @@ export class StartError extends Error {
   readonly code = 'OTTLA_START'
 }
 
-/** A control cannot be used with this broker, or cannot be used right now. Nothing has changed. */
+/** A test control cannot be used with this broker, or cannot be used right now. Nothing has changed. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError'
   readonly code = 'OTTLA_REFUSED'
 }
 
-/** The arguments of a call are valid, but the state of the cluster does not allow it. A part of it may be done. */
+/** A call failed because of the state of the cluster, not its arguments. It may have had a partial effect. */
 export class OperationError extends Error {
   readonly code = 'OTTLA_OPERATION'
 }
 
-/** What a call waited for did not happen in time. The message says what was missing. */
+/** A call timed out. The message says what it was waiting for. */
 export class TimeoutError extends Error {
   override readonly name = 'TimeoutError'
   readonly code = 'OTTLA_TIMEOUT'

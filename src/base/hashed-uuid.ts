@@ -1,4 +1,4 @@
-/** A UUID of version 4 in the text form of Kafka. It never starts with a dash, which commands read as an option. */
+/** Derives a version 4 UUID in Kafka's base64 form from a hash. It never starts with '-', which looks like a flag. */
 export function uuidOfHash(hash: Uint8Array): string {
   const bytes = Buffer.from(hash.subarray(0, 16))
   bytes[0] = bytes[0]! & 0x7f

@@ -22,7 +22,7 @@ export function topicPartitionHash(topic: string, partition: number): number {
   return partitionHash(javaHash(topic), partition)
 }
 
-/** The same for a topic whose hash is known. */
+/** Like `topicPartitionHash`, but takes the precomputed hash of the topic name. */
 export function partitionHash(topicHash: number, partition: number): number {
   return (Math.imul(31, (31 + partition) | 0) + topicHash) | 0
 }
@@ -47,7 +47,7 @@ export function compareUuids(a: string, b: string): number {
   return Buffer.compare(left!, right!)
 }
 
-/** The hash as a HashMap stores it. */
+/** Mixes the high bits of a hash into its low bits, as Java's HashMap does. */
 export function spread(hash: number): number {
   return hash ^ (hash >>> 16)
 }
@@ -58,7 +58,7 @@ function inSlotOrder<T>(items: readonly T[], slotOf: (item: T) => number, latest
   return placed.map(({ item }) => item)
 }
 
-/** The number of slots of a HashMap to which so many items were added. */
+/** The number of slots of a HashMap after `size` items were added. */
 export function hashMapCapacity(size: number): number {
   let capacity = 16
   while (size > capacity * 0.75) capacity *= 2
@@ -76,12 +76,12 @@ export function hashMapOrder<T>(items: readonly T[], hashOf: (item: T) => number
   return inSlotOrder(items, item => hashMapSlot(hashOf(item), capacity), false)
 }
 
-/** The same for a HashSet that was created from a collection, and so grows one element earlier. */
+/** The iteration order of a HashSet that was created from a collection. It is sized like a ConcurrentHashMap. */
 export function hashSetOrder<T>(items: readonly T[], hashOf: (item: T) => number): T[] {
   return concurrentMapOrder(items, hashOf)
 }
 
-/** The same for a ConcurrentHashMap, which grows one element earlier. */
+/** The iteration order of a ConcurrentHashMap, which resizes one element earlier than a HashMap. */
 export function concurrentMapOrder<T>(items: readonly T[], hashOf: (item: T) => number): T[] {
   let capacity = 16
   while (items.length >= capacity * 0.75) capacity *= 2
@@ -95,8 +95,8 @@ function fibonacciHash(hash: number): number {
 }
 
 /**
- * The same for a TimelineHashMap. The high bits of a Fibonacci hash select the slot, and the latest item of a slot
- * comes first. The map never shrinks: `sizeMax` is its largest size so far.
+ * The iteration order of Kafka's TimelineHashMap. The high bits of a Fibonacci hash select the slot, and the latest
+ * item of a slot comes first. The map never shrinks: `sizeMax` is its largest size so far.
  */
 export function timelineMapOrder<T>(
   items: readonly T[],

@@ -9,7 +9,7 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
   return groups
 }
 
-/** A sorted copy. The order does not depend on the locale, and equal items keep theirs. */
+/** Returns a sorted copy. The sort is stable and does not depend on the locale. */
 export function sortedBy<T>(items: Iterable<T>, keyOf: (item: T) => string | number): T[] {
   return [...items].sort((one, other) => Number(keyOf(one) > keyOf(other)) - Number(keyOf(one) < keyOf(other)))
 }
@@ -30,7 +30,7 @@ export function ascending(numbers: Iterable<number>): number[] {
   return [...numbers].sort((a, b) => a - b)
 }
 
-/** Returns the value of a key. If the map has none, it gets the result of `make`. */
+/** Returns the value of a key. If the key is missing, first stores the result of `make` under it. */
 export function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   let value = map.get(key)
   if (value === undefined) {

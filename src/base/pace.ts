@@ -2,7 +2,7 @@ import type { Clock, Millis } from '../runtime/ports.js'
 
 const SLICE_MS: Millis = 5
 
-/** Lets the broker work during a long request. In each step of a loop: `if (pace.isDue) await pace.pause()`. */
+/** Lets a long request yield to the event loop. In each step of a loop: `if (pace.isDue) await pace.pause()`. */
 export class Pace {
   readonly #clock: Pick<Clock, 'now' | 'soon'>
   readonly #signal: AbortSignal
@@ -18,7 +18,7 @@ export class Pace {
     return this.#clock.now() >= this.#until
   }
 
-  /** Rejects if the client has disconnected. */
+  /** Yields to the event loop. Rejects if the client has disconnected. */
   async pause(): Promise<void> {
     await new Promise<void>(resolve => this.#clock.soon(resolve))
     this.#signal.throwIfAborted()

@@ -7,7 +7,7 @@ export type Path = readonly (string | number)[]
 const SHOWN_LENGTH_MAX = 250
 const LISTED_MAX = 20
 
-/** Where a value is in arguments or in a file. Checks throw a TypeError that names the place, but not the value. */
+/** The location of a value in arguments or a file. Its checks throw a TypeError that names only the location. */
 export class Place {
   readonly #path: Path
   readonly #locate: ((path: Path) => string) | null
@@ -54,7 +54,7 @@ export class Place {
 
   list(value: unknown): unknown[] {
     if (!Array.isArray(value)) throw this.error('expected a list')
-    // Turns holes into undefined.
+    // The copy turns the holes of a sparse array into undefined.
     return [...value]
   }
 
@@ -77,12 +77,12 @@ export class Place {
   }
 }
 
-/** 'Object', 'Date', 'Map' and so on. Unlike `instanceof`, it works for values from Jest's sandbox. */
+/** Returns the type of a value, such as 'Object' or 'Map'. Unlike `instanceof`, it works across Jest's sandbox. */
 export function kindOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1)
 }
 
-/** The end of a message that proposes a similar name, or ''. */
+/** Returns '; did you mean ...?' with the most similar of `names`, or '' if none is similar. */
 export function suggestion(name: string, names: Iterable<string>): string {
   const closest = closestName(name.slice(0, SHOWN_LENGTH_MAX), names)
   return closest === null ? '' : `; did you mean ${shown(closest)}?`
@@ -92,7 +92,7 @@ export function shown(text: string): string {
   return printable(text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}...` : text)
 }
 
-/** The first items, and the number of the others. */
+/** Joins items for a message. A long list is cut, and ends with 'and N more'. */
 export function listed(items: readonly string[], separator = ', '): string {
   const rest = items.length > LISTED_MAX ? [`and ${items.length - LISTED_MAX} more`] : []
   return [...items.slice(0, LISTED_MAX).map(shown), ...rest].join(separator) || 'none'

@@ -1,4 +1,4 @@
-/** The one loop with which clients repeat what has failed. Each of them describes its rules as a RetryPolicy. */
+/** The retry loop of all clients. Each client describes its rules as a RetryPolicy. */
 import { pause } from '../runtime/node/pause.js'
 import { now } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
@@ -7,7 +7,7 @@ import { BackOff, type BackOffPolicy, steadily } from './back-off.js'
 
 /** The time that is left for some work. Several retries can share it. */
 export class Deadline {
-  /** Null for real time, whose pauses keep the process alive. */
+  /** The clock for the deadline. Null means real time, in which pauses keep the process alive. */
   readonly clock: Clock | null
   readonly #timeoutMs: Millis
   #at: Millis = 0
@@ -41,11 +41,11 @@ export interface RetryPolicy {
   readonly signal?: AbortSignal | undefined
   /** Is called before each pause. */
   onRetry?(error: Error): void
-  /** The error to throw when the deadline has passed or the attempts are used up. By default it is the last one. */
+  /** Creates the error to throw when time or attempts run out. By default, the last attempt's error is thrown. */
   giveUp?(last: Error): Error | Promise<Error>
 }
 
-/** The attempts at one piece of work. The first one is made even if the deadline has passed. */
+/** Retries one operation. The first attempt is made even if the deadline has passed. */
 export class Retry {
   readonly deadline: Deadline
   readonly #policy: RetryPolicy
@@ -81,7 +81,7 @@ export class Retry {
     }
   }
 
-  /** Waits before the next attempt, or throws if there must be none. For callers whose attempts overlap. */
+  /** Waits before the next attempt, or throws if the policy allows no retry. For callers with their own loop. */
   async backOff(error: unknown): Promise<void> {
     const { isTemporary, attemptsMax = Infinity, onRetry, giveUp } = this.#policy
     if (!isTemporary(error)) throw error
@@ -90,7 +90,7 @@ export class Retry {
     await this.pause()
   }
 
-  /** The next pause of the back-off. */
+  /** Waits for the next pause of the back-off. */
   async pause(): Promise<void> {
     const { signal } = this.#policy
     const { clock } = this.deadline
@@ -109,7 +109,7 @@ export class Retry {
 
 const NOT_DONE = Symbol('not done')
 
-/** Asks `isDone` after each pause of real time. Resolves with false if it still says no after the timeout. */
+/** Calls `isDone` every `pauseMs` of real time until it returns true. Resolves with false after the timeout. */
 export function poll(timeoutMs: Millis, pauseMs: Millis, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
   const policy: RetryPolicy = { backOff: steadily(pauseMs), isTemporary: error => error === NOT_DONE }
   return new Retry(new Deadline(timeoutMs), policy).succeeds(async () => {

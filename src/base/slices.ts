@@ -4,7 +4,7 @@ export interface Slicing {
   readonly clock: Clock
   /** Work yields to the event loop after this time. */
   readonly sliceMs: Millis
-  /** The pause between slices, for work that is not urgent. By default only the waiting events run. */
+  /** The pause between slices, for work that is not urgent. By default, work continues after pending events. */
   readonly restMs?: Millis
   /** Whether to abort the work. Called before every slice but the first. */
   readonly isOver: () => boolean

@@ -1,8 +1,8 @@
 import { StartError } from './errors.js'
 
 /**
- * Returns the error with which a failed start rejects. Errors that a program can already tell apart stay as they are:
- * those for wrong arguments, those that the library exports, and those of system calls, which have their own codes.
+ * Wraps the error of a failed start in a StartError. Errors that a program can already recognize are not wrapped:
+ * argument errors, the library's own errors, and errors of system calls.
  */
 export function startErrorOf(error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof TypeError || error instanceof RangeError) return error

@@ -3,7 +3,7 @@ import type { Clock, Millis, Timer } from '../runtime/ports.js'
 
 export const LATE = Symbol('late')
 
-/** The result of `work`, or LATE after `ms`. The work continues. */
+/** Resolves with the result of `work`, or with LATE after `ms`. A timeout does not cancel the work. */
 export function within<T>(clock: Clock, ms: Millis, work: Promise<T>): Promise<T | typeof LATE> {
   return new Promise((resolve, reject) => {
     const timer = atPatiently(clock, clock.now() + ms, () => resolve(LATE))
@@ -11,7 +11,7 @@ export function within<T>(clock: Clock, ms: Millis, work: Promise<T>): Promise<T
   })
 }
 
-/** The result of `work`. Until then, calls `check` after each `everyMs`, and rejects with the error that it throws. */
+/** Waits for `work`, and meanwhile calls `check` every `everyMs`. Rejects early if `check` throws. */
 export function watched<T>(clock: Clock, everyMs: Millis, work: Promise<T>, check: () => void): Promise<T> {
   return new Promise((resolve, reject) => {
     const schedule = (): Timer =>

@@ -20,7 +20,7 @@ export function parseDuration(value: unknown, name = 'duration'): Millis {
   return ms
 }
 
-/** NaN for invalid text. */
+/** Parses a duration such as '1h30m'. Returns NaN for invalid text. */
 function parseText(text: string): Millis {
   if (/^-?\d+$/.test(text)) return Number(text)
   const unsigned = text.replace(/^-/, '')

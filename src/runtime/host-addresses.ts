@@ -6,13 +6,13 @@ export type NameLookup = (host: string) => Promise<readonly string[]>
 /** An attempt to connect to a host. */
 export interface Attempt {
   isWaiting(): boolean
-  /** The attempt waits for addresses that the host no longer has. */
+  /** Called if the attempt is connecting to addresses that the host no longer has. */
   abort(reason: string): void
 }
 
-/** A name with known addresses waits for its lookup until the lookup has run for this time. */
+/** If a lookup takes longer than this, the last known addresses of the name are used. */
 const PATIENCE_MS: Millis = 100
-/** While an attempt waits for addresses that are not confirmed, a failed lookup is repeated after this time. */
+/** A failed lookup is repeated after this time, as long as an attempt is connecting to the last known addresses. */
 const REPEAT_MS: Millis = 500
 const NAMES_MAX = 1024
 
@@ -38,7 +38,7 @@ interface Name {
 export class HostAddresses {
   readonly #clock: Clock
   readonly #lookUp: NameLookup
-  /** The name that was used last is at the end. */
+  /** The cached names, from the least to the most recently used. */
   readonly #names = new Map<string, Name>()
 
   constructor(clock: Clock, lookUp: NameLookup) {
@@ -46,7 +46,7 @@ export class HostAddresses {
     this.#lookUp = lookUp
   }
 
-  /** Rejects with the error of the lookup, unless there are last good addresses. */
+  /** Looks up a host. If the name service is slow or fails, returns the last known addresses, if there are any. */
   of(host: string, attempt?: Attempt): Promise<readonly string[]> {
     const name = this.#use(host)
     const { startedAt, result } = (name.lookup ??= this.#start(host, name))
@@ -64,8 +64,8 @@ export class HostAddresses {
   }
 
   /**
-   * Aborts an attempt if the addresses that it uses turn out to be old. Otherwise it would wait for its timeout,
-   * because an address without a host does not answer. `isInUse` tells whether the attempt has them already.
+   * Aborts a connection attempt if the lookup shows that its addresses are outdated. Otherwise it would hang until its
+   * timeout. `isInUse` tells whether the attempt was given the old addresses.
    */
   #confirm(host: string, result: Lookup['result'], used: readonly string[], attempt: Attempt, isInUse = () => true) {
     const onFound = (found: readonly string[]): void => {
@@ -86,7 +86,7 @@ export class HostAddresses {
   #use(host: string): Name {
     const name = this.#names.get(host) ?? { known: null, lookup: null }
     this.#names.delete(host)
-    // A name stays while its lookup runs, so that no second one starts.
+    // Evict the oldest names, but none with a running lookup, because a second lookup could then start.
     for (const [oldest, { lookup }] of this.#names) {
       if (this.#names.size < NAMES_MAX) break
       if (lookup === null) this.#names.delete(oldest)

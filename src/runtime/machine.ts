@@ -1,10 +1,6 @@
 import type { Millis } from './ports.js'
 
-/**
- * Logic without promises, clock, randomness, logger or I/O: it turns events into effects. See
- * docs/internals/architecture.md,
- * Principles.
- */
+/** A state machine that turns events into effects. It uses no promises, clock, randomness, logger or I/O. */
 export interface Machine<Event, Effect> {
   /** Handles one event. Returns the effects in the order in which they must be performed. */
   step(event: Event, now: Millis): readonly Effect[]

@@ -1,14 +1,9 @@
 export interface MemoryWaiter {
-  /**
-   * Called when there may be enough memory, so that the waiter tries again. Never called during a call by the waiter.
-   */
+  /** Tells the waiter to try again, because memory may be free. Never called from within the waiter's own call. */
   onMemory(): void
 }
 
-/**
- * This part of the memory is not available for responses to consumers, which may read them slowly. So slow consumers
- * never block other clients.
- */
+/** The share of the memory that responses to consumers cannot use, so slow consumers never block other clients. */
 const SPARE_SHARE = 1 / 4
 
 /**
@@ -25,7 +20,7 @@ export class MemoryBudget {
   #used = 0
   /** The bytes that each waiter needs, in the order of arrival. */
   readonly #waiting = new Map<MemoryWaiter, number>()
-  /** Those that wait until `leftForConsumers` is above 0. */
+  /** The waiters that need memory for a response to a consumer. */
   readonly #consumers = new Set<MemoryWaiter>()
 
   constructor(bytesMax: number) {

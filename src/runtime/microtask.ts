@@ -1,6 +1,6 @@
 const settled = Promise.resolve()
 
-/** Calls the task when the code that runs now has ended. Test libraries replace `queueMicrotask`, but not this. */
+/** Runs `task` as a microtask. Unlike `queueMicrotask`, this still works when a test library fakes timers. */
 export function startMicrotask(task: () => void): void {
   void settled.then(task)
 }

@@ -5,10 +5,10 @@ const REPEAT_MS: Millis = 600_000
 /** Messages are cut to this length, because they may quote text from the peer. */
 const MESSAGE_LENGTH_MAX = 500
 
-/** Writes a warning. Returns false if it left the line out. */
+/** Writes a warning. Returns false if the warning was suppressed. */
 type Warn = (fields: object, message: string) => unknown
 
-/** Warnings about peers, which usually repeat their mistake. The same message is written once in ten minutes. */
+/** Logs each distinct warning at most once in ten minutes, because peers usually repeat their mistakes. */
 export class OnceLog {
   readonly #writtenAt = new Map<string, Millis>()
   readonly #clock: Clock

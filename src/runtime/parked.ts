@@ -1,12 +1,12 @@
 import type { Clock, Millis, Timer } from './ports.js'
 
-/** Waits for an event until a deadline. */
+/** A request that can wait in a ParkingPlace until an event or its deadline. */
 export interface Parkable {
   /** The deadline as a time of `Clock.now`. It must not change while the request is parked. */
   readonly deadline: Millis
   /** The index in the heap; -1 if not parked. Only ParkingPlace changes it. */
   parkedAt: number
-  /** The deadline has passed. It is no longer parked. */
+  /** Called when the deadline has passed, after the request was removed from the ParkingPlace. */
   onDeadline(): void
 }
 
@@ -19,7 +19,7 @@ export class ParkingPlace {
   readonly #capacity: number
   readonly #heap: Parkable[] = []
   #timer: Timer | null = null
-  /** When the timer fires. Never after the first deadline, sometimes before. */
+  /** When the timer fires. That is at or before the earliest deadline. */
   #timerAt: Millis = Infinity
 
   constructor(clock: Clock, capacity: number) {

@@ -2,9 +2,7 @@ import type { Clock, Millis, Timer } from './ports.js'
 
 /** A timer that fires this late shows that the whole process was blocked, ms. */
 const LATE_MS: Millis = 100
-/**
- * How many turns of the event loop a late timer waits, so that the input that arrived meanwhile is read and handled.
- */
+/** How many turns of the event loop a late timer waits, so that pending input is handled first. */
 const TURNS = 2
 
 /** Resolves at the deadline, or as soon as `sooner` is settled. Never rejects, and leaves no timer. */

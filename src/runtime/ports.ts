@@ -11,7 +11,7 @@ export type { Logger } from './logger.js'
 export type Millis = number
 
 export interface Timer {
-  /** Prevents the call. No effect if it has happened. */
+  /** Cancels the timer. Has no effect if the timer has fired. */
   cancel(): void
 }
 
@@ -33,9 +33,7 @@ export interface Random {
   uuid(): string
 }
 
-/**
- * Receives the events of a connection. Its methods are called one at a time, and never while it calls the connection.
- */
+/** Receives the events of a connection. No method is called while the handler itself calls the connection. */
 export interface ConnectionHandler {
   /**
    * The TLS handshake of an accepted connection succeeded. Called before the first `onData`. `peerCertificate` is the
@@ -61,7 +59,7 @@ export interface ConnectionHandler {
 /** Bytes of a file that a connection sends without copying them. Each method fails if the bytes no longer exist. */
 export interface FileRange {
   readonly length: number
-  /** Sends bytes from `from` on to a socket's descriptor, as far as that needs no waiting. Returns their number. */
+  /** Sends as much as possible to a socket without blocking, starting at byte `from`. Returns the bytes sent. */
   send(socket: number, from: number): number
   /** Returns a copy of some bytes, or null if reading them would wait. */
   readCached(from: number, length: number): Buffer | null
@@ -81,14 +79,11 @@ export interface Connection {
    * `onDrain`.
    */
   write(chunks: readonly Uint8Array[], done?: () => void): boolean
-  /** Whether `writeFiles` may be called now. Only plain TCP connections on Linux that have nothing waiting can. */
+  /** Whether `writeFiles` may be called now. That needs plain TCP, Linux, and an empty write queue. */
   takesFiles?(): boolean
   /** Like `write`, with ranges of files among the chunks. If a range fails, the connection is destroyed. */
   writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
-  /**
-   * A hint that the peer will probably send its next request as soon as it has the next response. Returns true if it
-   * recently did.
-   */
+  /** Hints that the peer will send a request right after the next response. Returns whether it has lately done so. */
   expectRequest?(): boolean
   /** Written bytes that the operating system has not taken. */
   readonly bytesWaiting: number
@@ -121,7 +116,7 @@ export interface Listener {
 export interface ConnectOptions {
   readonly host: string
   readonly port: number
-  /** Includes the TLS handshake. */
+  /** The time limit for connecting, including the TLS handshake. */
   readonly timeoutMs: Millis
   /** Makes a TLS connection. `connect` resolves when the server's certificate is verified. */
   readonly tls?: TlsContext | undefined
@@ -131,13 +126,13 @@ export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 
 /** One side of TLS connections. Keys and certificates are PEM text. */
 export interface TlsSettings {
-  /** Own keys, at most one of each algorithm. A chain starts with the certificate of the key. */
+  /** This side's private keys, at most one per algorithm. Each chain starts with the certificate of its key. */
   readonly identities: readonly { readonly key: string; readonly chain: string }[]
   /** The peer's chain must lead to one of these certificates. Null for the public authorities. */
   readonly trusted: readonly string[] | null
   readonly minVersion: TlsVersion
   readonly maxVersion: TlsVersion
-  /** OpenSSL's names, the preferred one first. Empty for the defaults. */
+  /** The allowed cipher suites by OpenSSL's names, in order of preference. Empty for the defaults. */
   readonly cipherSuites: readonly string[]
   /** Whether a server asks for a certificate. A certificate that is not trusted always fails the handshake. */
   readonly clientAuth: 'required' | 'requested' | 'none'
@@ -145,29 +140,26 @@ export interface TlsSettings {
   readonly checksHost: boolean
 }
 
-/** Turns new connections, which were not started, into TLS connections. Afterwards use only the result. */
+/** Wraps TCP connections in TLS. The TCP connection must not be started, and must not be used afterwards. */
 export interface TlsContext {
-  /** The handshake begins at `start`, and ends with `onSecure` or `onClose`. The caller limits its time. */
+  /** Wraps the server side. The handshake begins at `start` and has no timeout; success calls `onSecure`. */
   accept(connection: Connection): Connection
-  /** Rejects with the reason if the handshake fails. */
+  /** Does the client's handshake. Rejects with the reason if it fails. */
   connect(connection: Connection, host: string, timeoutMs: Millis): Promise<Connection>
 }
 
 export interface TlsEngine {
   /** OpenSSL's names of the available cipher suites. */
   readonly cipherSuites: ReadonlySet<string>
-  /** Throws if the settings are not usable, for example because a key is too short. */
+  /** Creates a TLS context. Throws if the settings are not usable, for example because a key is too short. */
   createContext(settings: TlsSettings): TlsContext
 }
 
 export interface Network {
-  /** Rejects with an error that names host and port if the port is not available. */
+  /** Starts listening. If the port is not available, rejects with an error that names the host and the port. */
   listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener>
   connect(options: ConnectOptions): Promise<Connection>
-  /**
-   * Resolves a host name or address to the form that `remoteAddress` has. Rejects with an error that names the host if
-   * it is unknown.
-   */
+  /** Resolves a host to an address in the format of `remoteAddress`. Rejects if the host is unknown. */
   addressOf(host: string): Promise<string>
   /** Loads TLS for the connections of this network. Simulated networks have none. */
   readonly loadTls?: (() => Promise<TlsEngine>) | undefined
@@ -181,10 +173,10 @@ export interface WebRequest {
   /** By default POST with a body, and GET without. */
   readonly method?: string
   readonly body: string | null
-  /** Null for the defaults of Node.js. */
+  /** The TLS settings; null for the defaults of Node.js. */
   readonly tls: TlsSettings | null
   readonly connectTimeoutMs: Millis
-  /** From the connection to the end of the response. */
+  /** The time limit from the established connection to the end of the response. */
   readonly readTimeoutMs: Millis
   readonly bytesMax: number
   readonly signal: AbortSignal

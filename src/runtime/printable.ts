@@ -2,7 +2,7 @@
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
 const SHORT_FORMS: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
-/** Escapes what a terminal would interpret, as JSON writes it. Text of users then stays on one line. */
+/** Escapes control characters as JSON does, so that a user's text stays on one line and cannot steer a terminal. */
 export function printable(text: string): string {
   return text.replace(
     UNPRINTABLE,

@@ -1,8 +1,8 @@
 import type { Clock, Millis } from './ports.js'
 
-/** How long new requests may work in one round of the event loop, and how long waiting ones may. */
+/** The CPU time for new requests in one round of the event loop. Deferred requests get the same amount again. */
 const BUDGET_MS: Millis = 8
-/** Less work than this is not worth a task that resets the budget, nor a note about who did it. */
+/** Work shorter than this is not charged to its connection, and does not by itself schedule a new round. */
 const NOTED_MS: Millis = 1
 
 interface Waiter {
@@ -27,11 +27,11 @@ export class WorkBudget {
   /** When the current request began its first step; -1 outside of requests. */
   #since: Millis = -1
   #isScheduled = false
-  /** The start of the request that was resumed last. */
+  /** The virtual start time of the request that was resumed last. */
   #virtualNow: Millis = 0
   /** The virtual time at which the work of each connection has ended. */
   readonly #ends = new WeakMap<object, Millis>()
-  /** The next request is last. A connection has at most one. */
+  /** The deferred requests, at most one per connection. The last element runs next. */
   readonly #waiters: Waiter[] = []
 
   constructor(clock: Clock) {
@@ -46,7 +46,7 @@ export class WorkBudget {
     return true
   }
 
-  /** Counts the time since the first admitted step of the request. */
+  /** Ends the current request, and charges the time since its first admitted step to the connection. */
   end(connection: object): void {
     if (this.#since < 0) return
     const elapsedMs = this.#clock.now() - this.#since

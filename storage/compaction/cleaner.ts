@@ -20,20 +20,20 @@ export interface LogCleanerOptions {
   readonly dedupeBytesMax: number
   /** `log.cleaner.io.buffer.load.factor` */
   readonly loadFactor: number
-  /** See CompactionOptions. */
+  /** Throttles compaction and yields to the event loop. See CompactionOptions. */
   readonly pace?: (bytes: number) => Promise<void>
   readonly runJob?: RunBatchJob
 }
 
-/** How many logs are planned before other work gets its turn. */
+/** The cleaner yields to the event loop after it has planned this many logs. */
 const plansPerSlice = 200
 
-/** The result of a round. */
+/** The result of one round of compaction. */
 export interface CleaningReport {
   readonly log: PartitionLog
   readonly plan: CompactionPlan
   readonly result: CompactionResult | null
-  /** Why the log is not compacted any more; null if it is. */
+  /** The reason why this round marked the log as uncleanable, or null. */
   readonly uncleanable: string | null
 }
 
@@ -51,7 +51,7 @@ export class LogCleaner {
     this.#options = options
   }
 
-  /** Why a log is not compacted any more; null if it is. */
+  /** Returns the reason why a log was marked as uncleanable, or null if it can be compacted. */
   uncleanableReason(log: PartitionLog): string | null {
     return this.#uncleanable.get(log) ?? null
   }
@@ -88,7 +88,7 @@ export class LogCleaner {
     return best
   }
 
-  /** Returns null if the log has left the directory in the meantime. */
+  /** Plans the compaction of a log. Returns null if the log was closed or moved in the meantime. */
   async #plan(log: PartitionLog, nowMs: number): Promise<CompactionPlan | null> {
     const { directory, lastStableOffsetOf } = this.#options
     const isHere = (): boolean => !log.isClosed && directory.get(log.topic, log.partition) === log

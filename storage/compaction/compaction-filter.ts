@@ -15,11 +15,11 @@ export interface CompactionFilterOptions {
   readonly nowMs: number
   /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
   readonly deleteRetentionMs: number
-  /** The end of the round. Its last batch is kept, at least without records, so that its offset is not lost. */
+  /** The end offset of the round. The batch that ends here is kept even if empty, to preserve its offset. */
   readonly upperBoundOffset: number
 }
 
-/** What compaction does with a batch: it keeps it, removes it, or writes another one instead. */
+/** The decision about a batch: keep it, remove it, or replace it with the batch in the Buffer. */
 export type Filtered = 'keep' | 'remove' | Buffer
 
 /**
@@ -29,7 +29,7 @@ export type Filtered = 'keep' | 'remove' | Buffer
 export class CompactionFilter {
   readonly #options: CompactionFilterOptions
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
-  /** Whether tombstones of old message formats stay. They have no delete horizon, so this is set for each segment. */
+  /** Whether to keep tombstones of magic 0 and 1. They lack a delete horizon, so the segment's age decides. */
   retainsLegacyTombstones = true
 
   constructor(options: CompactionFilterOptions) {
@@ -98,8 +98,8 @@ export class CompactionFilter {
   }
 
   /**
-   * Whether the batch stays even without records: it holds the last sequence or epoch of a producer, or the last offset
-   * of the round.
+   * Whether a batch must be kept even if all its records are removed. That is so if it has the last sequence or epoch
+   * of a producer, or the last offset of the round.
    */
   #staysEmpty(buffer: Buffer, position: number): boolean {
     const lastOffset = batch.lastOffset(buffer, position)
@@ -151,7 +151,7 @@ export class CompactionFilter {
     return copier.finish(header, compression === 'none' ? undefined : await work.deflate(compression, copier.records))
   }
 
-  /** Old messages are kept or removed as a whole. A compressed one stays while one of its inner messages does. */
+  /** Filters a message of magic 0 or 1. A compressed message is kept whole if any inner message is retained. */
   async #filterLegacy(buffer: Buffer, position: number): Promise<Filtered> {
     const { work } = this.#options
     for (const { key, value, offset } of await work.legacyRecords(buffer, position)) {
@@ -179,7 +179,7 @@ function headerOf(buffer: Buffer, position: number) {
   }
 }
 
-/** Writes the header without records: 61 bytes that keep offsets and sequences. */
+/** Builds a copy of the batch without records. Its header preserves the offsets and sequences. */
 function emptied(buffer: Buffer, position: number): Buffer {
   const lastOffset = batch.lastOffset(buffer, position)
   const maxTimestamp = batch.maxTimestamp(buffer, position)

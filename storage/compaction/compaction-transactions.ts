@@ -15,7 +15,7 @@ interface OngoingAborted {
 export class CompactionTransactions {
   /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
   onMarkerKept: (transaction: AbortedTransaction) => void = () => {}
-  /** Aborted transactions that start later, by their first offset. */
+  /** Aborted transactions that the scan has not reached yet, sorted by their first offset. */
   #ahead: AbortedTransaction[] = []
   readonly #aborted = new Map<number, OngoingAborted>()
   readonly #committed = new Set<number>()
@@ -26,7 +26,7 @@ export class CompactionTransactions {
     this.#ahead.sort((left, right) => left.firstOffset - right.firstOffset)
   }
 
-  /** Whether the batch belongs to an aborted transaction, or is a marker that nothing needs. */
+  /** Whether the batch belongs to an aborted transaction, or is the marker of a transaction without batches. */
   isDiscardable(buffer: Uint8Array, position: number): boolean {
     this.#enter(batch.lastOffset(buffer, position))
     const producerId = batch.producerId(buffer, position)

@@ -14,9 +14,7 @@ import { type LegacyRecord, legacyCompressionType, legacyWrapped, readLegacyReco
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
 import { type RecordCursor, resetCursor } from '#protocol/records/record.js'
 
-/*
- * The storage layer has no clock, so it estimates its work, in microseconds. A record costs mostly the hash of its key.
- */
+/** Estimated CPU times, because the storage layer has no clock. Most of a record's cost is hashing its key. */
 const sliceCost = 5000
 const recordCost = 3
 const inflatedByteCost = 1 / 256
@@ -28,13 +26,13 @@ export class CompactionWork {
   readonly #runJob: RunBatchJob | undefined
   #cost = 0
 
-  /** `pause` lets other work run, and rejects if the round must end. Without `runJob`, nothing is handed over. */
+  /** `pause` yields, and rejects if the round is aborted. Without `runJob`, all work stays on the event loop. */
   constructor(pause: () => Promise<void>, runJob: RunBatchJob | undefined) {
     this.#pause = pause
     this.#runJob = runJob
   }
 
-  /** Counts a record, or similar work, with `bytes` to hash or copy. Returns true if the caller must `pause`. */
+  /** Adds the cost of one record with `bytes` to hash or copy. Returns true if the caller must now `pause`. */
   count(bytes: number): boolean {
     this.#cost += recordCost + bytes * inflatedByteCost
     return this.#cost >= sliceCost
@@ -45,7 +43,7 @@ export class CompactionWork {
     return this.#pause()
   }
 
-  /** Like `openRecords`. The records stay valid during pauses. */
+  /** Decompresses a batch if necessary, and points the cursor at its records. They stay valid during pauses. */
   async open(cursor: RecordCursor, buffer: Buffer, position: number): Promise<void> {
     const type = compressionTypeOf(batch.compressionCode(buffer, position))
     const start = position + batch.batchHeaderBytes
@@ -55,7 +53,7 @@ export class CompactionWork {
     resetCursor(cursor, plain, 0, plain.length)
   }
 
-  /** Like `readLegacyRecords`. */
+  /** Reads the records of a message of magic 0 or 1, and decompresses them if necessary. */
   async legacyRecords(buffer: Buffer, position: number): Promise<Iterable<LegacyRecord>> {
     const wrapped = legacyWrapped(buffer, position)
     const type = legacyCompressionType(buffer, position)

@@ -67,7 +67,7 @@ export class CompactionWriter {
     this.#bytes = 0
   }
 
-  /** Completes and syncs the segment. It gets the modification time `modifiedMs`, that of the last replaced segment. */
+  /** Completes and syncs the segment. `modifiedMs` is the modification time of the last segment that it replaces. */
   async finish(modifiedMs: number): Promise<void> {
     const segment = this.#segment
     const { disk } = segment
@@ -78,7 +78,7 @@ export class CompactionWriter {
     await segment.sync(true)
   }
 
-  /** Replaces the consecutive segments `old`. */
+  /** Replaces the consecutive segments `old` with the new segment. */
   swapIn(old: readonly Segment[]): void {
     const state = this.#state
     const segment = this.#segment

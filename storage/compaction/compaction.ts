@@ -14,7 +14,7 @@ import { CompactionWork } from './compaction-work.js'
 import { CompactionWriter } from './compaction-writer.js'
 import type { OffsetMap } from './offset-map.js'
 
-/** How much is read at a time. Larger batches need more. */
+/** The size of the read buffer. It grows if a single batch is larger. */
 const chunkBytes = 1_048_576
 const batchBytesMax = 0x1000_0000
 /** Opening the indexes of a segment takes about as long as reading this many bytes. */
@@ -28,11 +28,11 @@ export interface CompactionPlan {
   readonly firstUncleanableOffset: number
   readonly cleanBytes: number
   readonly cleanableBytes: number
-  /** The dirty part of the log, from 0 to 1. */
+  /** The share of the bytes that is not compacted yet, from 0 to 1. */
   readonly dirtyRatio: number
   /** An uncompacted record is older than `max.compaction.lag.ms`. */
   readonly isOverdue: boolean
-  /** `LogState.cuts` at the time of the plan. A later truncation aborts the round. */
+  /** The log's truncation count when the plan was made. A later truncation aborts the round. */
   readonly cuts: number
 }
 
@@ -44,7 +44,7 @@ export interface CompactionOptions {
    * `log.cleaner.io.max.bytes.per.second` and lets other work run.
    */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined
-  /** Decompresses and compresses large batches. Without it, that happens in one step. */
+  /** Decompresses and compresses large batches on a thread. By default, that work runs on the event loop. */
   readonly runJob?: RunBatchJob | undefined
 }
 
@@ -161,7 +161,7 @@ class Compaction {
     map.latestOffset = Math.max(map.latestOffset, firstDirtyOffset - 1)
   }
 
-  /** Returns false when the map is full. */
+  /** Adds the keys of one batch to the offset map. Returns false when the map is full. */
   async #mapBatch(at: number, transactions: CompactionTransactions): Promise<boolean> {
     const buffer = this.#buffer
     const work = this.#work
@@ -239,7 +239,7 @@ class Compaction {
           await this.#copy(segment, filter, writer)
         }
         await writer.finish(modifiedMs)
-        // The swap renames the files through their handles, and opening one may have to wait.
+        // Open the old segments' files now: the swap needs their handles, and must not wait for the disk.
         for (const segment of group) await this.#read([segment], () => [segment.file, sourceOf(segment)])
         this.#expect(group)
       } catch (error) {
@@ -253,7 +253,7 @@ class Compaction {
     }
   }
 
-  /** Writes what the filter keeps of a segment. */
+  /** Copies the batches of a segment through the filter to the writer. */
   async #copy(segment: Segment, filter: CompactionFilter, writer: CompactionWriter): Promise<void> {
     const visit = async (at: number, size: number): Promise<boolean> => {
       const result = await filter.filter(this.#buffer, at)
@@ -331,7 +331,7 @@ class Compaction {
     const { size: end } = segment
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
-      // The read begins in the same step as `segment.file`, because the file of an idle segment may be closed.
+      // Get the handle and start the read without a pause between them: an idle segment may close its file.
       const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
       await this.#pause(length, [segment])
       if (length < wanted) throw uncleanable(segment, position + length)

@@ -4,7 +4,7 @@ const hashWords = 4
 /** Memory per key: its hash and its offset. */
 const slotBytes = hashWords * 4 + 8
 const slotsFirst = 1024
-/** Slots store their offset plus one, so that new memory is empty without being filled. */
+/** Marks an empty slot. Slots store offset + 1, so that newly allocated, zeroed memory is empty. */
 const empty = 0
 /** How many slots one step of `grow` moves. */
 const slotsPerStep = 16_384
@@ -23,7 +23,7 @@ export class OffsetMap {
   #count = 0
   readonly #algorithm = hashAlgorithm()
 
-  /** Uses at most `bytesMax` of memory, and the part `loadFactor` of its slots (0.9 in Kafka). */
+  /** The map uses at most `bytesMax` of memory, and fills at most the share `loadFactor` of its slots. */
   constructor(bytesMax: number, loadFactor: number) {
     this.#slotsMax = Math.max(slotsFirst, Math.floor(bytesMax / slotBytes))
     this.#loadFactor = loadFactor
@@ -38,7 +38,7 @@ export class OffsetMap {
     return this.#count >= Math.floor(this.#slotsMax * this.#loadFactor)
   }
 
-  /** Whether the next `put` would grow the map in one step. A caller that must not take long runs `grow` before. */
+  /** Whether the next `put` would resize the map. To avoid that long pause, run the steps of `grow` first. */
   get mustGrow(): boolean {
     return this.#count >= this.#offsets.length * 0.7 && this.#offsets.length < this.#slotsMax
   }
@@ -69,7 +69,7 @@ export class OffsetMap {
     ])
   }
 
-  /** The slot of a hash (four words of `hash` at `at`), or the empty slot for it. */
+  /** Finds the slot that holds the hash `hash[at, at + 4)`, or else the empty slot where it belongs. */
   #slotOf(hashes: Uint32Array, offsets: Float64Array, hash: Uint32Array, at: number): number {
     const slots = offsets.length
     for (let slot = hash[at]! % slots; ; slot = slot + 1 === slots ? 0 : slot + 1) {
@@ -105,7 +105,7 @@ export class OffsetMap {
   }
 }
 
-/** MD5 is faster, but some systems allow only approved algorithms. */
+/** Chooses MD5, which is faster, or SHA-256 on systems that forbid MD5. */
 function hashAlgorithm(): string {
   try {
     createHash('md5')

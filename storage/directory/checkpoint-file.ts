@@ -10,12 +10,12 @@ export class CheckpointFile {
   #lines = new Map<string, CheckpointLine>()
   #offsets = new Map<string, number>()
   /**
-   * Increases with every write. It keeps an asynchronous write from replacing the content of a later write. It also
-   * shows when a write has failed, so that the same content is written again.
+   * Counts the writes. An asynchronous write is dropped if a newer write has begun. `#writtenRevision` stays behind
+   * after a failed write, so that the same content is written again.
    */
   #revision = 0
   #writtenRevision = 0
-  /** The asynchronous write in progress. Only its caller gets its error. */
+  /** Resolves when the running asynchronous write ends, even if it fails. Null if no write is running. */
   #writing: Promise<void> | null = null
 
   constructor(disk: Disk, path: string) {
@@ -23,12 +23,12 @@ export class CheckpointFile {
     this.#path = path
   }
 
-  /** By `topic-partition`. */
+  /** The checkpointed offsets, keyed by `topic-partition`. */
   get offsets(): ReadonlyMap<string, number> {
     return this.#offsets
   }
 
-  /** Reads the file. An invalid file counts as empty, which is safe but slower; `notes` explains it. */
+  /** Reads the file. If it is malformed, it counts as empty, and a message is added to `notes`. */
   load(notes: string[]): void {
     try {
       this.#offsets = readOffsetCheckpoint(this.#disk, this.#path)
@@ -88,7 +88,7 @@ export class CheckpointFile {
     this.#offsets = new Map(lines.map(line => [folderName(line.topic, line.partition), line.offset]))
   }
 
-  /** Lowers the offset of a line, if the line exists and has a higher one. The change is durable when this returns. */
+  /** Durably lowers the offset of the partition `name` to `offset`, if its stored offset is higher. */
   lower(name: string, offset: number): void {
     const line = this.#lines.get(name)
     if (line === undefined || line.offset <= offset) return

@@ -96,11 +96,12 @@ export function readPartitionMetadata(disk: Disk, path: string): string | null {
 }
 
 /**
- * The content of `partition.metadata`, the topic id of a log. It is synced in the background after the first append,
- * and records count as flushed only after that. Kafka syncs it before the first append, which would block all clients
- * here, and treats a log without it as a stray. If the machine fails within these milliseconds, a log may have
- * unflushed records and no topic id. Its records are kept if the cluster needs them (`setStraysAside`). Otherwise it
- * becomes a stray, and the replica copies its records from the leader.
+ * Formats `partition.metadata`, the file with the topic id of a log.
+ *
+ * Kafka syncs this file before the first append, which would block all clients here. So it is synced in the background,
+ * and no record counts as flushed before that. After a power failure in between, a log may have records but no topic
+ * id. `setStraysAside` keeps such a log if the cluster needs its records. Otherwise the log becomes a stray, and the
+ * replica fetches the records from the leader.
  */
 export function formatPartitionMetadata(topicId: string): Buffer {
   return Buffer.from(`version: 0\ntopic_id: ${topicId}`)

@@ -9,7 +9,7 @@ export interface CleanShutdown {
   readonly brokerEpoch: number
 }
 
-/** Returns null if there is no marker. The marker of older versions is empty, and has no broker epoch. */
+/** Reads the clean-shutdown marker; null if it is missing. Older Kafka versions wrote no broker epoch into it. */
 export function readCleanShutdown(disk: Disk, directoryPath: string): CleanShutdown | null {
   const path = `${directoryPath}/${cleanShutdownName}`
   if (!disk.exists(path)) return null

@@ -26,8 +26,8 @@ export class DirectoryCheckpoints {
   readonly highWatermarks: CheckpointFile
   readonly cleanerOffsets: CheckpointFile
   /**
-   * Deleted logs that the files may still name, with the number of each deletion. A new log of the same name must not
-   * inherit their offsets.
+   * The names of deleted logs that may still have lines in the files, each with the sequence number of its deletion. A
+   * new log of the same name must not inherit these offsets.
    */
   readonly #staleNames = new Map<string, number>()
   #deletions = 0
@@ -52,12 +52,12 @@ export class DirectoryCheckpoints {
     }
   }
 
-  /** The log of this name was deleted. */
+  /** Notes that a log was deleted, so that its lines are removed from the files later. */
   addStaleName(name: string): void {
     this.#staleNames.set(name, ++this.#deletions)
   }
 
-  /** Call this before a name is used for a new log. */
+  /** Removes the lines of a deleted log. Call this before its name is used for a new log. */
   freeName(name: string, logs: Logs): void {
     if (this.#staleNames.has(name)) this.#removeStaleNames(logs)
   }
@@ -77,14 +77,14 @@ export class DirectoryCheckpoints {
   writeRecoveryPointsAsync(logs: Logs): Promise<void> {
     return this.recoveryPoints.writeAsync(() =>
       [...logs.values()].map(log => {
-        // The file may have either point from now on, and a truncation must lower the higher one.
+        // During the write, the file may hold the old or the new recovery point, so remember the higher value.
         log.state.checkpointedRecoveryPoint = Math.max(log.state.checkpointedRecoveryPoint, log.recoveryPoint)
         return lineOf(log, log.recoveryPoint)
       }),
     )
   }
 
-  /** The same for `writeLogStarts`. */
+  /** Like `writeLogStarts`, but blocks neither the event loop nor the writes of the logs. */
   async writeLogStartsAsync(logs: Logs): Promise<void> {
     const deletions = this.#deletions
     const writes = [this.logStarts.writeAsync(() => logStartLines(logs))]
@@ -98,7 +98,7 @@ export class DirectoryCheckpoints {
     for (const [name, deletion] of this.#staleNames) if (deletion <= deletions) this.#staleNames.delete(name)
   }
 
-  /** Where `highWatermarkOf` returns null, the high watermark is not known yet and the old line stays. */
+  /** Writes the high watermarks. A log for which `highWatermarkOf` returns null keeps its stored value. */
   writeHighWatermarks(logs: Logs, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
     return this.highWatermarks.writeAsync(() =>
       [...logs].flatMap(([name, log]) => {

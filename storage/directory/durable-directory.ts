@@ -3,7 +3,7 @@ import type { Disk } from '../disk.js'
 
 type PathRules = Pick<systemPaths.PlatformPath, 'dirname' | 'resolve' | 'sep'>
 
-/** The parent folder of a path. That of a name alone is '.', and a root ('/', a drive or a share) is its own parent. */
+/** Returns the parent folder of a path: '.' for a bare name, and the path itself for a root or a drive. */
 export function parentOf(path: string, paths: PathRules = systemPaths): string {
   return paths.dirname(path)
 }
@@ -32,7 +32,7 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
     try {
       disk.syncDirectory(parent)
     } catch (error) {
-      // We may use a folder without the right to open its parent.
+      // Ignore permission errors: the broker may be allowed to use a folder but not to open its parent.
       const { code } = error as NodeJS.ErrnoException
       if (code !== 'EACCES' && code !== 'EPERM') throw error
     }

@@ -36,7 +36,7 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
   readonly recentBytesMax?: number
-  /** The default mode is inline, and so is the mode on a disk without `threads`. The times are in ms. */
+  /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
     readonly mode: IoMode
     readonly now: () => number
@@ -51,7 +51,7 @@ export interface LoadReport {
   readonly recoveries: readonly RecoveryReport[]
   /** Folders that are not logs, such as `-stray`. They are left alone. */
   readonly ignored: readonly string[]
-  /** Other repairs, as sentences. */
+  /** Messages about further repairs, such as an ignored checkpoint file. */
   readonly notes: readonly string[]
 }
 
@@ -100,14 +100,14 @@ export function ignoresCase(disk: Disk, path: string): boolean {
  * I/O error takes the whole directory offline.
  */
 export class LogDirectory {
-  /** As in `log.dirs`. */
+  /** The path as it is written in `log.dirs`. */
   readonly path: string
   /** The path that admin tools show. */
   readonly absolutePath: string
   readonly io: DirectoryIo
   readonly #environment: LogEnvironment
   readonly #disk: Disk
-  /** The disk without the queue. */
+  /** The underlying disk, which bypasses the write queue. */
   readonly #system: Disk
   readonly #lock: Lock
   readonly #ignoresCase: boolean
@@ -159,7 +159,7 @@ export class LogDirectory {
       metadataFolder: folderName(metadataTopic, 0),
       ignoresCase: this.#ignoresCase,
       onFailure: error => {
-        // Errors that are not those of a disk are bugs, and end the process.
+        // Any error other than a disk error is a bug. Rethrow it, which ends the process.
         const failure = this.#environment.fail('a write', error)
         if (!(failure instanceof LogError)) throw failure
       },
@@ -190,7 +190,7 @@ export class LogDirectory {
     return this.#cleanShutdown?.brokerEpoch ?? -1
   }
 
-  /** Waits for the device, so call it before the node runs. */
+  /** Writes and syncs `meta.properties`. This blocks the event loop, so call it only during startup. */
   writeMetaProperties(properties: MetaProperties): void {
     this.#guarded('writing meta.properties', () => writeMetaProperties(this.#system, this.path, properties))
     this.#metaProperties = { ...properties, version: 1 }
@@ -302,13 +302,13 @@ export class LogDirectory {
     this.removals.add(to, nowMs + log.config.fileDeleteDelayMs, true, appendedBytes)
   }
 
-  /** Renames the folder to `-stray` and forgets the log, because no topic of the cluster has it. */
+  /** Renames the folder to `-stray` and forgets the log. Use it for a log that the cluster metadata lacks. */
   markStray(log: PartitionLog, nowMs: number): void {
     this.#retire(log, 'stray', nowMs)
     this.setAside.onAdded?.(null)
   }
 
-  /** Gives the future replica the plain name, and deletes the log that had it in this directory. */
+  /** Makes a future replica the current log of its partition. Deletes any previous log in this directory. */
   promoteFuture(log: PartitionLog, nowMs: number): void {
     const name = folderName(log.topic, log.partition)
     this.#expectOwnFolder(name)
@@ -357,19 +357,19 @@ export class LogDirectory {
     this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
   }
 
-  /** Resolves when they are durable. */
+  /** Writes the recovery points of all logs. Resolves when the file is durable. */
   checkpointRecoveryPoints(): Promise<void> {
     const write = () => this.#checkpoints.writeRecoveryPointsAsync(this.#logs)
     return this.#environment.guardedAsync('writing recovery points', write)
   }
 
-  /** Resolves when they are durable. */
+  /** Writes the log start offsets. Resolves when the file is durable. */
   checkpointLogStartOffsets(): Promise<void> {
     const write = () => this.#checkpoints.writeLogStartsAsync(this.#logs)
     return this.#environment.guardedAsync('writing log start offsets', write)
   }
 
-  /** Resolves when they are durable. `highWatermarkOf` returns null for a log whose high watermark is not known yet. */
+  /** Writes the high watermarks durably. `highWatermarkOf` returns null if a log's value is not known yet. */
   checkpointHighWatermarks(highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
     const write = () => this.#checkpoints.writeHighWatermarks(this.#logs, highWatermarkOf)
     return this.#environment.guardedAsync('writing high watermarks', write)
@@ -451,7 +451,7 @@ export class LogDirectory {
       config,
       nowMs,
       isClean,
-      // The checkpoint files refer to the log with the plain name.
+      // Future replicas have no lines in the checkpoint files.
       logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
       recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
     })
@@ -462,9 +462,8 @@ export class LogDirectory {
   }
 
   /**
-   * Throws if the folder of this name belongs to another topic, or will when a future replica is complete. This happens
-   * to topics whose names differ only in case, which a controller accepts if its own file system is case-sensitive. The
-   * directory stays online.
+   * Throws if the folder name collides with the folder, or the future replica, of another topic. On a file system that
+   * ignores case, this happens to topics whose names differ only in case. The directory stays online.
    */
   #expectOwnFolder(name: string): void {
     if (!this.#ignoresCase) return
@@ -484,7 +483,7 @@ export class LogDirectory {
     return this.#logs.get(name)!
   }
 
-  /** Checks the topic id. A log without one gets it now: its records cannot belong to another topic. */
+  /** Checks that the log has this topic id. A log that has no topic id yet is given this id. */
   #named(log: PartitionLog, topicId: string): PartitionLog {
     if (log.topicId === null) this.#guarded('writing a topic id', () => this.#writeTopicId(log.state, topicId))
     if (log.topicId === topicId) return log

@@ -2,15 +2,15 @@ import type { Disk } from '../disk.js'
 import { LogError } from '../log/log-error.js'
 
 export const metaPropertiesName = 'meta.properties'
-/** The version while a restore writes the directory. No release of Kafka or Ottla starts with it. */
+/** The value of `version` while a restore writes the directory. Kafka and Ottla both refuse to start with it. */
 const restoringVersion = 'unfinished-restore'
 
 /** The content of `meta.properties`, which names the owner of a log directory. */
 export interface MetaProperties {
-  /** 1; or 0 in files that Kafka wrote with ZooKeeper. */
+  /** The format version: 1, or 0 in files that Kafka wrote with ZooKeeper. */
   readonly version: number
   readonly clusterId: string | null
-  /** `node.id`, or `broker.id` of version 0. */
+  /** The value of `node.id`, which is called `broker.id` in version 0. */
   readonly nodeId: number | null
   /** A uuid in Kafka's text form. */
   readonly directoryId: string | null
@@ -105,10 +105,7 @@ function malformed(path: string, what: string): LogError {
   return new LogError('KAFKA_STORAGE_ERROR', `${path}: ${what}. ${remedy}`)
 }
 
-/**
- * The part of Java's properties format that occurs here: comments, `=` or `:` or a space between key and value,
- * escapes.
- */
+/** Parses a subset of Java's properties format: comments, escapes, and `=`, `:` or a space as the separator. */
 function parseProperties(path: string, text: string): Map<string, string> {
   const values = new Map<string, string>()
   text.split(/\r\n|\n|\r/).forEach((raw, index) => {

@@ -14,11 +14,11 @@ import type { AppendInfo, AppendOptions } from './log-types.js'
 import { RecentBatches } from './recent-batches.js'
 import type { Syncer } from './syncer.js'
 
-/** Limits of the gathered appends. When one is reached, they are written at once. */
+/** Staged appends are written at once when they reach one of these limits. */
 const gatheredPiecesMax = 1024
 const gatheredBytesMax = 64 * 1024 * 1024
 
-/** No batch was appended yet. */
+/** Stands for the leader epoch before the first append. It differs from -1, the epoch of old message formats. */
 const noEpoch = -2
 
 /**
@@ -49,11 +49,11 @@ export class Appender {
   /** The log end offset after the next write. */
   #stagedEnd = 0
   #aborted: EndedTransaction[] = []
-  /** The epochs before staging, if a staged batch added one. */
+  /** A copy of the leader epochs, for undoing a failed write. Null unless a staged batch has a new epoch. */
   #epochsBefore: EpochEntry[] | null = null
   #epoch = noEpoch
   #isReady = false
-  /** The next write only adds the staged batches to the queue of the directory. */
+  /** Whether the staged batches will go through the directory's write queue instead of being written inline. */
   #isQueued = false
 
   constructor(state: LogState, syncer: Syncer) {
@@ -122,7 +122,7 @@ export class Appender {
     const old = state.active
     if (old.size === 0 && old.baseOffset === at) return
     state.environment.guarded(`rolling ${state.place.path}`, () => {
-      // Sync a truncated segment first. After a power failure its old end could return, and look like part of the log.
+      // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
       old.syncTruncation()
       old.seal()
       state.takeSnapshot(at)
@@ -244,7 +244,7 @@ export class Appender {
   }
 
   #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
-    // Responses are composed before the write, so it has to be decided now whether they can be sent right after it.
+    // Decide now whether the write is queued: responses are built before it, and must know whether to wait.
     if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
     this.#buffers.push(buffer)
     this.#starts.push(start)
@@ -332,14 +332,14 @@ export class Appender {
 }
 
 /**
- * The maximum age of the active segment. Only inactive segments are compacted, so `max.compaction.lag.ms` limits it
- * too.
+ * The maximum age of the active segment. `max.compaction.lag.ms` limits it too, because only rolled segments are
+ * compacted.
  */
 function segmentMsMax({ cleanupPolicy, maxCompactionLagMs, segmentMs }: LogConfig): number {
   return cleanupPolicy.compact && maxCompactionLagMs > 0 ? Math.min(maxCompactionLagMs, segmentMs) : segmentMs
 }
 
-/** A part of `segment.jitter.ms` that depends on the segment, so that the logs of a topic do not all roll at once. */
+/** Derives a jitter below `segment.jitter.ms` from the segment's name, so that logs do not all roll at once. */
 function jitterOf(state: LogState, segment: Segment): number {
   const bound = Math.min(state.config.segmentJitterMs, segmentMsMax(state.config))
   if (bound <= 0) return 0
@@ -349,10 +349,7 @@ function jitterOf(state: LogState, segment: Segment): number {
   return (hash >>> 0) % bound
 }
 
-/**
- * The size of a batch from the leader; 0 if it is the incomplete last batch of a fetch. Throws CORRUPT_MESSAGE if there
- * is no batch.
- */
+/** Returns the size of a fetched batch, or 0 if it is incomplete. Throws CORRUPT_MESSAGE for an invalid header. */
 function wholeSize(buffer: Buffer, at: number, end: number): number {
   try {
     return batch.batchSizeAt(buffer, at, end)

@@ -41,7 +41,7 @@ export class EpochHistory {
     return this.#epochs.length
   }
 
-  /** -1 if there is none. */
+  /** The newest leader epoch; -1 if the history is empty. */
   get latestEpoch(): number {
     return this.#epochs.length === 0 ? -1 : this.#epochs[this.#epochs.length - 1]!
   }
@@ -100,10 +100,7 @@ export class EpochHistory {
     return true
   }
 
-  /**
-   * Moves the start of the history to `startOffset`: the epoch of that offset starts there, and earlier ones are
-   * removed.
-   */
+  /** Removes the epochs that end before `startOffset`. The epoch that contains the offset now starts there. */
   truncateStart(startOffset: number): void {
     let kept = this.#epochs.length
     while (kept > 0 && this.#startOffsets[kept - 1]! > startOffset) kept--
@@ -114,7 +111,7 @@ export class EpochHistory {
     this.#startOffsets[0] = startOffset
   }
 
-  /** Adds those of `earlier` that start before the first entry and have no later epoch. */
+  /** Inserts older entries at the front. Skips entries whose epoch or offset contradicts the existing history. */
   prepend(earlier: readonly EpochEntry[]): void {
     const known = this.entries()
     const [firstEpoch, firstOffset] = known[0] ?? [Infinity, Infinity]
@@ -128,12 +125,12 @@ export class EpochHistory {
     this.#startOffsets.length = 0
   }
 
-  /** A copy for `restore`. */
+  /** Returns a copy of the entries. */
   entries(): EpochEntry[] {
     return this.#epochs.map((epoch, index): EpochEntry => [epoch, this.#startOffsets[index]!])
   }
 
-  /** Restores a copy. */
+  /** Replaces the history with an earlier result of `entries`. */
   restore(entries: readonly EpochEntry[]): void {
     this.#epochs.length = 0
     this.#startOffsets.length = 0

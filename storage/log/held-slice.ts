@@ -32,7 +32,7 @@ export class HeldSlice {
     this.#segment = null
   }
 
-  /** Replaces the held slice by another one, as far as it exists. Throws as `PartitionLog.readInto`. */
+  /** Reads the located bytes in advance, and replaces the held slice. Throws like `PartitionLog.readInto`. */
   fill(log: PartitionLog, { segment, position, length: wanted, ...rest }: ReadLocation): void {
     this.clear()
     // Reading a closed log or a removed segment would open its files again.

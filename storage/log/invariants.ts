@@ -6,15 +6,15 @@ import { strict as assert } from 'node:assert'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 
-/** Call this before the log start offset or the log end offset changes, with the new values. */
+/** Asserts that the log start offset is not above the log end offset. Call it with new values before a change. */
 export function expectOrderedBounds(state: LogState, logStartOffset: number, logEndOffset: number): void {
   if (logStartOffset <= logEndOffset) return
   assert.fail(`offsets are in order: ${state.name} would start at ${logStartOffset} and end at ${logEndOffset}`)
 }
 
 /**
- * Call this before records from `offset` on are removed. Staged batches would be written behind the new end with their
- * old offsets, and a higher recovery point would make a restart trust records that were never synced.
+ * Asserts that the log can be truncated to `offset`. No batch may be staged, because it would keep its old offsets. The
+ * recovery point must be lowered already, or a restart would trust records that were never synced.
  */
 export function expectReadyToTruncate(state: LogState, offset: number, stagedBytes: number): void {
   if (stagedBytes === 0 && state.recoveryPoint <= offset) return
@@ -22,7 +22,7 @@ export function expectReadyToTruncate(state: LogState, offset: number, stagedByt
   assert.fail(`offsets are in order: ${state.name} is truncated to ${offset} with ${found}`)
 }
 
-/** Call this before `replacement` takes the place of `old`: consecutive segments of the log, without the active one. */
+/** Asserts that `old` are consecutive inactive segments, and that `replacement` has the same base offset. */
 export function expectReplaceable(state: LogState, old: readonly Segment[], replacement: Segment): void {
   const { segments } = state
   const first = segments.indexOf(old[0]!)

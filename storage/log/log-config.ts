@@ -16,7 +16,7 @@ export interface LogConfig {
   readonly retentionMs: number
   /** -1: no limit. */
   readonly retentionBytes: number
-  /** If both are false, records are kept forever, except those below the log start offset. */
+  /** `cleanup.policy`. If both flags are false, only records below the log start offset are deleted. */
   readonly cleanupPolicy: { readonly delete: boolean; readonly compact: boolean }
   readonly fileDeleteDelayMs: number
   readonly flushMessages: number
@@ -36,7 +36,7 @@ export interface LogConfig {
   readonly maxCompactionLagMs: number
   readonly minCleanableDirtyRatio: number
   readonly preallocate: boolean
-  /** Null or missing unless the log is tiered. */
+  /** The options of tiered storage; null or missing if the log is not tiered. */
   readonly tiering?: LogTiering | null
 }
 

@@ -14,16 +14,16 @@ export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
   /** The log directory. */
   readonly path: string
-  /** See LogDirectoryOptions. */
+  /** Records are assumed to be in the page cache until this many bytes were appended after them. */
   readonly recentBytesMax: number
-  /** Why the directory is offline from the start, if it is. */
+  /** The error with which the directory starts offline, if it could not be opened. */
   readonly failure?: Error | null
   readonly onFailure: (error: Error) => void
-  /** See LogDirectoryOptions. */
+  /** Called after the content of a malformed file was rebuilt from the records. */
   readonly onRestored: (path: string, why: string) => void
   /** Writes and syncs the present recovery points of all logs of the directory. */
   readonly checkpointRecoveryPoints: () => void
-  /** The same for their log start offsets. */
+  /** Writes and syncs the log start offsets of all logs of the directory. */
   readonly checkpointLogStarts: () => void
   /** The first uncompacted offsets, by `topic-partition`. */
   readonly cleanerOffsets: CheckpointFile
@@ -31,16 +31,16 @@ export interface LogEnvironmentOptions {
 
 /** How many index pages of 4 KiB are kept in memory per directory. */
 const indexPagesMax = 512
-/** Large enough for the headers of many small batches, and small enough to read for a single one. */
+/** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
 const scratchBytes = 8192
 
-/** What the logs of one directory share: the disk, buffers, and the failure state. */
+/** The resources that all logs of one directory share: the disk, buffers, and the failure state. */
 export class LogEnvironment {
   readonly io: DirectoryIo
   readonly disk: Disk
   readonly path: string
   readonly pages = new PageCache(indexPagesMax)
-  /** For synchronous reads whose result is used at once. */
+  /** A shared buffer for synchronous reads. The next read overwrites it. */
   readonly scratch = Buffer.allocUnsafeSlow(scratchBytes)
   /** Reads headers through `scratch`. Only one reader at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
@@ -54,9 +54,9 @@ export class LogEnvironment {
   readonly backgroundSyncs = new BackgroundSyncs()
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
-  /** The part of these bytes whose files were removed. */
+  /** The part of `bytesAppended` that was in files which have since been removed. */
   bytesRemoved = 0
-  /** Counts changes of folder names, and those that are on the device. */
+  /** How many partition folders were created or renamed, and how many of these changes are synced. */
   #nameChanges = 0
   #nameChangesSynced = 0
   #failure: Error | null
@@ -108,7 +108,7 @@ export class LogEnvironment {
     }
   }
 
-  /** The same for asynchronous operations. */
+  /** Like `guarded`, for an asynchronous operation. */
   async guardedAsync<T>(action: string, run: () => Promise<T>): Promise<T> {
     if (this.#failure !== null) throw this.offlineError()
     try {
@@ -118,7 +118,7 @@ export class LogEnvironment {
     }
   }
 
-  /** Whether the changes of folder names up to the one with this number are on the device. */
+  /** Whether the first `changes` creations and renames of partition folders are synced. */
   areNamesSynced(changes: number): boolean {
     return changes <= this.#nameChangesSynced
   }
@@ -128,7 +128,7 @@ export class LogEnvironment {
     return ++this.#nameChanges
   }
 
-  /** Syncs the changes of folder names up to the one with this number, by default all. */
+  /** Syncs the directory until the first `changes` creations and renames of folders are durable. */
   async syncNames(changes = this.#nameChanges): Promise<void> {
     while (this.#nameChangesSynced < changes) await (this.#folderSync ??= this.#syncFolderOnce())
   }
@@ -146,9 +146,9 @@ export class LogEnvironment {
   }
 
   /**
-   * Whether bytes are probably in the page cache. `mark` is the value of `bytesAppended` when they were appended
-   * (-Infinity: by another process). They are, if few bytes were appended after them, or if few appended bytes still
-   * exist.
+   * Estimates whether data is in the page cache. `mark` is the value of `bytesAppended` when the data was appended, or
+   * -Infinity if an earlier process wrote it. Data counts as cached if less than `recentBytesMax` was appended after
+   * it, or if all appended data that still exists is smaller than that.
    */
   isCached(mark: number): boolean {
     if (mark === -Infinity) return false

@@ -13,12 +13,12 @@ import type { PartitionLog } from './log.js'
 export const generationName = /^generation-(\d{1,15})\.(copied|created)$/
 
 export interface Generation {
-  /** 0 for a log without the file. */
+  /** The generation number; 0 if the log has no generation file. */
   readonly number: number
   readonly isCopy: boolean
 }
 
-/** Throws LogError. */
+/** Returns the highest generation among the files of the log. Throws LogError. */
 export function readGeneration(log: PartitionLog): Generation {
   return listGenerations(log).reduce((best, other) => (other.number > best.number ? other : best), {
     number: 0,
@@ -26,7 +26,7 @@ export function readGeneration(log: PartitionLog): Generation {
   })
 }
 
-/** Throws LogError. */
+/** Creates the generation file of the log, and removes any other. Throws LogError. */
 export function writeGeneration(log: PartitionLog, generation: Generation): void {
   const { state } = log
   const { environment } = state

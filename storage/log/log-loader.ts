@@ -28,20 +28,20 @@ export interface LoadLogOptions {
   readonly config: LogConfig
   /** The previous process shut down cleanly. */
   readonly isClean: boolean
-  /** From the checkpoint files; 0 if they have no entry. */
+  /** The offsets from the checkpoint files; 0 if the log has no line there. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
   readonly nowMs: number
   /**
-   * All records were on the device, so a crash can have damaged only the end. If intact batches follow the first bad
-   * one, throw LogError and keep the files. Otherwise such batches are truncated.
+   * Whether all records are known to have been synced. If so, damage that is followed by intact batches throws LogError
+   * and leaves the files unchanged. Otherwise the log is truncated at the damage.
    */
   readonly isWhole?: boolean
 }
 
 export interface LoadedLog {
   readonly state: LogState
-  /** null when there was nothing to recover. */
+  /** The report of the recovery; null if there was nothing to recover. */
   readonly recovery: RecoveryReport | null
 }
 
@@ -77,8 +77,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const segments = yield* openSegments(options, place, content)
   if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
   const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
-  // A tiered log starts before its first segment. A start that is too low is raised later, from the remote segments.
-  // One that is too high would make the leader delete them.
+  // A tiered log may start before its first local segment, so assume 0. A start offset that is too low is corrected
+  // later, but a start offset that is too high would make the leader delete remote segments.
   const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
   const state = new LogState({
     environment,
@@ -100,7 +100,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   return { state, recovery }
 }
 
-/** Throws if the last batch is damaged. The checksum of a batch does not cover its base offset. */
+/** Reads the log end offset from the last batch. Throws if that offset, which no checksum covers, is impossible. */
 function readEndOffset(active: Segment): number {
   const offset = active.readNextOffset()
   if (active.size === 0 || offset > active.baseOffset) return offset
@@ -173,7 +173,7 @@ function listFolder(environment: LogEnvironment, path: string): FolderContent {
   return content
 }
 
-/** Ignores the snapshots of the metadata log (`<offset>-<epoch>.checkpoint`), which metadata/ manages. */
+/** Whether a file suffix shows an interrupted operation. Metadata snapshots (`<offset>-<epoch>...`) never count. */
 function isLeftover(kind: string): boolean {
   if (kind.startsWith('-')) return false
   return (
@@ -246,7 +246,7 @@ function* openSegments(
   const segments: Segment[] = []
   const files = [...content.segments].sort((left, right) => left[0] - right[0])
   for (const [baseOffset, { hasAbortedIndex, hasIndex, hasTimeIndex }] of files) {
-    // The size of each segment may need a read from the device.
+    // Yield between segments, because getting a file's size may wait for the disk.
     if (segments.length > 0) yield
     const size = Math.max(0, environment.disk.fileSize(`${place.path}/${offsetName(baseOffset)}${logSuffix}`))
     const segment = new Segment({ environment, place, baseOffset, size, createdMs, hasAbortedIndex })
@@ -304,7 +304,7 @@ function resetToStart(state: LogState, options: LoadLogOptions): void {
   state.epochs.clear()
 }
 
-/** Removes snapshots without a segment, except the newest one, which a clean shutdown has written. */
+/** Removes producer snapshots that match no segment's base offset, except the snapshot of the last shutdown. */
 function removeStraySnapshots(state: LogState): void {
   if (state.snapshots.length === 0) return
   const bases = new Set(state.segments.map(segment => segment.baseOffset))

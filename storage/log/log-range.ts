@@ -18,7 +18,7 @@ export class LogRange {
     this.#location = { ...location }
   }
 
-  /** Sends the bytes from `from` on as File.sendCached does, and returns how many it sent. */
+  /** Sends the range, starting `from` bytes into it, to a socket. Returns the number of bytes sent. */
   send(socket: number, from: number): number {
     this.requireIntact()
     const { segment, position } = this.#location

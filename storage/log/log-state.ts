@@ -117,7 +117,7 @@ export class LogState {
     return Math.max(this.logStartOffset, this.segments[0]!.baseOffset)
   }
 
-  /** Some records are only in the object store. */
+  /** Whether some records of the log exist only in the object store. */
   get hasRemotePart(): boolean {
     return this.isTiered && this.logStartOffset < this.segments[0]!.baseOffset
   }
@@ -127,7 +127,7 @@ export class LogState {
     this.#wasTiered ||= this.isTiered
   }
 
-  /** Some changes of file names are not on the device. */
+  /** Whether files were created, renamed or removed since the folder was last synced. */
   get areNamesDirty(): boolean {
     return this.#nameChanges !== this.#nameChangesSynced
   }
@@ -142,7 +142,7 @@ export class LogState {
     this.#folderChange = this.environment.namesChanged()
   }
 
-  /** The name of the folder is not on the device. The names of other folders do not matter to this log. */
+  /** Whether the creation or the last rename of this log's folder is not synced yet. */
   get isFolderDirty(): boolean {
     return !this.environment.areNamesSynced(this.#folderChange)
   }
@@ -159,9 +159,9 @@ export class LogState {
   }
 
   /**
-   * Whether the checkpoint file must store the log start offset: the first segment does not tell it, or removed
-   * segments could return after a crash. A tiered log without a line starts at 0 when it is loaded. The line stays when
-   * tiering is turned off, because it may be turned on again.
+   * Whether the log needs a line in the checkpoint of log start offsets. It does if it starts within its first segment,
+   * or if deleted segments could return after a crash. A log that is or was tiered always needs the line, because a
+   * tiered log without one is loaded with the start offset 0.
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, areNamesDirty } = this
@@ -172,17 +172,17 @@ export class LogState {
     return `${this.topic}-${this.partition}`
   }
 
-  /** Whether the checkpoint files refer to this log. They do not refer to future replicas. */
+  /** Whether the folder is named `topic-partition`. Only such logs have lines in the checkpoint files. */
   get hasPlainName(): boolean {
     return this.place.path === `${this.environment.path}/${this.name}`
   }
 
-  /** Below this offset, gaps between batches are no damage: compaction may have left them. */
+  /** The offset up to which the log is compacted. Below it, gaps between batches are normal. */
   get cleanedOffset(): number {
     return this.hasPlainName ? (this.environment.cleanerOffsets.offsets.get(this.name) ?? 0) : 0
   }
 
-  /** Call this when the log is truncated to `offset`: later records are not compacted yet. */
+  /** Counts a truncation to `offset`, and lowers the cleaner's checkpoint to that offset. */
   noteTruncation(offset: number): void {
     this.cuts++
     if (this.hasPlainName) this.environment.cleanerOffsets.lower(this.name, offset)
@@ -192,7 +192,7 @@ export class LogState {
     return `${this.place.path}/${name}`
   }
 
-  /** The index of the segment that contains `offset`, or precedes the gap with it; -1 before the first segment. */
+  /** Returns the index of the last segment whose base offset is at most `offset`; -1 if there is none. */
   segmentIndexOf(offset: number): number {
     let low = 0
     let high = this.segments.length
@@ -220,7 +220,7 @@ export class LogState {
     let history: EpochHistory
     try {
       history = new EpochHistory(readEpochCheckpoint(this.environment.disk, path))
-      // The epochs are synced before a segment is left to the object store, so somebody has removed them.
+      // A log with remote records always has synced epochs, so an empty history means that the file was lost.
       if (history.count === 0 && this.hasRemotePart) throw new Error(`${path} is missing or has no epochs`)
       history.truncateEnd(endOffset)
       history.truncateStart(this.logStartOffset)
@@ -239,10 +239,7 @@ export class LogState {
     return this.#epochs !== null
   }
 
-  /**
-   * Rebuilds the epochs from the batches, because the checkpoint file is malformed. Those of a remote part are missing
-   * until `prependEpochs` of the log gets them.
-   */
+  /** Rebuilds the epochs from the local batches. `PartitionLog.prependEpochs` adds the remote epochs later. */
   #epochsFromBatches(): EpochHistory {
     const history = new EpochHistory()
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(replayBytes))
@@ -253,7 +250,7 @@ export class LogState {
     return history
   }
 
-  /** The same off the event loop. If the log changes during the scan, the next attempt starts anew. */
+  /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */
   async #restoreEpochsOffLoop(path: string, why: string): Promise<void> {
     const history = new EpochHistory()
     const { cuts } = this
@@ -274,17 +271,14 @@ export class LogState {
     if (epoch > history.latestEpoch) history.assign(epoch, Math.max(this.logStartOffset, baseOffsetAt(buffer, at)))
   }
 
-  /** Starts a scan of the batches, or waits for the one that is running. The caller then looks at its result again. */
+  /** Runs `scan`, unless a scan is running already. Then it only waits for that scan, and the caller must retry. */
   scanOnce(scan: () => Promise<void>): Promise<void> {
     return (this.#scanning ??= scan().finally(() => {
       this.#scanning = null
     }))
   }
 
-  /**
-   * Writes the epochs without syncing the file. That is enough if only this process crashes, or if the batches can
-   * replace a file that was lost. Those of a tiered log cannot.
-   */
+  /** Writes the epochs. Only a tiered log syncs them, because it cannot rebuild them from its local batches. */
   writeEpochs(): void {
     if (this.isTiered) {
       this.storeEpochs()
@@ -309,7 +303,7 @@ export class LogState {
     return this.#epochs === null || (!this.#epochs.isDirty && this.#areEpochsDurable)
   }
 
-  /** Syncs the epochs. */
+  /** Writes and syncs the epochs off the event loop, unless they are durable already. */
   async syncEpochs(): Promise<void> {
     const history = this.#epochs
     if (history === null || this.areEpochsDurable) return
@@ -364,10 +358,7 @@ export class LogState {
     this.#isClean = false
   }
 
-  /**
-   * A killed process wrote these files, and some data or file names may not be on the device. The next sync includes
-   * all of them.
-   */
+  /** Marks the log's names and small files as unsynced, because the process that wrote them was killed. */
   distrust(): void {
     this.namesChanged()
     this.folderChanged()
@@ -381,7 +372,9 @@ export class LogState {
     return loadProducerState(this, endOffset, this.#isClean)
   }
 
-  /** Whether a log that begins at this segment, with the producers of its snapshot, would survive a power failure. */
+  /**
+   * Whether the earlier segments are dispensable after a power failure: this segment's start and snapshot are synced.
+   */
   isDurableFrom({ baseOffset }: Segment): boolean {
     if (baseOffset > this.recoveryPoint || !this.intactSnapshots.has(baseOffset)) return false
     return !this.unsyncedSnapshots.includes(baseOffset) && !this.syncingSnapshots.includes(baseOffset)
@@ -391,10 +384,7 @@ export class LogState {
     return this.pathOf(offsetName(offset) + snapshotSuffix)
   }
 
-  /**
-   * Writes the producer state at the log end offset as the snapshot of `offset`, if there is none yet. Does not sync
-   * it.
-   */
+  /** Writes the current producer state as the snapshot of `offset`, unless that exists. Does not sync it. */
   takeSnapshot(offset: number): void {
     const last = this.snapshots[this.snapshots.length - 1] ?? this.logStartOffset
     if (offset <= last) return

@@ -6,20 +6,17 @@ import type { LogConfig } from './log-config.js'
 export type AppendOrigin =
   /** A producer: offsets are assigned here, and sequences are checked. */
   | 'client'
-  /** The leader of this follower: the bytes stay as they are. */
+  /** Fetched from the leader: the batches are appended unchanged. */
   | 'replication'
-  /**
-   * A coordinator on this broker (its records, transaction markers): offsets are assigned here, and markers are
-   * checked.
-   */
+  /** A coordinator on this broker: offsets are assigned here, and transaction markers are checked. */
   | 'coordinator'
   /** The raft leader of the metadata log: offsets are assigned here. */
   | 'raft'
 
 export interface AppendOptions {
   /**
-   * As leader: written into the batches. As follower: batches of a later epoch, and all after them, are ignored,
-   * because this follower does not know of that epoch yet (KAFKA-18723).
+   * The current leader epoch. A leader writes it into the batches. A follower stops before the first batch with a
+   * higher epoch, because it has not learned of that epoch yet (KAFKA-18723).
    */
   readonly leaderEpoch: number
   /** The broker's clock, ms since 1970. */
@@ -31,7 +28,7 @@ export interface AppendOptions {
   readonly transactionVersion?: number
   /** The result of `beginVerification`, for the first batch of a transaction. */
   readonly guard?: VerificationGuard | null
-  /** Whether such a batch is rejected without a valid guard. Default: no. */
+  /** Whether the first batch of a transaction is rejected without a valid guard. Default: no. */
   readonly verification?: { readonly transactionVerification: boolean }
 }
 
@@ -56,20 +53,18 @@ export interface AppendInfo {
   isQueued: boolean
 }
 
-/**
- * The location of records: a slice of one segment file, set by `locate`. The caller owns the object and may reuse it.
- */
+/** A slice of one segment file, as `locate` finds it. The caller owns the object and may reuse it. */
 export interface ReadLocation {
   segment: Segment | null
   /** `Segment.truncations` when the slice was located. Reads of the slice fail once that has changed. */
   truncations: number
   /** Bytes from the beginning of the segment file. */
   position: number
-  /** Bytes to read. The last batch may be incomplete, unless the slice ends at the limit. */
+  /** Bytes to read. The last batch may be incomplete if `maxBytes` cuts it. */
   length: number
   /** The base offset of the first batch. It may be below the requested offset. */
   firstBatchOffset: number
-  /** The slice is in the page cache, so read it on the event loop. Where the system cannot tell, this is a guess. */
+  /** Whether the slice is known or estimated to be in the page cache, so that the event loop may read it. */
   isRecent: boolean
 }
 
@@ -78,7 +73,7 @@ export interface ReadResult {
   readonly firstBatchOffset: number
 }
 
-/** The end of an epoch: the first offset of the next one, or the log end offset. Both are -1 if it is unknown. */
+/** A leader epoch and the offset at which it ends. Both fields are -1 if the epoch is unknown. */
 export interface EpochEnd {
   readonly epoch: number
   readonly endOffset: number
@@ -107,7 +102,7 @@ export interface ActiveProducer {
   readonly lastSequence: number
   readonly lastTimestamp: number
   readonly coordinatorEpoch: number
-  /** -1 when no transaction is open. */
+  /** The first offset of the producer's open transaction; -1 if it has none. */
   readonly currentTransactionStartOffset: number
 }
 
@@ -126,7 +121,7 @@ export interface RecoveryReport {
     readonly segments: number
     readonly reason: string
   } | null
-  /** Other repairs, as sentences. */
+  /** Messages about further repairs, such as rebuilt indexes. */
   readonly notes: readonly string[]
 }
 
@@ -141,7 +136,7 @@ export interface DeletedSegment {
 export interface CreateLogOptions {
   readonly topic: string
   readonly partition: number
-  /** Kafka's text form. */
+  /** The topic id in base64, as Kafka prints it. */
   readonly topicId: string
   readonly config: LogConfig
   /** The broker's clock, ms since 1970. */

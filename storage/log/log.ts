@@ -34,7 +34,7 @@ import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
  * Created by LogDirectory (`create`, `load`, `openMetadataLog`).
  */
 export class PartitionLog {
-  /** For the storage layer only. */
+  /** The internal state, which only the storage layer may use. */
   readonly state: LogState
   readonly #appender: Appender
   readonly #syncer: Syncer
@@ -57,7 +57,7 @@ export class PartitionLog {
     return this.state.partition
   }
 
-  /** Kafka's text form; null for a folder without partition.metadata. */
+  /** The topic id in base64; null if the folder has no `partition.metadata`. */
   get topicId(): string | null {
     return this.state.topicId
   }
@@ -82,7 +82,7 @@ export class PartitionLog {
     return environment.guardedAsync(`writing ${place.path}`, () => environment.io.whenWritten(place.path))
   }
 
-  /** `io.read`, but a disk error takes the directory offline, and rejects with KAFKA_STORAGE_ERROR. */
+  /** Runs `read` without blocking on the disk (see `DirectoryIo.read`). A disk error takes the directory offline. */
   readWithoutBlocking<T>(read: () => T): Promise<T> {
     const { environment, place } = this.state
     return environment.guardedAsync(`reading ${place.path}`, async () => {
@@ -109,7 +109,7 @@ export class PartitionLog {
     return this.#preparer.prepareEpochs()
   }
 
-  /** Like `prepare`, for what `truncateTo(offset)` reads. */
+  /** Like `prepare`, but loads the data that `truncateTo(offset)` will read. */
   prepareTruncation(offset: number): Promise<void> | null {
     return this.#preparer.prepareTruncation(offset)
   }
@@ -154,7 +154,7 @@ export class PartitionLog {
     return this.state.recoveryPoint
   }
 
-  /** Whether `flush.messages` requires a sync before the last records count. */
+  /** Whether so many records are unsynced that `flush.messages` requires a sync. */
   get needsSync(): boolean {
     const { logEndOffset, recoveryPoint, config } = this.state
     return logEndOffset > recoveryPoint && logEndOffset - recoveryPoint >= config.flushMessages
@@ -182,7 +182,7 @@ export class PartitionLog {
     return state.epochs.latestEpoch
   }
 
-  /** Whether `latestEpoch` and `endOffsetOf` need no read that `prepareEpochs` could spare them. */
+  /** Whether the leader epochs can be used without calling `prepareEpochs` first. */
   get areEpochsLoaded(): boolean {
     const { areEpochsLoaded, logEndOffset, environment } = this.state
     return areEpochsLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
@@ -253,14 +253,14 @@ export class PartitionLog {
   }
 
   /**
-   * Reads the located slice into `target` at `at`, and returns the number of bytes. For recent records. Throws
-   * OFFSET_OUT_OF_RANGE if the segment was truncated, or has lost its file, since the slice was located.
+   * Reads the located slice into `target` at `at` on the event loop, and returns the number of bytes. Throws
+   * OFFSET_OUT_OF_RANGE if the segment was truncated or deleted since the slice was located.
    */
   readInto(location: ReadLocation, target: Buffer, at: number): number {
     return this.#reader.readInto(location, target, at)
   }
 
-  /** The same in the thread pool: for records that may have left the page cache. */
+  /** Like `readInto`, but in the thread pool. Use it for records that may have left the page cache. */
   readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
     return this.#reader.readIntoAsync(location, target, at)
   }
@@ -270,36 +270,31 @@ export class PartitionLog {
     return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)
   }
 
-  /**
-   * Resolves when everything appended before the call is on the device. Calls that wait together share one fdatasync.
-   */
+  /** Resolves when all earlier appends are on the device. Concurrent calls share one fdatasync. */
   sync(): Promise<void> {
     this.#appender.write()
     return this.#syncer.sync()
   }
 
-  /** Like `sync`, but nobody waits for it, so it waits for its turn among the logs of the directory. */
+  /** Schedules a sync in the directory's background queue, and returns at once. */
   syncInBackground(): void {
     this.#appender.write()
     this.#syncer.syncInBackground()
   }
 
-  /** See Syncer.syncRest. */
+  /** Syncs the active segment at once. Returns false, without syncing, if other files need a sync too. */
   syncRest(): boolean {
     this.#appender.write()
     return this.#syncer.syncRest()
   }
 
-  /**
-   * Starts leader epoch `epoch` at the log end offset, if it is newer than the latest one. It is synced with its first
-   * batch.
-   */
+  /** Starts a newer leader epoch at the log end offset. The epoch is synced together with its first batch. */
   assignEpoch(epoch: number): void {
     this.#appender.write()
     if (epoch > this.state.epochs.latestEpoch) this.state.epochs.assign(epoch, this.state.logEndOffset)
   }
 
-  /** The end of the largest epoch that is not above `epoch`; both -1 if the log knows none or only earlier ones. */
+  /** Finds the end of the largest epoch up to `epoch`. Returns -1 in both fields if `epoch` is above the latest. */
   endOffsetOf(epoch: number): EpochEnd {
     return this.state.epochs.endOf(epoch, this.state.logEndOffset)
   }
@@ -314,10 +309,7 @@ export class PartitionLog {
     return this.state.epochs.entries()
   }
 
-  /**
-   * Adds epochs before the first one that the log knows. They are those of its remote part, which are lost if
-   * `leader-epoch-checkpoint` was rebuilt from the local batches.
-   */
+  /** Adds the epochs of the remote segments, which are missing if the history was rebuilt from local batches. */
   prependEpochs(earlier: readonly EpochEntry[]): void {
     const { state } = this
     state.epochs.prepend(earlier)
@@ -339,7 +331,7 @@ export class PartitionLog {
     return this.state.segments.at(-1)!.size
   }
 
-  /** The segments before the active one, from the one that holds `fromOffset`. May throw ColdRead. */
+  /** Lists the inactive segments, starting with the segment that contains `fromOffset`. May throw ColdRead. */
   closedSegments(fromOffset: number): ClosedSegment[] {
     return closedSegments(this.state, fromOffset)
   }
@@ -349,12 +341,12 @@ export class PartitionLog {
     return copyOf(this.state, baseOffset)
   }
 
-  /** What another log needs in order to continue at the first segment of this one. Rejects with LogError. */
+  /** Reads the epochs and producers at the first local segment, so that a copy can start there. May reject. */
   localBeginning(): Promise<LocalBeginning> {
     return localBeginningOf(this.state)
   }
 
-  /** Removes all records, and continues the log behind records that are only in the object store. */
+  /** Removes all records and restarts the log at `beginning.offset`. Earlier records are in the object store. */
   restartAt(beginning: LocalBeginning, cause: SetAsideCause | null = null): void {
     const { offset } = beginning
     // Tiering may have been turned off since the beginning was read.
@@ -407,7 +399,7 @@ export class PartitionLog {
     return offsetOfMaxTimestamp(this.state, runJob)
   }
 
-  /** Whether `lastStableOffset` and the leader epochs need no read that `loadHistory` could spare them. */
+  /** Whether the producer state and the leader epochs can be used without calling `loadHistory` first. */
   get isHistoryLoaded(): boolean {
     const { state } = this
     return (state.areProducersLoaded && state.areEpochsLoaded) || state.environment.io.mode === 'inline'
@@ -425,12 +417,12 @@ export class PartitionLog {
     return Math.min(highWatermark, Math.max(unstable, this.state.logStartOffset))
   }
 
-  /** Lets the next `locate` of a batch do without reads. A batch must begin at the location, which has these bytes. */
+  /** Caches the header of the batch at the start of `bytes`, so that locating that batch needs no disk read. */
   rememberBatch({ segment, position }: ReadLocation, bytes: Buffer): void {
     this.#reader.rememberBatch(segment!, position, bytes)
   }
 
-  /** An offset behind the located slice. It may be somewhat larger than necessary, because the index is sparse. */
+  /** Returns an upper bound of the offsets in the located slice. It is not exact, because the index is sparse. */
   offsetBehind(location: ReadLocation): number {
     return this.#reader.offsetBehind(location)
   }
@@ -452,17 +444,17 @@ export class PartitionLog {
   }
 
   /**
-   * Begins to verify that a transaction is open, before its first batch in this log (KIP-890). Returns null if the log
-   * has a batch of it already, so there is nothing to verify. Otherwise returns the guard for `append`. A marker, a
-   * truncation and the first batch make it invalid. Throws LogError INVALID_PRODUCER_EPOCH.
+   * Begins to verify a transaction before its first batch in this log (KIP-890). Returns the guard for `append`, or
+   * null if the transaction is open here already. A marker, a truncation or the first batch invalidates the guard.
+   * Throws LogError INVALID_PRODUCER_EPOCH.
    */
   beginVerification(request: VerificationRequest): VerificationGuard | null {
     return this.state.producers.beginVerification(request)
   }
 
   /**
-   * Takes over the guards and the producers' last batches from a log with the same records, which this one replaces.
-   * The copy of a tiered log begins with a snapshot, which has only one batch of each producer.
+   * Takes over the verification guards and the producers' last batches from the log that this log replaces. This log
+   * may know fewer batches, because the copy of a tiered log starts from a snapshot with one batch per producer.
    */
   adoptProducers(other: PartitionLog): void {
     if (!other.state.areProducersLoaded) return
@@ -472,7 +464,7 @@ export class PartitionLog {
 
   /** Removes producers that were inactive for `expirationMs` or longer, and returns their number. */
   expireProducers(nowMs: number, expirationMs: number): number {
-    // If the producer state is not loaded, it stays in the snapshot.
+    // Do not load the producer state only to expire producers.
     return this.state.areProducersLoaded ? this.state.producers.expire(nowMs, expirationMs) : 0
   }
 
@@ -514,7 +506,7 @@ export class PartitionLog {
     for (const segment of this.state.segments) segment.close()
   }
 
-  /** Syncs epochs without batches and the indexes of the active segment. Only a shutdown has to sync these. */
+  /** Syncs the files that an ordinary sync skips: the active segment's indexes, and epochs without batches. */
   async #syncActive(): Promise<void> {
     const { state } = this
     try {

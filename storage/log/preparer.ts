@@ -4,17 +4,17 @@ import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 
 /**
- * A log reads its epochs, its producer state and the end of its active segment when it first needs them. In the middle
- * of an append or a truncation, such a read cannot give way. So this class reads them in advance, off the event loop.
- * Each method returns null if nothing has to be waited for, and otherwise a promise that may reject with LogError.
+ * Loads a log's epochs, producer state and active segment in advance, off the event loop. Otherwise they are loaded on
+ * first use, which blocks if that is in the middle of an append or a truncation. Each method returns null if the data
+ * is loaded already, and otherwise a promise that may reject with LogError.
  */
 export class Preparer {
   readonly #state: LogState
-  /** The active segment and the number of truncations when everything was loaded. */
+  /** The active segment and the log's truncation count at the time of the last successful `prepare`. */
   #prepared: Segment | null = null
   #cuts = 0
   #running: Promise<void> | null = null
-  /** The truncation whose reads were loaded last. */
+  /** The offset for which `prepareTruncation` has just loaded data; -1 if there is none. */
   #cutOffset = -1
 
   constructor(state: LogState) {
@@ -42,7 +42,7 @@ export class Preparer {
 
   prepareTruncation(offset: number): Promise<void> | null {
     const state = this.#state
-    // The truncation goes ahead after one round of loading, even if some of that has left the cache again.
+    // Load only once per truncation, even if some of the data has left the cache again.
     if (this.#cutOffset === offset) {
       this.#cutOffset = -1
       return null
@@ -61,7 +61,7 @@ export class Preparer {
     const state = this.#state
     const { environment } = state
     const { io } = environment
-    // The operation itself reports that the log is closed or the directory is offline.
+    // A closed log or an offline directory is no error here: the append or read that follows reports it.
     if (io.mode === 'inline' || state.isClosed || environment.failure !== null) return null
     const action = `reading ${state.place.path}`
     try {

@@ -47,7 +47,7 @@ export class Reader {
     return true
   }
 
-  /** Asks the system, and estimates only if that cannot tell. */
+  /** Whether the slice is in the page cache. Uses an estimate if the operating system cannot tell. */
   #isCached({ segment, position, length }: ReadLocation): boolean {
     try {
       const isCached = segment!.file.isCached?.(position, length) ?? null
@@ -79,7 +79,7 @@ export class Reader {
     let index = Math.max(0, this.#state.segmentIndexOf(offset))
     while (!this.#find(segments[index]!, offset, found)) {
       index++
-      // Compaction removed the batches between the last one of a segment and the next segment.
+      // Compaction may have removed the end of a segment, so the search continues in the next segment.
       if (index === segments.length || segments[index]!.baseOffset >= limit) return false
     }
     const segment = segments[index]!
@@ -96,7 +96,7 @@ export class Reader {
     return true
   }
 
-  /** See PartitionLog.rememberBatch. */
+  /** Caches the position and offsets of a batch, so that locating it needs no disk read. */
   rememberBatch(segment: Segment, position: number, bytes: Buffer): void {
     const size = bytes.length < headerBytesMax ? 0 : completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
@@ -135,7 +135,7 @@ export class Reader {
     return this.#find(segment, limit, this.#found) ? this.#found.position : segment.size
   }
 
-  /** See PartitionLog.offsetBehind. */
+  /** Returns an upper bound of the offsets in the located slice. */
   offsetBehind({ segment, position, length, firstBatchOffset }: ReadLocation): number {
     const { segments, logEndOffset } = this.#state
     const known = segment!.offsetIndex.offsetBehind(position + length)
@@ -157,7 +157,7 @@ export class Reader {
     const { segment, truncations, length, position } = location
     try {
       const reading = segment!.file.readIntoAsync(target, at, length, position)
-      // A removed segment keeps no descriptor. The file stays open until the read has ended.
+      // Close a removed segment again, so that it leaks no descriptor. The running read still completes.
       if (segment!.isRemoved) segment!.close()
       const count = await reading
       if (segment!.truncations !== truncations) throw outdatedError(this.#state)
@@ -175,7 +175,7 @@ export class Reader {
     return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
   }
 
-  /** Converts an error. Retention may remove a segment while it is read; any other error is a disk failure. */
+  /** Converts a read error. A missing file of a deleted segment is OFFSET_OUT_OF_RANGE, not a disk failure. */
   #failed(error: unknown, segment: Segment | null = null): Error {
     const state = this.#state
     if (isMissing(error) && (state.isClosed || segment?.isRemoved === true)) return outdatedError(state)

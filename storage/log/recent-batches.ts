@@ -3,12 +3,9 @@ const capacity = 16
 const columns = 3
 const noRows = new Float64Array(0)
 
-/**
- * The positions of the last batches of the active segment, which most reads ask for. Logs without appends need no
- * memory.
- */
+/** Remembers the positions of the newest batches, which most fetches ask for. The first append allocates it. */
 export class RecentBatches {
-  /** Rows of base offset, last offset, position; a ring, the newest at `#newest`. */
+  /** A ring buffer with three numbers per batch: base offset, last offset and position. */
   #rows = noRows
   #count = 0
   #newest = 0
@@ -27,12 +24,12 @@ export class RecentBatches {
     this.#count = 0
   }
 
-  /** The slot of the first batch whose last offset is at least `offset`; -1 if it is not among these. */
+  /** Returns the slot of the first batch whose last offset is at least `offset`; -1 if it is not in the ring. */
   slotOf(offset: number): number {
     let found = -1
     for (let back = 0; back < this.#count; back++) {
       const slot = (this.#newest - back + capacity) % capacity
-      // This batch ends below `offset`, so the one after it contains it.
+      // This batch ends before `offset`, so the next newer batch is the result.
       if (this.#rows[slot * columns + 1]! < offset) return found
       found = slot
     }

@@ -20,7 +20,7 @@ import type { RecoveryReport } from './log-types.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
 const chunkBytes = 1_048_576
-/** A greater size in a header means damage. */
+/** A batch whose header claims more bytes than this counts as damaged. */
 const batchBytesMax = 0x1000_0000
 /** After damage, this many bytes are searched for an intact batch. */
 const searchedBytesMax = 0x0400_0000
@@ -59,7 +59,7 @@ export class Recovery {
   #scannedBytes = 0
   #bytesUntilYield = yieldBytes
 
-  /** For `isWhole` see LoadLogOptions. */
+  /** `isWhole`: all records were synced, so damage in the middle of the log is an error instead of a torn write. */
   constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
     this.#nowMs = nowMs
     this.#state = state
@@ -121,8 +121,8 @@ export class Recovery {
   }
 
   /**
-   * A segment starts where the one before it ends. If there is a gap, the end of the earlier segment was lost, and all
-   * later segments must go. Compacted logs may have gaps: compaction syncs its segments before it uses them.
+   * Checks that a segment starts where the previous segment ends, and returns the damage if not. A gap means that the
+   * end of the previous segment was lost. Only compacted logs may have gaps.
    */
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
@@ -143,7 +143,7 @@ export class Recovery {
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
     state.isTouched = true
-    // Later epochs may belong to batches that were truncated before the crash.
+    // Drop the epochs after this point: their batches may have been truncated before the crash.
     if (isFirst) {
       this.#knownEpochs = state.epochsInCheckpoint()
       state.epochs.truncateEnd(state.logEndOffset)
@@ -227,9 +227,7 @@ export class Recovery {
     return null
   }
 
-  /**
-   * The start offset of an epoch whose first batch is at `first`. Compaction may have removed earlier batches of it.
-   */
+  /** Returns the start offset of an epoch. It may be below `first` if compaction has removed earlier batches. */
   #startOfEpoch(epoch: number, first: number): number {
     const known = this.#knownEpochs.find(([candidate]) => candidate === epoch)?.[1] ?? first
     return known < first && known >= this.#state.logEndOffset ? known : first
@@ -323,7 +321,7 @@ export class Recovery {
     return isEnd
   }
 
-  /** Keeps what follows the damage, unless that is only the torn end which a crash leaves. */
+  /** Sets the bytes after the damage aside, unless they are only an incomplete last write. */
   #setAside(index: number, { position, reason }: Damage): void {
     const state = this.#state
     const { size, file } = state.segments[index]!

@@ -26,8 +26,8 @@ const retryMs = 60_000
 const retriesMax = 60
 
 /**
- * Removes files and folders of a log directory after their delay. A path has at most one removal: when a newer file
- * takes the name, the older one is gone, and its removal must not hit the newer one.
+ * Removes files and folders of a log directory after a delay. Each path has at most one pending removal. If a path is
+ * added again, the earlier removal is cancelled, because it would delete the newer file too early.
  */
 export class Removals {
   /** Called for each addition with the time at which it is due, ms since 1970. */

@@ -8,15 +8,15 @@ import { expectCopied } from './tiering-invariants.js'
 
 type Reason = DeletedSegment['reason']
 
-/** What retention has to do with a log now. */
+/** The changes that retention would make to a log now. */
 export interface RetentionPlan {
   /** The numbers of segments to delete for each reason, from the first segment on. */
   readonly sweeps: { readonly reason: Reason; readonly count: number }[]
-  /** Their sum. */
+  /** The total number of segments to delete. */
   count: number
-  /** The active segment is rolled: it is deleted, or it is past the local retention and has to be copied first. */
+  /** Whether to roll the active segment, so that it can be deleted or copied to the object store. */
   rolls: boolean
-  /** More segments can be left to the object store after `repairSnapshots` and a sync of the log. */
+  /** Whether more copied segments could be deleted after `repairSnapshots` and a sync of the log. */
   needsSync: boolean
 }
 
@@ -37,7 +37,7 @@ export function deleteOldSegments(
   const { sweeps, count: total, rolls } = planRetention(state, nowMs, highWatermark)
   if (total === 0 && !rolls) return deleted
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
-    // The epochs of deleted batches cannot be rebuilt.
+    // Sync the epochs first, because they cannot be rebuilt once the local batches are deleted.
     if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.areEpochsDurable)) state.storeEpochs()
     // Keep one segment for appends.
     if (rolls) appender.roll(nowMs)
@@ -48,7 +48,7 @@ export function deleteOldSegments(
   return deleted
 }
 
-/** What `deleteOldSegments` would do. It changes nothing, and keeps the timestamps and the epochs that it reads. */
+/** Plans which segments `deleteOldSegments` deletes. Changes no file, and caches the data that it reads. */
 export function planRetention(state: LogState, nowMs: number, highWatermark: number): RetentionPlan {
   const { config, environment, segments } = state
   const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false }
@@ -60,7 +60,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     if (tiering === null || (next !== undefined && next.baseOffset <= state.logStartOffset)) return false
     if (next === undefined) plan.rolls = true
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
-    // The name of the next segment and its producer snapshot must be on the device: they replace these batches.
+    // Keep the segment until the next segment and its producer snapshot are synced.
     plan.needsSync = !state.isDurableFrom(next)
     return plan.needsSync
   }
@@ -84,7 +84,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
     const timeOf = (segment: Segment): number =>
-      // A timestamp in the future must not keep a copied segment, and all later ones, on the disk.
+      // If a tiered segment has a future timestamp, use the file's time. Otherwise it would stay on the disk.
       tiering !== null && segment.largestTimestamp > nowMs ? segment.modifiedMs : segment.largestTimestamp
     if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
@@ -101,7 +101,7 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
   const first = state.segments[count]!.baseOffset
   if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
   expectCopied(state, state.segments[count]!)
-  // Segments below the start may have no copy. With an older start after a crash, the log would have a gap there.
+  // Checkpoint the start offset first. These segments may not be remote, so an older start would leave a gap.
   const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
   if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
   const removed = state.segments.splice(0, count)
@@ -122,7 +122,7 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
   const { removals } = state.environment
   const [batches, ...indexes] = segment.paths().map(path => path + deletedSuffix)
   const dueMs = nowMs + state.config.fileDeleteDelayMs
-  // Take the names before the rename, because an earlier segment with this base offset may still have them.
+  // Schedule the removals before the rename, which may overwrite the `.deleted` files of an earlier segment.
   removals.add(batches!, dueMs, false, segment.appendedBytes, () => segment.giveUpFiles())
   for (const path of indexes) removals.add(path, dueMs, false)
   segment.changeSuffix(deletedSuffix)

@@ -19,7 +19,7 @@ export class Syncer {
   readonly #state: LogState
   #isRunning = false
   #waiting: Waiting | null = null
-  /** What the next round in the background has to sync. Any round that starts meanwhile does that work too. */
+  /** The scope of the pending background sync. Any sync that starts earlier does this work too. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The running round syncs up to this offset. */
   #target = 0
@@ -41,8 +41,8 @@ export class Syncer {
   }
 
   /**
-   * Syncs rolled segments, truncations of the active segment, and new files, when it is the turn of this log. An error
-   * takes the directory offline and is not thrown here.
+   * Schedules a background sync of rolled segments, truncations and new files. An error takes the directory offline and
+   * is not thrown here.
    */
   syncRolled(): void {
     if (this.#background === 'nothing') this.#background = 'rolled'
@@ -56,8 +56,8 @@ export class Syncer {
   }
 
   /**
-   * Syncs at once, on the event loop, if only batches of the active segment are missing; else returns false. For
-   * callers that cannot allow appends in the meantime.
+   * Syncs the active segment at once, for callers that cannot allow appends in between. Returns false, without syncing,
+   * if other files need a sync too.
    */
   syncRest(): boolean {
     const state = this.#state
@@ -70,7 +70,7 @@ export class Syncer {
     return true
   }
 
-  /** The log was truncated to `offset`, so the running round syncs nothing above it. */
+  /** Call this when the log is truncated, so that the running sync does not raise the recovery point too far. */
   lower(offset: number): void {
     this.#target = Math.min(this.#target, offset)
   }
@@ -127,15 +127,15 @@ export class Syncer {
       .filter(segment => isWhole || segment !== active || active.isTruncationUnsynced)
     const waiting = segments.map(segment => segment.sync(segment !== active))
     waiting.push(this.#syncSmallFiles())
-    // A segment counts as synced from the moment at which `syncNow` has put its sync into the queue.
+    // Wait for the write queue too: `syncNow` marks a segment as synced while its sync is still queued.
     waiting.push(state.environment.io.whenWritten(state.place.path))
     await Promise.all(waiting)
-    // Sync names after contents, so that each name stands for a complete file. Sync epochs after names, so that no
-    // removed batch returns without its epoch.
+    // Sync the folder after the files, so that a durable name always has complete content. Sync the epochs last, so
+    // that a crash cannot bring back a removed segment whose epoch is gone.
     do await this.#syncNames()
     while (state.areNamesDirty)
     state.syncingSnapshots = []
-    // Epochs matter only for batches below the recovery point.
+    // The epochs need a sync only if the recovery point advances. Recovery rebuilds all later epochs.
     if (this.#target > state.recoveryPoint) await state.syncEpochs()
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target

@@ -1,9 +1,8 @@
-/** Invariants of a tiered log; see invariants.ts. */
 import { strict as assert } from 'node:assert'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 
-/** Call this before the segments in front of `first` are deleted. Records that stay in the log must be remote. */
+/** Asserts that the segments before `first` may be deleted: their records are remote or below the log start. */
 export function expectCopied(state: LogState, first: Segment): void {
   const { baseOffset } = first
   if (baseOffset <= state.logStartOffset || first === state.segments[0]) return

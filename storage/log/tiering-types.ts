@@ -7,11 +7,11 @@ import type { EpochEntry } from './epoch-history.js'
  *   |---- only remote ----|----- both ------|---- only local ----|
  */
 
-/** The options of a tiered log. Values that stand for other options are resolved; -1 means no limit. */
+/** The options of a tiered log, with inherited values already filled in. -1 means no limit. */
 export interface LogTiering {
   readonly localRetentionMs: number
   readonly localRetentionBytes: number
-  /** If either lag is 0, a closed segment is copied at once. A lag of -1 is never reached. */
+  /** How far copying may lag, in time and bytes. If either is 0, segments are copied at once; -1 is no limit. */
   readonly copyLagMs: number
   readonly copyLagBytes: number
   /** `remote.log.copy.disable`. */
@@ -24,7 +24,7 @@ export interface ClosedSegment {
   /** The base offset of the following segment. */
   readonly nextOffset: number
   readonly size: number
-  /** As for retention: the time of the file if no record has a timestamp. */
+  /** The greatest timestamp of the records, or the file's modification time if they have none. */
   readonly largestTimestamp: number
 }
 
@@ -36,21 +36,21 @@ export interface SegmentIndexes {
   readonly producerSnapshot: Buffer
   /** `leader-epoch-checkpoint`, with the epochs from the log start to the end of the segment. */
   readonly leaderEpochs: Buffer
-  /** Null if no transaction was aborted in the segment. */
+  /** The index of aborted transactions; null if the segment has none. */
   readonly transactionIndex: Buffer | null
 }
 
-/** What a log needs in order to continue at `offset`, if the records before that are only in the object store. */
+/** The state with which a log starts at `offset` if all earlier records are only in the object store. */
 export interface LocalBeginning {
   readonly offset: number
   readonly logStartOffset: number
-  /** Those that start at `offset` or later are ignored. */
+  /** The leader epochs. Entries that start at `offset` or later are ignored. */
   readonly epochs: readonly EpochEntry[]
   /** The producers at `offset`, as in a snapshot file. */
   readonly producerSnapshot: Buffer
 }
 
-/** All that is copied of a closed segment. */
+/** A closed segment with its indexes, ready to be copied to the object store. */
 export interface SegmentCopy extends ClosedSegment {
   readonly indexes: SegmentIndexes
   /**

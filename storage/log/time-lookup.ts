@@ -12,7 +12,7 @@ import type { TimestampOffset } from './log-types.js'
 
 const attemptsMax = 3
 
-/** See PartitionLog.offsetForTime. */
+/** Finds the first record whose timestamp is at least `timestamp`; null if there is none below `maxOffset`. */
 export function offsetForTime(
   state: LogState,
   timestamp: number,
@@ -41,7 +41,7 @@ export function offsetForTime(
   })
 }
 
-/** See PartitionLog.offsetOfMaxTimestamp. */
+/** Finds the first record with the greatest timestamp of the log. */
 export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Promise<TimestampOffset | null> {
   return guarded(state, async () => {
     const { io } = state.environment
@@ -61,7 +61,7 @@ export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Pro
   })
 }
 
-/** The first wanted record. Searches the batches from `position` on that `isBatch` accepts. */
+/** Finds the first record that matches `wanted`. Reads only batches from `position` on that `isBatch` accepts. */
 async function findRecord(
   state: LogState,
   segment: Segment,
@@ -111,7 +111,7 @@ export async function findInBatch(
 async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promise<T | null> {
   if (state.environment.failure !== null) throw state.environment.offlineError()
   try {
-    // A search that lost a segment to retention or compaction may have missed its match, so it is repeated.
+    // Repeat the search if retention or compaction removed a segment meanwhile: it may have missed the match.
     for (let attempt = 1; ; attempt++) {
       const segments = [...state.segments]
       const found = await run().catch(error => (isMissing(error) ? null : Promise.reject(error)))

@@ -34,7 +34,7 @@ export function truncateTo(
     appender.forget()
     return
   }
-  // A segment that is removed can be linked. One that is emptied would have to be copied.
+  // When setting a whole log aside, remove its segments, so that they can be hard-linked instead of copied.
   if (offset < state.segments[0]!.baseOffset || (offset === 0 && cause !== null)) {
     const start = Math.min(offset, state.logStartOffset)
     truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)
@@ -59,8 +59,8 @@ export function truncateTo(
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
     if (state.epochs.truncateEnd(offset)) {
-      // The truncated batches belong to an epoch that the leader does not have. Sync at once: after a power failure
-      // they could return before the batches that replace them, and nothing would look wrong.
+      // A whole leader epoch was removed, so sync the truncation now. Otherwise a power failure could bring its batches
+      // back in front of newer batches, and recovery would not notice.
       active.syncTruncation()
       state.writeEpochs()
     }
@@ -126,10 +126,7 @@ function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void
   state.noteTruncation(offset)
 }
 
-/**
- * Removes segments from the last one back, so that a crash leaves no gap. Syncs the folder before new segments take
- * their place.
- */
+/** Removes the segments above `offset` and syncs the folder. The newest goes first, so a crash leaves no gap. */
 function removeSegmentsAbove(state: LogState, offset: number): void {
   const kept = Math.max(1, state.segmentIndexOf(offset) + 1)
   const removed = state.segments.splice(kept)

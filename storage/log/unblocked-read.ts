@@ -18,8 +18,8 @@ export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
 }
 
 /**
- * Like `PartitionLog.readWithoutBlocking`, for a `read` that keeps what it has learned when it is interrupted. So it
- * may read any amount.
+ * Repeats `read` until it no longer throws ColdRead. Unlike `PartitionLog.readWithoutBlocking`, it has no limit on the
+ * attempts, so `read` must keep its progress between them.
  */
 export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
   return log.state.environment.guardedAsync(`reading ${log.directoryPath}`, async () => {
@@ -35,8 +35,8 @@ export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
 }
 
 /**
- * `PartitionLog.read` with at least one batch, of any size. The result is a promise if the records are cold. Then the
- * log may change during the read, and a caller whose records can be truncated must check that afterwards.
+ * Reads at least one batch without blocking. Returns a promise if the records are not cached. The log may be truncated
+ * while that promise is pending, and the caller must check for that.
  */
 export function readRecordsOf(
   log: PartitionLog,
@@ -65,7 +65,7 @@ async function readColdRecords(
       const length = await log.readIntoAsync(location, buffer, 0)
       return { buffer: buffer.subarray(0, length), firstBatchOffset: location.firstBatchOffset }
     } catch (error) {
-      // After a compaction, or a truncation of later records, the log still has the offset.
+      // If the segment was compacted or truncated during the read, locate the offset again.
       if (!isOutdated(location)) throw error
     }
   }

@@ -13,7 +13,7 @@ export class ProducerEntry {
   lastTimestamp = -1
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1
-  /** Rows of last sequence, last offset, offset delta, timestamp; a ring, the newest at `#newest`. */
+  /** A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. */
   readonly #batches = new Float64Array(batchesMax * columns)
   #count = 0
   #newest = 0
@@ -54,7 +54,7 @@ export class ProducerEntry {
     this.transactionStart = -1
   }
 
-  /** Copies the batches of `other` if it knows more of them and ends with the same one. */
+  /** Copies the remembered batches of `other`, if it has more batches and the same last batch. */
   adoptBatches(other: ProducerEntry): void {
     if (other.epoch !== this.epoch || other.#count <= this.#count || other.lastOffset !== this.lastOffset) return
     this.#batches.set(other.#batches)
@@ -84,7 +84,7 @@ export class ProducerEntry {
     return this.#batches[slot * columns + 3]!
   }
 
-  /** The sequences of an older epoch do not matter for the next one. */
+  /** Sets the producer epoch. A new epoch restarts the sequences, so the remembered batches are dropped. */
   #setEpoch(epoch: number): void {
     if (this.epoch === epoch) return
     this.epoch = epoch

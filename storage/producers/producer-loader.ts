@@ -13,7 +13,7 @@ import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
 const chunkBytes = 65_536
 /** At least this many bytes before a snapshot are searched for the last batches of its producers. */
 const recalledBytesMin = 262_144
-/** Within `withoutWaiting`, a longer replay runs off the event loop, even if its batches are cached. */
+/** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
 const inlineReplayBytesMax = 262_144
 
 /**
@@ -31,14 +31,14 @@ export function loadProducerState(log: LogState, endOffset: number, isClean: boo
     recallBatches(log, state)
     return replay(log, state, endOffset)
   }
-  // A clean shutdown writes a snapshot. Without one, a version of Kafka without producer state wrote the log.
+  // A clean shutdown always writes a snapshot. If none exists, the log predates producer ids.
   if (isClean) return new ProducerState(endOffset)
   return replay(log, new ProducerState(log.localStartOffset), endOffset)
 }
 
 /**
- * The snapshot of the producers at the base offset of a segment. One that is missing or damaged is rebuilt off the
- * event loop, from an earlier one and the batches, and is written. Resolves with null if `isOver` becomes true.
+ * Returns the producer snapshot at the base offset of a segment. If the file is missing or damaged, it is rebuilt from
+ * an earlier snapshot and the batches. Resolves with null if `isOver` becomes true.
  */
 export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
   const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
@@ -107,7 +107,7 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
   return state
 }
 
-/** Gives the log its producer state. If the log changes during the scan, the next attempt starts anew. */
+/** Replays the batches off the event loop and sets `log.producers`. Gives up if `isOver` becomes true. */
 async function replayOffLoop(
   log: LogState,
   state: ProducerState,
@@ -137,8 +137,8 @@ function apply(state: ProducerState, from: number, segment: Segment, batch: Scan
 }
 
 /**
- * Adds the last batches of each producer before the snapshot, which holds only one of them. Producers send batches
- * again whose acknowledgement they missed when the node was shut down, and these must be recognized as duplicates.
+ * Reads the last batches before the snapshot, because a snapshot stores only one batch per producer. After a restart, a
+ * producer may resend several batches, and each must be recognized as a duplicate.
  */
 function recallBatches(log: LogState, state: ProducerState): void {
   const end = state.endOffset

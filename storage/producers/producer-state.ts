@@ -29,16 +29,13 @@ export class ProducerState {
   duplicateLastOffset = -1
   duplicateTimestamp = -1
   readonly #entries = new Map<number, ProducerEntry>()
-  /** The search for a producer to forget continues here. A new iterator would pass all deleted entries again. */
+  /** Points at the next producer to evict. It is reused, because a new iterator must skip all deleted entries. */
   #oldest = this.#entries.values()
-  /**
-   * Producer ids by the first offset of their open transaction. Offsets ascend, because transactions are added in this
-   * order.
-   */
+  /** Maps the first offset of each open transaction to its producer id, in ascending order of the offsets. */
   readonly #open = new Map<number, number>()
   /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
   #decided: DecidedTransaction[] = []
-  /** Null until a transaction has to be verified. */
+  /** The guards of transactions that are being verified. Created on first use. */
   #guards: VerificationGuards | null = null
 
   constructor(endOffset: number) {
@@ -152,7 +149,7 @@ export class ProducerState {
     const markerOffset = batch.lastOffset(buffer, position)
     this.#open.delete(firstOffset)
     this.#decided.push({ firstOffset, markerOffset })
-    // Forget the older half. The high watermark is unknown here, but it cannot be that far behind.
+    // Drop the older half of the list. The high watermark has long passed these markers.
     if (this.#decided.length > decidedMax) this.#decided.splice(0, decidedMax / 2)
     const [nextOpen] = this.#open.keys()
     return {
@@ -165,8 +162,8 @@ export class ProducerState {
   }
 
   /**
-   * Transactions are atomic: consumers with read_committed wait here until the marker is replicated. Returns the first
-   * offset of a transaction that is open, or whose marker is not below the high watermark; Infinity if there is none.
+   * Returns the offset at which read_committed consumers must stop: the start of the earliest transaction that is open
+   * or whose marker is not replicated yet. Returns Infinity if there is no such transaction.
    */
   firstUnstableOffset(highWatermark: number): number {
     let first = Infinity
@@ -179,10 +176,7 @@ export class ProducerState {
     return first
   }
 
-  /**
-   * Adds the last batches that `other` knows. A snapshot has only one batch per producer, so an earlier duplicate would
-   * look out of order.
-   */
+  /** Takes over each producer's recent batches from `other`, so that more duplicates can be recognized. */
   adoptBatches(other: ProducerState): void {
     for (const [producerId, entry] of this.#entries) {
       const known = other.#entries.get(producerId)
@@ -276,8 +270,8 @@ function checkTransaction(
 }
 
 /**
- * No batch may overtake an earlier one that was not verified yet. With transaction version 2, each transaction has a
- * new epoch, so its first sequence is 0.
+ * Rejects a batch that would overtake an earlier batch which still waits for verification. With transaction version 2,
+ * each transaction has a new epoch, so its first sequence must be 0.
  */
 function checkVerifiedSequence(
   entry: ProducerEntry | undefined,
@@ -320,8 +314,8 @@ function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: numbe
 }
 
 /**
- * With transaction version 2, the epoch of a marker is one above that of the transaction (KIP-890). The same epoch is a
- * repeated marker, which is allowed if the transaction has ended, or if the epoch is the maximum.
+ * Checks the producer epoch and the coordinator epoch of a marker. With transaction version 2, a marker must raise the
+ * producer epoch (KIP-890), unless the transaction has ended already or the epoch is at its maximum.
  */
 function checkMarker(entry: ProducerEntry, buffer: Uint8Array, position: number, transactionVersion: number): void {
   const epoch = batch.producerEpoch(buffer, position)

@@ -1,7 +1,7 @@
 /** How many guards a log keeps. Beyond that, it drops the oldest one, and its producer has to send the batch again. */
 const guardsMax = 20_000
 
-/** The first batch of a transaction in a log, as its leader announces it with `beginVerification`. */
+/** Describes the first batch of a transaction in a partition, which the leader has to verify. */
 export interface VerificationRequest {
   readonly producerId: number
   readonly producerEpoch: number
@@ -28,8 +28,8 @@ export class VerificationGuard {
   readonly addsPartition: boolean
   producerEpoch: number
   /**
-   * The lowest sequence that waits for verification. If it has to be sent again, later ones must not overtake it: they
-   * would make it look out of order for ever.
+   * The lowest sequence that waits for verification. Later batches must not be appended before it, because its retry
+   * would then be rejected as out of order.
    */
   lowestSequence: number
 
@@ -41,7 +41,7 @@ export class VerificationGuard {
     this.lowestSequence = request.baseSequence
   }
 
-  /** A later batch of the producer waits too. */
+  /** Adds another batch of the producer that waits for the same verification. */
   include(producerEpoch: number, baseSequence: number): void {
     if (producerEpoch > this.producerEpoch) {
       this.producerEpoch = producerEpoch
@@ -64,7 +64,7 @@ export class VerificationGuards {
     return this.#guards.get(producerId)
   }
 
-  /** Returns the guard of the producer. One of an earlier leader epoch is replaced. */
+  /** Returns the producer's guard. Creates a new guard if there is none for the current leader epoch. */
   take(request: VerificationRequest): VerificationGuard {
     const { producerId, producerEpoch, baseSequence, leaderEpoch } = request
     const known = this.#guards.get(producerId)
@@ -86,14 +86,14 @@ export class VerificationGuards {
     return guard
   }
 
-  /** The producer has an open transaction in the log now, which needs no guard. */
+  /** Removes the producer's guard after its first batch: an open transaction needs no verification. */
   onBatch(producerId: number): void {
     this.#guards.delete(producerId)
   }
 
   /**
-   * A marker has ended the transaction of the producer. With transaction version 2, the marker has the epoch of the
-   * next transaction. A guard with that epoch belongs to the next transaction, so it stays.
+   * Removes the producer's guard when a marker ends its transaction. With transaction version 2, a guard with the
+   * marker's epoch already belongs to the next transaction, so it is kept.
    */
   onMarker(producerId: number, markerEpoch: number): void {
     const guard = this.#guards.get(producerId)

@@ -10,16 +10,16 @@ import type { Lane, Operation } from './write-queue.js'
 interface Piece {
   readonly position: number
   readonly bytes: Buffer
-  /** The buffer that contains `bytes`, if it is borrowed. */
+  /** The pooled buffer that contains `bytes`; null if they have their own memory. */
   readonly borrowed: Buffer | null
   length: number
 }
 
 /** One system call writes at most this many pieces. */
 const piecesMax = 512
-/** Smaller pieces would waste most of a borrowed buffer. */
+/** Only appends of at least this size use a pooled buffer. Smaller appends would waste most of it. */
 const borrowedBytesMin = 12 * 1024
-/** The most that the event loop writes to empty a lane. */
+/** A fast directory writes a backlog of up to this size on the event loop, to get back to inline appends. */
 const catchUpBytesMax = 4 * 1024 * 1024
 
 /**
@@ -31,15 +31,15 @@ const catchUpBytesMax = 4 * 1024 * 1024
  * Each change updates this view at once, and adds the operation that makes it real to the lane of the folder.
  */
 export class FileState {
-  /** The name that callers see. */
+  /** The file name after all queued renames. */
   name: string
   readonly stored: StoredFile
   readonly #context: QueueContext
   readonly #lane: Lane
   #pieces: Piece[] = []
-  /** The last append in the queue. It takes further pieces until it starts. */
+  /** The last queued append. Further appends are merged into it until it starts. */
   #append: (Operation & { readonly pieces: Piece[] }) | null = null
-  /** Operations in the queue. */
+  /** The number of queued operations on this file. */
   #changes = 0
   #isInlineReserved = false
 
@@ -50,7 +50,7 @@ export class FileState {
     this.stored = new StoredFile(context, lane, folder, isStored ? name : null)
   }
 
-  /** May throw ColdRead. */
+  /** The size of the file, including queued appends. May throw ColdRead. */
   get size(): number {
     const last = this.#pieces[this.#pieces.length - 1]
     if (last !== undefined) return last.position + last.length
@@ -58,7 +58,7 @@ export class FileState {
     return this.stored.size
   }
 
-  /** May throw ColdRead. */
+  /** The time of the last modification, ms since 1970. May throw ColdRead. */
   get modifiedMs(): number {
     const { stored } = this
     const isChanging = this.#pieces.length > 0 || stored.name.name === null
@@ -67,7 +67,7 @@ export class FileState {
 
   /* ---- Reads ---- */
 
-  /** May throw ColdRead. With `isCachedOnly` it ends where it would have to wait. */
+  /** Reads stored and queued bytes. At uncached data, it may throw ColdRead, or stops if `isCachedOnly` is set. */
   read(target: Uint8Array, offset: number, wanted: number, position: number, isCachedOnly = false): number {
     const { stored } = this
     const length = Math.max(0, Math.min(wanted, this.size - position))
@@ -96,7 +96,7 @@ export class FileState {
 
   #copyPieces(target: Uint8Array, offset: number, length: number, position: number): void {
     const pieces = this.#pieces
-    // Readers usually want the newest bytes.
+    // Search backwards, because readers usually want the newest bytes.
     for (let index = pieces.length - 1; index >= 0; index--) {
       const piece = pieces[index]!
       const from = Math.max(position, piece.position)
@@ -108,7 +108,7 @@ export class FileState {
 
   /* ---- Changes ---- */
 
-  /** Creates the file. It takes the name from `replaced`. */
+  /** Queues the creation of the file. `replaced` is an existing file with the same name, which is overwritten. */
   create(replaced: FileState | undefined): void {
     const { name } = this
     this.#change('write', () => {
@@ -117,7 +117,7 @@ export class FileState {
     })
   }
 
-  /** See File.reserveInline. */
+  /** Lets the next append bypass the queue, if the directory is fast and idle. Returns whether it will. */
   reserveInline(): boolean {
     const { isFast, queue } = this.#context
     this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.stored.file !== null
@@ -177,7 +177,7 @@ export class FileState {
     this.stored.modifiedMs = Number.NaN
   }
 
-  /** The caller reuses its buffers, so the queue needs a copy. */
+  /** Copies the chunks for the queue, because the caller reuses its buffers. */
   #copyOf(chunks: readonly Uint8Array[]): Piece {
     const position = this.size
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
@@ -195,7 +195,7 @@ export class FileState {
     const { threads, now } = this.#context
     if (this.#append?.pieces === pieces) this.#append = null
     await this.stored.use(async file => {
-      // Nothing may be written behind a gap, or behind bytes that this process does not know.
+      // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.
       if (file.size !== pieces[0]!.position) {
         const text = `EIO: the file has ${file.size} bytes instead of ${pieces[0]!.position}, '${file.path}'`
         throw Object.assign(new Error(text), { code: 'EIO' })
@@ -215,7 +215,7 @@ export class FileState {
     for (const { borrowed } of pieces) if (borrowed !== null) this.#context.buffers!.give(borrowed)
     const { modifiedMs } = this.stored
     for (const { length } of kept) this.stored.grow(length, now())
-    // A time that was set after these appends still applies.
+    // `grow` resets the modification time, so restore any time that `setModifiedTime` has set meanwhile.
     this.stored.modifiedMs = modifiedMs
   }
 
@@ -252,10 +252,10 @@ export class FileState {
     }
   }
 
-  /** Renames the file within its folder. It takes the name from `replaced`. */
+  /** Queues a rename within the folder. `replaced` is an existing file with the new name, which is overwritten. */
   rename(to: string, replaced: FileState | undefined): void {
     const { name } = this.stored
-    // An index or a snapshot that is on its way out may have been removed by hand.
+    // Tolerate a missing index or snapshot that is being deleted: an operator may have removed it.
     const mayBeMissing = to.endsWith(deletedSuffix) && !to.endsWith(logSuffix + deletedSuffix)
     this.#change('write', async () => {
       replaced?.stored.name.lose()

@@ -4,7 +4,7 @@ import type { QueueContext } from './queue-context.js'
 import { StoredName } from './stored-name.js'
 import type { Lane } from './write-queue.js'
 
-/** What all folders of a directory need to know. */
+/** The settings that all folders of one log directory share. */
 export interface FolderRules {
   readonly context: QueueContext
   /** Names that differ only in case are the same file. */
@@ -21,14 +21,14 @@ export type Entry = FileState | FolderState
  * the queue. It would also block, because a stalled operation holds the lock of its folder.
  */
 export class FolderState {
-  /** The name that callers see. */
+  /** The folder name after all queued renames. */
   name: string
-  /** The folder still has its name, but callers cannot reach it: a queued change of it would fail the directory. */
+  /** Hides the folder during its removal, because a change of it would fail and take the directory offline. */
   isBeingRemoved = false
   readonly stored: StoredName
   readonly lane: Lane
   readonly #rules: FolderRules
-  /** A file that was only listed is kept as its name, because a directory may have a million files. */
+  /** The entries by name. An unused file is only a string, to save memory with a million files. */
   #entries: Map<string, Entry | string> | null
 
   constructor(rules: FolderRules, parent: StoredName | null, name: string, isStored: boolean) {
@@ -53,7 +53,7 @@ export class FolderState {
   folder(name: string): FolderState | undefined {
     const entry = this.#listed.get(this.#keyOf(name))
     if (typeof entry !== 'string') return entry instanceof FolderState ? entry : undefined
-    // A listing does not show whether a symbolic link leads to a folder. Listing the link throws if it does not.
+    // The entry may be a symbolic link to a folder. Try to list it, which throws if it is a file.
     const linked = new FolderState(this.#rules, this.stored, entry, true)
     linked.list()
     return this.add(linked)

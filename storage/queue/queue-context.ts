@@ -3,9 +3,9 @@ import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
 import type { WriteQueue } from './write-queue.js'
 
-/** What the files and folders of one queued directory share. */
+/** The resources that all files and folders of one queued directory share. */
 export interface QueueContext {
-  /** The disk of the system, for blocking reads and for its own asynchronous operations. */
+  /** The underlying disk, which bypasses the queue. */
   readonly system: Disk
   readonly threads: DiskThreads
   readonly queue: WriteQueue
@@ -23,7 +23,7 @@ export interface QueueContext {
   onInlineAppend(startedAt: number, endedAt: number): void
 }
 
-/** An error like that of the system, for a call that the queue answers itself. */
+/** Creates an error in the format of `node:fs`, for failures that the queue detects without a system call. */
 export function systemError(code: string, reason: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${reason}, '${path}'`), { code })
 }

@@ -72,8 +72,8 @@ export class QueuedDisk implements Disk {
   }
 
   /**
-   * Asks the system only while the directory is fast. Otherwise it returns the last answer, and gets a new one. Before
-   * the first answer and after an error, both figures are -1.
+   * Returns the total and the free space. While the directory is slow, it returns the cached figures and refreshes them
+   * in the background. Both figures are -1 before the first measurement and after an error.
    */
   space(path: string): Space {
     if (this.#context.isFast) return (this.#space = this.#context.system.space(path))
@@ -120,7 +120,7 @@ export class QueuedDisk implements Disk {
   async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
     const folder = this.#folder(folderOf(path))
     const temporary = `${path}.async.tmp`
-    // A checkpoint describes the logs as their callers see them, so it must not get ahead of their lanes.
+    // A checkpoint in the root may describe queued changes of any log, so it must wait for all of them.
     const earlier = folder === this.root ? this.#context.queue.whenAllWritten() : null
     await this.#write(temporary, content).sync()
     await earlier
@@ -160,7 +160,7 @@ export class QueuedDisk implements Disk {
     folder.delete(nameOf(path))
     await this.#context.queue.whenWritten(folder.lane)
     await folder.lane.shares.sync.run(async () => {
-      // A new file may have taken the name in the meantime. Its creation or rename has replaced this file then.
+      // Skip the removal if a new file has taken the name meanwhile, and so has overwritten this file.
       if (!folder.has(file.name) && folder.stored.name !== null) await file.removeStored()
     })
   }
@@ -199,7 +199,7 @@ export class QueuedDisk implements Disk {
     parent.add(folder)
   }
 
-  /** The rename runs in the lane of the parent, while the lane of the folder stands still. */
+  /** Queues the rename of a folder in its parent's lane. The folder's own lane waits until it is done. */
   #renameFolder(parent: FolderState, folder: FolderState, to: string): void {
     const { queue, threads } = this.#context
     const { stored } = folder
@@ -242,7 +242,7 @@ export class QueuedDisk implements Disk {
   #removeStored({ stored }: FolderState): Promise<void> {
     if (stored.name === null) return Promise.resolve()
     const { path } = stored
-    // Readers do not wait for the removal, which may take long. They find their files missing.
+    // Mark the folder as gone first, so that readers get ENOENT at once instead of waiting for the removal.
     stored.lose()
     return this.#context.system.removeDirectoryAsync(path)
   }
@@ -267,10 +267,7 @@ export class QueuedDisk implements Disk {
     await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
   }
 
-  /**
-   * Adds operations that the caller takes to be durable before its next step. In the root, that step may concern any
-   * log, so they are a barrier.
-   */
+  /** Queues operations that must be durable before any later change. In the root, they are a barrier for all logs. */
   #durably(folder: FolderState, add: () => void): void {
     if (folder === this.root) this.#context.queue.barrier(folder.lane, add)
     else add()
@@ -297,7 +294,7 @@ export class QueuedDisk implements Disk {
   }
 }
 
-/** The storage layer joins names with a slash on every system. */
+/** Returns the folder of a path. The storage layer uses '/' as the separator on every system. */
 function folderOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'))
 }

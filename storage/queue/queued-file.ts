@@ -35,7 +35,7 @@ export class QueuedFile implements File {
 
   isCached(position: number, length: number): boolean {
     const { stored } = this.#open
-    // The bytes behind the stored ones are in the queue.
+    // Check only the stored bytes. All later bytes are still in memory, in the queue.
     return stored.size >= 0 && stored.isCached(position, Math.min(length, stored.size - position))
   }
 

@@ -16,13 +16,13 @@ export interface QueuedIoOptions {
   readonly threads: DiskThreads
   /** The log directory. */
   readonly path: string
-  /** The name of the folder that gets threads of its own. */
+  /** The folder name of the metadata log, which gets threads of its own. */
   readonly metadataFolder: string
   readonly ignoresCase: boolean
   readonly now: () => number
   readonly wallTime: () => number
   readonly buffers?: BufferSource
-  /** An operation in the queue has failed. */
+  /** Called when a queued operation fails. */
   readonly onFailure: (error: Error) => void
 }
 
@@ -37,14 +37,14 @@ const lateProbeMs = 25
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
 const readersMax = 32
 const metadataReadersMax = 4
-/** After this many loads, `read` assumes that the code needs more than the cache holds, and lets it block. */
+/** After this many cache misses, `read` assumes that its data does not fit the cache, and blocks instead. */
 const loadsMax = 256
 /** The cache is emptied when it has had no new block for this long. */
 const cacheIdleMs = 10_000
 
 const done = Promise.resolve()
 
-/** The modes adaptive and queued: see DirectoryIo. */
+/** Implements DirectoryIo for the I/O modes 'adaptive' and 'queued'. */
 export class QueuedIo implements DirectoryIo, QueueContext {
   readonly mode: 'adaptive' | 'queued'
   readonly disk: QueuedDisk
@@ -61,7 +61,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #path: string
   readonly #data: ThreadShares
   readonly #metadata: ThreadShares
-  /** For the checkpoint files and the names of folders. */
+  /** The threads for the root folder: checkpoint files, and creating or renaming partition folders. */
   readonly #root: ThreadShares
   readonly #prober: ThreadShare
   readonly #readers = new Limiter(readersMax)
@@ -130,15 +130,15 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   /**
-   * A sync commits the journal of the file system, and an append during a commit waits for the device. The metadata log
-   * and the checkpoints are synced so often that a stall would usually meet such a commit before it meets a probe.
+   * Whether appends may run on the event loop now. They may not while the metadata log or a checkpoint is synced: a
+   * sync commits the file system's journal, and an append during that commit would wait for the device.
    */
   get isFast(): boolean {
     if (this.mode !== 'adaptive' || this.isSlow) return false
-    // While a full segment is synced, all other syncs and probes are late on any device. Only the watch decides then.
+    // Syncing a whole segment delays other syncs and probes even on a fast device, so ignore them meanwhile.
     if (this.#data.sync.size > 0) return true
     if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
-    // The watch needs several ticks to be sure of a wait. A wrong suspicion here costs only a few queued appends.
+    // Queue appends as soon as a probe is late, before `isSlow` is set. A false alarm costs little.
     const { busySince } = this.#prober
     return busySince === Infinity || this.now() - busySince < lateProbeMs
   }
@@ -230,7 +230,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     if (this.now() - this.#readAt > cacheIdleMs) this.cache.clear()
     return (this.#probe ??= this.#prober
       .run(() => this.threads.probe(`${this.#path}/${metaPropertiesName}`))
-      // A failing device is not a slow one. The next read or write of a log reports it.
+      // Ignore errors, because the probe measures only speed. The next read or write reports a failure.
       .catch(() => {})
       .finally(() => {
         this.#probe = null

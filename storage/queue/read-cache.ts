@@ -1,6 +1,6 @@
 /** Bytes of a file that were read off the event loop. */
 export interface Block {
-  /** The blocks of the same file. */
+  /** All cached blocks of the same file, including this block. */
   readonly siblings: Block[]
   readonly position: number
   readonly bytes: Buffer

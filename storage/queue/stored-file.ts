@@ -11,32 +11,32 @@ const blockBytesMin = 16 * 1024
 const blockBytesMax = 1024 * 1024
 const pageBytes = 4096
 /**
- * Where the system cannot confirm that bytes are cached, they count as cached for one to four of these periods after
- * they were written. Linux keeps written pages for 30 s before it even starts to write them back.
+ * If the operating system cannot tell whether bytes are cached, they count as cached for one to four times this
+ * duration after their write. That is safe, because Linux keeps written pages for at least 30 s.
  */
 const recentMs = 5000
 
-/** The part of a file that has reached the system: its descriptor, and reads of it that do not wait by accident. */
+/** The part of a queued file that is already written. It owns the descriptor, and offers reads that do not block. */
 export class StoredFile {
   readonly name: StoredName
-  /** The bytes before this position are in the file of the system and stay there; -1 while that is not known. */
+  /** The number of written bytes that no queued truncation will remove; -1 until the file was measured. */
   size: number
   /** The last modification, ms since 1970; NaN while it is not known. */
   modifiedMs = Number.NaN
   /**
-   * Whether somebody has opened the file only to read it. All handles share one descriptor, which is writable unless
-   * the system refuses that for such a file. Kafka makes its snapshots of the metadata read-only.
+   * Whether a caller has opened the file as read-only. If so, the shared descriptor falls back to read-only when write
+   * access is denied. That happens with metadata snapshots that Kafka wrote.
    */
   hasReader = false
   readonly #context: QueueContext
   readonly #lane: Lane
   #file: File | null = null
   #opening: Promise<File> | null = null
-  /** Handles and operations. The descriptor is closed when there are none. */
+  /** The number of open handles and running operations. The descriptor is closed when it drops to 0. */
   #users = 0
   #blocks: Block[] | null = null
   #truncations = 0
-  /** The period of the last append began at this time and position, and the period before it at `#recentFrom`. */
+  /** The start time and position of the latest period of appends. Bytes from `#recentFrom` on count as recent. */
   #periodAt = -Infinity
   #periodFrom = 0
   #recentFrom = 0
@@ -70,7 +70,7 @@ export class StoredFile {
     if (file !== null) this.#close(file)
   }
 
-  /** Closing may wait for the device too. Its errors mean nothing, because writes and syncs have reported theirs. */
+  /** Closes a file on a thread, because that may block. Errors are ignored: writes and syncs report their own. */
   readonly #close = (file: File): void => {
     this.#lane.shares.sync.run(() => this.#context.threads.close(file)).catch(() => {})
   }
@@ -84,7 +84,7 @@ export class StoredFile {
     if (file.size > 0) await threads.truncate(file, 0)
   }
 
-  /** Calls `use` with the open file. The caller has a thread, and holds the file. */
+  /** Opens the file if necessary, and calls `use`. The caller must run in a ThreadShare and have called `hold`. */
   async use<T>(use: (file: File) => Promise<T>): Promise<T> {
     let { file } = this
     while (file === null) {
@@ -122,7 +122,7 @@ export class StoredFile {
     }
   }
 
-  /** The options for a second attempt to open the file. Throws the error if there must be none. */
+  /** Returns options to retry a failed open as read-only. Rethrows the error if that cannot help. */
   #optionsAfter(error: unknown): OpenOptions {
     const { code } = error as { code?: unknown }
     if (this.hasReader && (code === 'EACCES' || code === 'EPERM')) return { readOnly: true }
@@ -148,7 +148,7 @@ export class StoredFile {
     if (this.#blocks !== null) this.#context.cache.clear(this.#blocks)
   }
 
-  /** Makes `size` known. May throw ColdRead. */
+  /** Reads the size of the file from the disk. May throw ColdRead. */
   measure(): void {
     if (this.#context.mustNotWait) throw this.#coldRead(() => this.#stat())
     this.size = this.name.useNow(path => {
@@ -165,10 +165,7 @@ export class StoredFile {
     return this.name.useNow(path => this.#context.system.modifiedTime(path))
   }
 
-  /**
-   * This process may remove the file during the load, which is no failure of the disk. The reader then tries again,
-   * and sees the log without the file.
-   */
+  /** Creates a ColdRead for this file. Its load ignores ENOENT if this process has removed the file meanwhile. */
   #coldRead(load: () => Promise<void>): ColdRead {
     return new ColdRead(this.name.path, () =>
       load().catch(error => {

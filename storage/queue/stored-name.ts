@@ -6,20 +6,20 @@ import { missingError } from './queue-context.js'
  * queue. Reads do not go through the queue, so they use this class to find the file while it may be renamed.
  */
 export class StoredName {
-  /** Null before the file is created, and after it is removed. */
+  /** The name on the disk; null before the file is created and after it is removed. */
   name: string | null
   readonly #parent: StoredName | null
   /** The rename that is running. Until it has ended, the file may have either name. */
   #move: { readonly to: string | null; readonly ended: Promise<unknown> } | null = null
   #moves = 0
 
-  /** The name of a root is its path. */
+  /** The root folder has no parent, and its `name` is its whole path. */
   constructor(parent: StoredName | null, name: string | null) {
     this.#parent = parent
     this.name = name
   }
 
-  /** Throws ENOENT if the file or its folder is not on the disk. */
+  /** The current path on the disk. Throws ENOENT if the file or its folder does not exist there. */
   get path(): string {
     if (this.name === null) throw missingError(`a removed file of ${this.#parent?.name}`)
     return this.pathOf(this.name)
@@ -50,7 +50,7 @@ export class StoredName {
     await ended
   }
 
-  /** Another file is about to take the name. */
+  /** Marks the file as gone, before it is overwritten or removed. */
   lose(): void {
     this.name = null
     this.#moves++

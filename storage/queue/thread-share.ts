@@ -24,7 +24,7 @@ export class ThreadShare {
     return this.#limiter.waiting + this.#limiter.running
   }
 
-  /** `work` may use one thread at a time. For `isUrgent`, see Limiter. */
+  /** Runs `work`, which must make one system call at a time. Urgent work waits in a separate queue. */
   run<T>(work: () => Promise<T>, isUrgent = false): Promise<T> {
     return this.#limiter.run(async () => {
       const startedAt = this.#now()

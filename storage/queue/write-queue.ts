@@ -2,7 +2,7 @@ import type { ThreadShares } from './thread-share.js'
 
 /** One change of a file or folder. */
 export interface Operation {
-  /** The threads that it needs. An operation that only waits for another lane needs none. */
+  /** Selects the ThreadShare that runs the operation. A 'wait' only waits for another lane, and needs no thread. */
   readonly kind: 'write' | 'sync' | 'wait'
   readonly run: () => Promise<unknown>
 }
@@ -24,11 +24,11 @@ interface Outcome {
 /** The operations of one folder. They run one at a time, in their order. Only WriteQueue changes a lane. */
 export class Lane {
   readonly shares: ThreadShares
-  /** The lane of the metadata log neither waits for barriers nor delays them. */
+  /** Whether the lane is exempt from barriers. That is true only for the metadata log. */
   readonly isIndependent: boolean
   first: Entry | null = null
   last: Entry | null = null
-  /** The number of operations, and whether it was above `shortLaneMax` since the lane was last empty. */
+  /** The number of queued operations. `isLong` is set above `shortLaneMax`, and cleared when the lane is empty. */
   length = 0
   isLong = false
   /** The last barrier for which the lane waits or has waited. */
@@ -43,7 +43,7 @@ export class Lane {
 /** The queue is full at one of these limits, and has room again at half of both. */
 const bytesMax = 32 * 1024 * 1024
 const operationsMax = 16_384
-/** An append with its index entries has at most this many operations. A roll or a new log has more. */
+/** A lane with up to this many operations has priority. That covers an append, but not a segment roll. */
 const shortLaneMax = 3
 
 const done = Promise.resolve()
@@ -67,7 +67,7 @@ export class WriteQueue {
   failure: Error | null = null
   readonly #onFailure: (error: Error) => void
   readonly #busy = new Set<Lane>()
-  /** Resolves when the latest barrier has passed; null if it has. */
+  /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
   #room: Outcome | null = null
@@ -88,7 +88,7 @@ export class WriteQueue {
     return this.#room?.promise ?? done
   }
 
-  /** Whether an operation on the lane would not have to wait for another one. */
+  /** Whether a new operation in this lane could start at once. */
   isClear(lane: Lane): boolean {
     return lane.first === null && (this.#barrier === null || lane.isIndependent) && this.failure === null
   }
@@ -104,7 +104,7 @@ export class WriteQueue {
     this.#push(lane, operation, bytes)
   }
 
-  /** Lets the last operation of a lane hold more bytes, if it is `operation` and has not started. */
+  /** Adds `bytes` to a queued operation. Returns false unless it is the last in its lane and has not started. */
   tryExtend(lane: Lane, operation: Operation, bytes: number): boolean {
     const { last } = lane
     if (last?.operation !== operation || last.isStarted || this.#owesBarrier(lane)) return false
@@ -113,7 +113,7 @@ export class WriteQueue {
     return true
   }
 
-  /** Makes the next operations of `lane` wait for those that `other` has now. */
+  /** Makes later operations of `lane` wait until the operations now queued in `other` have completed. */
   after(lane: Lane, other: Lane): void {
     if (other.first === null) return
     const written = this.whenWritten(other)
@@ -140,7 +140,7 @@ export class WriteQueue {
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
   }
 
-  /** The same for all lanes. The lane of the metadata log counts only with `withIndependent`. */
+  /** Resolves when all operations queued so far have completed. `withIndependent` includes the metadata log. */
   whenAllWritten(withIndependent = false): Promise<unknown> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     const lanes = [...this.#busy].filter(lane => withIndependent || !lane.isIndependent)
@@ -204,9 +204,9 @@ export class WriteQueue {
       entry.isStarted = true
       return operation.run()
     }
-    // Appends wait behind a sync in a lane, so it overtakes the syncs of the background.
+    // This sync blocks the appends behind it in the lane, so it has priority over background syncs.
     if (operation.kind === 'sync') return shares.sync.run(start, true)
-    // A plain append overtakes long lanes. Otherwise it would wait for an operation of each log when thousands roll.
+    // Short lanes have priority, so that an append stays fast while thousands of logs roll.
     return shares.write.run(start, !isLong)
   }
 
@@ -244,7 +244,7 @@ function newOutcome(): Outcome {
   return { promise: handled(promise), resolve, reject }
 }
 
-/** The operation that would have awaited the promise may be dropped, and then its rejection is no error. */
+/** Prevents an unhandled rejection, because the operation that would await the promise may be dropped. */
 function handled<T>(promise: Promise<T>): Promise<T> {
   promise.catch(ignore)
   return promise

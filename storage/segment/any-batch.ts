@@ -46,7 +46,7 @@ export function maxTimestampAt(buffer: Uint8Array, position: number): number {
     : legacyMaxTimestamp(buffer, position)
 }
 
-/** -1 for old message formats. */
+/** Returns the leader epoch of a batch; -1 for old message formats. */
 export function leaderEpochAt(buffer: Uint8Array, position: number): number {
   return magic(buffer, position) === currentMagic ? partitionLeaderEpoch(buffer, position) : -1
 }

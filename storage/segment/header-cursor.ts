@@ -16,7 +16,7 @@ export class HeaderCursor {
   position = 0
   /** The size of the whole batch. */
   size = 0
-  /** There is no complete batch at `position`, although the file continues. */
+  /** Whether `next` stopped at bytes that are not a complete batch. */
   isDamaged = false
   #file: File | null = null
   #end = 0
@@ -28,7 +28,7 @@ export class HeaderCursor {
     this.buffer = buffer
   }
 
-  /** Starts before the batch at `position` and ends at `end`. */
+  /** Prepares to read the batches in `[position, end)` of the file. Call `next` to get the first batch. */
   start(file: File, position: number, end: number): void {
     this.#file = file
     this.#end = end

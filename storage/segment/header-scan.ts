@@ -15,7 +15,7 @@ export interface ScannedSegment {
   readonly isRemoved: boolean
 }
 
-/** A batch whose header is in `buffer` at `at`. It is valid only during the call that gets it. */
+/** A batch whose header is in `buffer` at `at`. The object is reused, so it is valid only during the callback. */
 export interface ScannedBatch {
   readonly buffer: Buffer
   readonly at: number

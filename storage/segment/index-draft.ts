@@ -20,7 +20,7 @@ export class IndexDraft {
     this.#intervalBytes = intervalBytes
   }
 
-  /** Chooses the same entries as `Segment.noteBatch`. */
+  /** Adds a batch. It gets an index entry by the same rule as in `Segment.noteBatch`. */
   add({ buffer, at, position, size }: ScannedBatch): void {
     const lastOffset = lastOffsetAt(buffer, at)
     if (maxTimestampAt(buffer, at) > this.maxTimestamp) {

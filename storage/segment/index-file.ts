@@ -2,7 +2,7 @@ import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { Disk, File } from '../disk.js'
 import type { PageCache } from '../page-cache.js'
 
-/** Finds the files of an index. The segment implements this, because it may be renamed. */
+/** Tells an index where its file is. The segment implements this, because the path changes with each rename. */
 export interface IndexHome {
   readonly disk: Disk
   readonly pages: PageCache
@@ -28,10 +28,7 @@ export class IndexFile {
   /** The place that `push` reserved for an entry, valid until the next call. */
   buffer: Buffer = noBytes
   at = 0
-  /**
-   * The range of entries on the page that was read last, where the next entry is likely to be. Both are 0 if there is
-   * no such page.
-   */
+  /** The range of entries on the page that was read last. Both are 0 if no page was read. */
   pageStart = 0
   pageEnd = 0
   readonly #home: IndexHome
@@ -67,7 +64,7 @@ export class IndexFile {
     return this.#pendingCount === 0 && !this.#isDirty
   }
 
-  /** Reads the int32 at `field` bytes of an entry. */
+  /** Reads the int32 at the byte offset `field` of an entry. */
   int32(index: number, field: number): number {
     if (index >= this.#stored) return readInt32(this.#pending, (index - this.#stored) * this.entryBytes + field)
     return readInt32(this.#pageOf(index), (index - this.pageStart) * this.entryBytes + field)
@@ -197,7 +194,7 @@ export class IndexFile {
     try {
       if (this.#stored > 0 && this.#isZero(this.#stored - 1)) this.#skipZeros()
     } catch (error) {
-      // After a ColdRead, the next use starts again.
+      // Mark the index as not loaded, so that loading is repeated after a ColdRead.
       this.#stored = -1
       throw error
     }

@@ -52,7 +52,7 @@ export class OffsetIndex {
     let low = 0
     let high = file.count
     const { pageStart, pageEnd } = file
-    // Sequential readers find the next entry on the same page.
+    // Narrow the search with the page that was read last, where a sequential reader finds its entry.
     if (pageEnd > pageStart) {
       if (file.int32(pageStart, 0) <= relative) low = pageStart + 1
       if (file.int32(pageEnd - 1, 0) > relative) high = pageEnd - 1
@@ -71,7 +71,7 @@ export class OffsetIndex {
     return slot < 0 ? 0 : this.positionAt(slot)
   }
 
-  /** The first indexed offset at or after `position`, which is above all batches before it; -1 if there is none. */
+  /** Returns the offset of the first entry whose position is at least `position`; -1 if there is none. */
   offsetBehind(position: number): number {
     let low = 0
     let high = this.file.count
@@ -88,10 +88,7 @@ export class OffsetIndex {
     this.file.truncate(this.slotOf(offset - 1) + 1)
   }
 
-  /**
-   * How many entries are valid: offsets and positions must ascend and lie in the segment. A crash may have damaged the
-   * rest.
-   */
+  /** Counts the valid entries at the start of the index: offsets and positions must ascend and lie in the segment. */
   countSound(endOffset: number, sizeInBytes: number): number {
     const file = this.file
     const relativeEnd = endOffset - this.#baseOffset

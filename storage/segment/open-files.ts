@@ -1,15 +1,12 @@
 /** A file that can give up its descriptor while nothing uses it. */
 export interface EvictableFile {
-  /** Its place in the ring; -1 while it holds no descriptor. */
+  /** The index of the file in the ring of OpenFiles; -1 while it holds no descriptor. */
   ringIndex: number
   /** Closes the descriptor, unless it was used since the last call or is in use now. Returns whether it did. */
   tryEvict(): boolean
 }
 
-/**
- * Limits the number of open descriptors. At the limit, the clock algorithm finds a file that was not used lately and
- * closes it. A use costs one assignment.
- */
+/** Limits the number of open descriptors. At the limit, the clock algorithm closes a file that was not used lately. */
 export class OpenFiles {
   readonly #limit: number
   readonly #ring: EvictableFile[] = []
@@ -24,7 +21,7 @@ export class OpenFiles {
       this.#append(file)
       return
     }
-    // The first round may only clear the marks of use. If all files are busy, exceed the limit.
+    // Go around twice, because the first pass may only clear the "used" flags. If all are busy, exceed the limit.
     for (let step = 0; step < 2 * this.#ring.length; step++) {
       this.#hand = (this.#hand + 1) % this.#ring.length
       const candidate = this.#ring[this.#hand]!

@@ -1,4 +1,4 @@
-/** Reads what is copied of a tiered log: closed segments with their indexes, epochs and producers. */
+/** Reads closed segments with their indexes, epochs and producer state, so that tiered storage can copy them. */
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import { formatEpochCheckpoint } from '../directory/checkpoint.js'
 import { LogError } from '../log/log-error.js'
@@ -7,10 +7,10 @@ import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from 
 import { snapshotAt } from '../producers/producer-loader.js'
 import type { Segment } from './segment.js'
 
-/** The page cache has units of up to this size, and drops only those that lie in a range completely. */
+/** The largest unit of the page cache. The kernel evicts a unit only if the given range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
 
-/** See PartitionLog.closedSegments. */
+/** Lists the inactive segments, starting with the segment that contains `fromOffset`. */
 export function closedSegments(state: LogState, fromOffset: number): ClosedSegment[] {
   const { segments, environment } = state
   // Reading the timestamps of a closed log would open its files again.
@@ -37,7 +37,7 @@ export async function repairSnapshots(state: LogState): Promise<void> {
   }
 }
 
-/** See PartitionLog.copyOf. */
+/** Prepares a closed segment for its upload. Rejects with LogError if there is no such segment. */
 export async function copyOf(state: LogState, baseOffset: number): Promise<SegmentCopy> {
   const index = state.segmentIndexOf(baseOffset)
   const [segment, next] = [state.segments[index], state.segments[index + 1]]
@@ -59,7 +59,7 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
     indexes: { ...files, producerSnapshot, leaderEpochs },
     async read(position, target) {
       const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
-      // The backlog of a topic that was just tiered must not push the records that consumers read out of the cache.
+      // Evict old data after reading it, so that a large upload does not displace what consumers are reading.
       const from = position - (position % PAGE_BYTES_MAX)
       if (isCold) segment.file.dropCached?.(from, position + length - from)
       if (length === target.length) return
@@ -73,12 +73,12 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
 async function isColdSegment(source: Source): Promise<boolean> {
   const { segment } = source
   if (segment.size === 0 || segment.syncedSize < segment.size) return false
-  // The system can only be asked about an open file. A read of the last byte starts no read-ahead.
+  // `isCached` needs an open file. Open it by reading the last byte, which starts no read-ahead.
   await source.run(() => segment.file.readIntoAsync(Buffer.alloc(1), 0, 1, segment.size - 1))
   return source.lookUp(() => segment.file.isCached?.(Math.floor(segment.size / 2), 1) === false)
 }
 
-/** See PartitionLog.localBeginning. */
+/** Reads the leader epochs and the producer state at the start of the first local segment. */
 export async function localBeginningOf(state: LogState): Promise<LocalBeginning> {
   const segment = state.segments[0]!
   const source = new Source(state, segment)
@@ -90,7 +90,7 @@ export async function localBeginningOf(state: LogState): Promise<LocalBeginning>
 
 type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
 
-/** Rebuilds damaged indexes first, because nothing repairs those in the object store. */
+/** Reads the index files. Damaged indexes are rebuilt first, because uploaded indexes are never repaired. */
 async function readIndexFiles(source: Source, nextOffset: number): Promise<IndexFiles> {
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
@@ -128,7 +128,7 @@ function areSound({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
   return (
     offsetIndex.length % 8 === 0 &&
     timeIndex.length % 12 === 0 &&
-    // Only a segment without timestamps has an empty time index, and it is rare enough to be scanned.
+    // Treat an empty time index as damaged. It is valid only without timestamps, and a rebuild does no harm.
     timeIndex.length > 0 &&
     ascends(offsetIndex, 8, 0, readInt32, offsets) &&
     ascends(offsetIndex, 8, 4, readInt32, size) &&
@@ -137,7 +137,7 @@ function areSound({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
   )
 }
 
-/** A segment that is read in several steps. Each rejects with LogError if the segment has changed since the first. */
+/** Guards the reads of one segment. Each read rejects with LogError if the segment has changed meanwhile. */
 class Source {
   readonly segment: Segment
   readonly #state: LogState
@@ -182,7 +182,7 @@ class Source {
     return snapshot
   }
 
-  /** A truncation to the end of a closed segment removes none of its bytes, but lets it grow again. */
+  /** Whether the segment was closed, removed or truncated, or has become the active segment again. */
   get #isChanged(): boolean {
     const { segment } = this
     const isReopened = this.#size !== -1 && (segment === this.#state.active || segment.size !== this.#size)

@@ -26,13 +26,13 @@ export interface SegmentOptions {
   readonly baseOffset: number
   /** Bytes in the segment file. */
   readonly size: number
-  /** When the segment was created or opened, ms since 1970. A segment without timestamps is rolled by this time. */
+  /** When the segment was created or opened, ms since 1970. `segment.ms` uses it if records lack timestamps. */
   readonly createdMs: number
   readonly hasAbortedIndex: boolean
   readonly suffix?: string
 }
 
-/** Where a batch is. */
+/** The position, size and base offset of a batch in a segment. */
 export interface FoundBatch {
   position: number
   size: number
@@ -61,14 +61,11 @@ export class Segment implements IndexHome {
   /** How many bytes of the log file are on the device. */
   syncedSize: number
   readonly createdMs: number
-  /**
-   * The value of `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity: no append by this
-   * process.
-   */
+  /** `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity before the first append. */
   appendMark = -Infinity
   /** Bytes that this process appended, including truncated ones. */
   appendedBytes = 0
-  /** Removed from the log. Readers that have located bytes in it may go on until `giveUpFiles`. */
+  /** Whether the segment has left the log. Reads that were located earlier still work until `giveUpFiles`. */
   isRemoved = false
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
@@ -82,9 +79,9 @@ export class Segment implements IndexHome {
   #bytesSinceIndexEntry = 0
   #truncations = 0
   #rebuilding: Promise<void> | null = null
-  /** The segment was truncated (or may have been, see `distrust`), and the file on the device may still be longer. */
+  /** Whether a truncation may not be synced yet, so that the file could be longer after a power failure. */
   #isTruncationUnsynced = false
-  /** NaN: not loaded yet. */
+  /** The greatest timestamp of the batches; NaN until it is loaded. */
   #maxTimestamp = Number.NaN
   #maxTimestampOffset = -1
   #firstTimestamp = Number.NaN
@@ -120,7 +117,7 @@ export class Segment implements IndexHome {
     return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
   }
 
-  /** Throws ENOENT after `giveUpFiles`, because the path may lead to the file of another segment. */
+  /** Returns the path of one of the segment's files. Throws ENOENT after `giveUpFiles`, as names are reused. */
   pathOf(suffix: string): string {
     const path = `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
     if (!this.#hasFiles) throw movedError(path)
@@ -138,12 +135,12 @@ export class Segment implements IndexHome {
     this.#maxTimestamp = -1
   }
 
-  /** Reads all that an append needs to know about the segment. Can be repeated after a ColdRead. */
+  /** Loads the sizes and timestamps that an append needs. Can be repeated after a ColdRead. */
   loadEnds(): void {
     void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
   }
 
-  /** Reads all that a truncation to `offset` will read, so that it finds it cached. */
+  /** Loads the data that a truncation to `offset` will read into the cache. */
   loadCut(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.offsetIndex.slotOf(offset - 1)
@@ -158,7 +155,7 @@ export class Segment implements IndexHome {
     return lastOffset - this.baseOffset <= relativeOffsetMax
   }
 
-  /** Counts truncations, and the loss of the files. After either, bytes that were located before may have changed. */
+  /** Increases with each truncation and with `giveUpFiles`. A change invalidates all located slices. */
   get truncations(): number {
     return this.#truncations
   }
@@ -194,9 +191,7 @@ export class Segment implements IndexHome {
     return (this.#firstTimestamp = cursor.next() ? maxTimestampAt(cursor.buffer, cursor.at) : -1)
   }
 
-  /**
-   * Updates the indexes for a batch at `position`: one entry per `intervalBytes`. Call this for every batch in order.
-   */
+  /** Adds a batch to the indexes, with one entry per `intervalBytes`. Call this for every batch in order. */
   noteBatch(position: number, size: number, lastOffset: number, timestamp: number, intervalBytes: number): void {
     if (Number.isNaN(this.#maxTimestamp)) this.#loadMaxTimestamp()
     if (position === 0) this.#firstTimestamp = timestamp
@@ -256,7 +251,7 @@ export class Segment implements IndexHome {
       return cursor
     }
     if (this.#environment.io.mustNotWait) {
-      // The rebuild replaces the time index too, and must not read its size then.
+      // Load the time index now, so that the rebuild does not block on loading it.
       void this.timeIndex.count
       throw new ColdRead(this.pathOf(indexSuffix), () => this.rebuildOffLoop())
     }
@@ -284,7 +279,7 @@ export class Segment implements IndexHome {
     return cursor.position
   }
 
-  /** After a truncation during the scan it changes nothing, and the next lookup finds out whether damage is left. */
+  /** Rebuilds the offset and time indexes off the event loop. Has no effect if a truncation intervenes. */
   rebuildOffLoop(): Promise<void> {
     const rebuild = async (): Promise<void> => {
       const draft = new IndexDraft(this.baseOffset, defaultIndexIntervalBytes)
@@ -349,9 +344,7 @@ export class Segment implements IndexHome {
     this.syncedSize = this.size
   }
 
-  /**
-   * Removes the index entries of batches that were announced by `noteBatch` but not written: those from `offset` on.
-   */
+  /** Removes the index entries from `offset` on, after the write of their batches has failed. */
   forgetFrom(offset: number): void {
     this.offsetIndex.truncateTo(offset)
     this.timeIndex.truncateTo(offset)
@@ -360,7 +353,7 @@ export class Segment implements IndexHome {
     if (this.size === 0) this.#firstTimestamp = Number.NaN
   }
 
-  /** Sets what recovery has computed from all batches. */
+  /** Sets the greatest timestamp and the distance to the last index entry, after a scan has computed them. */
   setTimestamps(maxTimestamp: number, maxTimestampOffset: number, bytesSinceIndexEntry: number): void {
     this.#maxTimestamp = maxTimestamp
     this.#maxTimestampOffset = maxTimestampOffset
@@ -376,7 +369,7 @@ export class Segment implements IndexHome {
     return this.#hasAbortedIndex
   }
 
-  /** As AbortedIndex.collect. Returns false if the segment has no such index. */
+  /** Adds the aborted transactions in [from, to) to `found`. Returns true if later segments have no more. */
   collectAborted(from: number, to: number, found: AbortedTransaction[]): boolean {
     return this.#hasAbortedIndex && this.aborted.collect(from, to, found)
   }
@@ -405,8 +398,7 @@ export class Segment implements IndexHome {
     const size = this.size
     const truncations = this.#truncations
     try {
-      // Start the syncs one by one in functions: if one throws at once, no rejected promise of another is left
-      // unhandled.
+      // Start each sync in an async function, so that a synchronous throw leaves no other rejection unhandled.
       const runs: (() => Promise<void>)[] = []
       if (this.syncedSize < size) runs.push(() => this.file.sync())
       if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())
@@ -456,7 +448,7 @@ export class Segment implements IndexHome {
     for (const path of paths) this.disk.remove(path)
   }
 
-  /** Call this before the files are removed, moved away or replaced. Reads of the segment fail, also running ones. */
+  /** Closes the files for good, before they are removed or replaced. Running and later reads fail. */
   giveUpFiles(): void {
     this.isRemoved = true
     this.#hasFiles = false

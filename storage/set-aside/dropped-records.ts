@@ -3,20 +3,20 @@ import type { LogState } from '../log/log-state.js'
 import type { SetAsideCause } from './entry.js'
 import type { KeptFile } from './write-entry.js'
 
-/** The place from which a log drops its records. */
+/** The point at which a log is truncated, and the offsets that it loses. */
 export interface Cut {
   /** The index of the last segment that stays, and the size that it will have. */
   readonly index: number
   readonly position: number
   readonly startOffset: number
-  /** Null if the dropped bytes were not read. */
+  /** The end offset of the dropped records; null if it is unknown because they are damaged. */
   readonly endOffset: number | null
 }
 
-/** Snapshots of the metadata log. They are never changed. */
+/** Matches the snapshot files of the metadata log. They never change, so they can be hard-linked. */
 const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
 
-/** Sets the records behind a cut aside. The caller must remove the later segments next, because they are linked. */
+/** Sets the records after `cut` aside. Whole segments are hard-linked, so the caller must remove them next. */
 export function setEndAside(state: LogState, cut: Cut, cause: SetAsideCause): void {
   const { baseOffset, size } = state.segments[cut.index]!
   const files = segmentFiles(state, cut.index + 1)
@@ -29,7 +29,7 @@ export function setEndAside(state: LogState, cut: Cut, cause: SetAsideCause): vo
   add(state, files, Math.max(cut.startOffset, state.logStartOffset), cut.endOffset, cause)
 }
 
-/** Sets the records from `startOffset` on aside. The caller must remove all segments next, because they are linked. */
+/** Sets all records from `startOffset` on aside. Segments are hard-linked, so the caller must remove them next. */
 export function setAllAside(state: LogState, cause: SetAsideCause, startOffset = state.localStartOffset): void {
   const files = startOffset < state.logEndOffset ? segmentFiles(state, 0) : []
   add(state, files, startOffset, state.logEndOffset, cause)

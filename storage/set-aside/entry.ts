@@ -27,11 +27,11 @@ export interface SetAsideCause {
   /** A clause for the operator, such as "the leader does not have them". */
   readonly reason: string
   /**
-   * `loss`: there is evidence that committed records are among them, so the operator is alerted.
-   * `precaution`: there is none, but the replica cannot rule it out.
+   * 'loss' if there is evidence that some of the records were committed, which alerts the operator. 'precaution' if the
+   * replica merely cannot rule that out.
    */
   readonly kind: 'loss' | 'precaution'
-  /** Ms since 1970. */
+  /** When the records were set aside, ms since 1970. */
   readonly timeMs: number
 }
 
@@ -39,13 +39,13 @@ export interface Manifest extends SetAsideCause {
   readonly topic: string
   readonly partition: number
   readonly topicId: string | null
-  /** The files may also have records outside [startOffset, endOffset). Those do not belong to the entry. */
+  /** The first offset of the entry. Records of its files outside [startOffset, endOffset) do not belong to it. */
   readonly startOffset: number
-  /** Null if it is not known. */
+  /** The offset after the last record; null if it is unknown. */
   readonly endOffset: number | null
 }
 
-/** An entry. A `-stray` folder, or an entry without a readable manifest, has the kind `stray` and never expires. */
+/** A folder of set-aside records. Without a readable manifest, its kind is `stray`, and it never expires. */
 export interface SetAsideEntry extends Omit<Manifest, 'kind'> {
   readonly kind: SetAsideKind
   /** The name of the folder. */
@@ -79,7 +79,7 @@ export function isSegmentName(name: string): boolean {
   return offsetOfName(name) >= 0 && name.slice(20) === logSuffix
 }
 
-/** The result of the steps, or `otherwise` if a file is missing. A command may remove an entry at any time. */
+/** Runs the steps, or returns `otherwise` if a file is missing: a command may remove an entry at any time. */
 function* unlessMissing<T>(steps: Steps<T>, otherwise: T): Steps<T> {
   try {
     return yield* steps
@@ -97,7 +97,7 @@ export function namesIn(calls: FileCalls, path: string): Steps<readonly string[]
   return unlessMissing(list(), [])
 }
 
-/** The entries and the `-stray` folders of a log directory, oldest first. Those in `known` are not read again. */
+/** Lists the entries and `-stray` folders of a log directory, oldest first. `known` caches earlier results. */
 export function* listEntries(
   calls: FileCalls,
   directory: string,
@@ -145,11 +145,11 @@ function* readManifest(calls: FileCalls, path: string): Steps<Manifest | null> {
   }
 }
 
-/** Removes an entry. It is renamed first, so that half of an entry is never taken for the whole. */
+/** Removes an entry. It is renamed to `.part` first, so that a half-removed entry never looks complete. */
 export function removeEntry(calls: FileCalls, { id, path }: SetAsideEntry): Steps<void> {
   const isPartitionFolder = parseFolderName(id) !== null
   function* remove(): Steps<void> {
-    // Kafka would refuse to start with a `.part` folder in the log directory.
+    // Do not rename a stray folder: Kafka would refuse to start with a `.part` folder in the log directory.
     if (!isPartitionFolder) yield* done(calls.rename(path, path + partSuffix))
     yield* done(calls.removeDirectory(isPartitionFolder ? path : path + partSuffix))
   }

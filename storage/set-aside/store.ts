@@ -17,7 +17,7 @@ export class SetAsideStore {
   onAdded: ((entry: SetAsideEntry | null) => void) | null = null
   readonly #io: DirectoryIo
   readonly #directory: string
-  /** By path. */
+  /** The known entries, keyed by their path. */
   readonly #entries = new Map<string, SetAsideEntry>()
   readonly #writing = new Set<string>()
 
@@ -26,15 +26,12 @@ export class SetAsideStore {
     this.#directory = directory
   }
 
-  /** What the last `refresh` found, and what was added since. */
+  /** The entries that the last `refresh` found or that were added since. */
   get entries(): SetAsideEntry[] {
     return [...this.#entries.values()]
   }
 
-  /**
-   * Sets files of a log aside. Later changes of its folder reach the system only when the entry is on the device, and
-   * never if writing it fails.
-   */
+  /** Sets files of a log aside. Later changes of the log wait until the entry is synced, and never run if it fails. */
   add(path: string, manifest: Manifest, files: readonly KeptFile[]): void {
     this.#io.runInOrder(path, (calls, folder) => this.#add(calls, folder, manifest, files))
   }

@@ -15,7 +15,7 @@ import {
 /** A file of a log that goes into an entry. */
 export interface KeptFile {
   readonly name: string
-  /** For a file that stays in use: its bytes from `position` on are copied to the file `as`. Others are linked. */
+  /** If set, the bytes from `position` on are copied to a file named `as`. Otherwise the file is hard-linked. */
   readonly copy?: { readonly position: number; readonly as: string }
 }
 
@@ -32,8 +32,8 @@ const copyBytes = 1024 * 1024
 const topicLengthMax = 200
 
 /**
- * Writes an entry. It gets its name when all its files are on the device, and that name is on the device when this
- * returns. `writing` has the ids of the entries that this process is writing.
+ * Writes an entry durably: fills and syncs a `.part` folder, then renames it. `writing` has the ids of the entries that
+ * this process is writing.
  */
 export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<string>): Steps<SetAsideEntry> {
   const { directory, manifest } = entry
@@ -49,7 +49,7 @@ export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<stri
     yield* done(calls.syncDirectory(root))
     return { ...manifest, id, path, bytes }
   } catch (error) {
-    // The disk may be full, and an incomplete copy must not keep it so.
+    // Remove the incomplete copy, which may have filled the disk.
     yield* done(calls.removeDirectory(path + partSuffix))
     throw error
   } finally {
@@ -57,10 +57,7 @@ export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<stri
   }
 }
 
-/**
- * Sets a copy of all files of a folder aside, and blocks meanwhile. It is for a log that is not open. The caller has
- * locked the log directory.
- */
+/** Synchronously sets aside a copy of a log that is not open. The caller must have locked the log directory. */
 export function setFolderAside(disk: Disk, folder: string, manifest: Manifest): SetAsideEntry {
   const files = disk
     .list(folder)
@@ -78,7 +75,7 @@ function freeId({ topic, partition, timeMs }: Manifest, taken: ReadonlySet<strin
   }
 }
 
-/** Returns the size of the files. */
+/** Links or copies the files into the folder `path`, and writes the manifest. Returns the size of the files. */
 function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): Steps<number> {
   yield* done(calls.makeDirectory(path))
   let bytes = 0
@@ -95,7 +92,7 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
   return bytes
 }
 
-/** File systems without links refuse them with various errors. If the disk has failed, the copy fails too. */
+/** Tries to create a hard link. Any disk error counts as a refusal, because file systems use various codes. */
 function* tryLink(calls: FileCalls, from: string, to: string): Steps<boolean> {
   try {
     yield* done(calls.link(from, to))

@@ -6,7 +6,7 @@ export interface Call {
 
 /** A thread outside of the pool. It runs one call at a time. */
 export interface CallWorker<C> {
-  /** `hasEnded` tells that the worker has ended during the call. */
+  /** Runs a call and then calls `done`. `hasEnded` is true if the worker thread exited during the call. */
   run(call: C, done: (hasEnded: boolean) => void): void
 }
 
@@ -49,7 +49,7 @@ export class CallLanes<C extends Call> {
     this.#host = host
   }
 
-  /** `laneOf` is only called if the call has to wait. */
+  /** Runs a call in the pool, or queues it in the lane that `laneOf` names if the pool share is full. */
   run(call: C, laneOf: (call: C) => string): void {
     if (this.#inPool < this.#host.poolShare) {
       this.#runInPool(call)
@@ -112,7 +112,7 @@ export class CallLanes<C extends Call> {
     }
   }
 
-  /** Of the lanes that wait and hold less than `workersMax` workers, returns the first that holds the fewest. */
+  /** Picks the waiting lane that uses the fewest workers. Skips lanes that use `workersMax` or more. */
   #next(workersMax: number): Lane<C> | null {
     let best: Lane<C> | null = null
     for (const lane of this.#lanes.values()) {

@@ -2,18 +2,18 @@ import { readSync } from 'node:fs'
 import { constants } from 'node:os'
 import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-calls.js'
 
-/** Appended bytes count as cached for one to two of these periods. */
+/** Appended bytes count as cached for one to two times this duration. */
 const FRESH_MS = 1000
-/** An answer of the system stays valid this long. */
+/** How long a range counts as cached after the kernel has confirmed it. */
 const CONFIRMED_MS = 200
-/** This much is confirmed at once. With mincore, which pays for each page, that holds only for sequential reads. */
+/** How many bytes one check covers. mincore is slower, so it checks that many only for sequential reads. */
 const WINDOW_BYTES = 1 << 20
-/** Pages behind a range are sampled at distances that grow fourfold, from the first to the second of these. */
+/** The smallest and the largest distance at which pages after a range are sampled. Each step quadruples it. */
 const AHEAD_BYTES_MIN = 256 << 10
 const AHEAD_BYTES_MAX = 16 << 20
 /** After a read that may have reached the device, the kernel is assumed to be reading ahead for this long. */
 const FILLING_MS = 2000
-/** A position behind the end of every file. */
+/** A position beyond the end of every file. */
 const BEHIND_END = 2 ** 40
 
 /** The answer of mincore, one byte per page. */
@@ -40,7 +40,7 @@ export class CachedPages {
   #confirmedFrom = 0
   #confirmedUntil = -1
   #confirmedAt = -Infinity
-  /** Null until it is known. Among others, tmpfs and overlayfs refuse the flag. */
+  /** Whether the file system supports RWF_NOWAIT, which tmpfs and overlayfs do not. Null until it was tried. */
   #hasNoWait: boolean | null = null
   /** Running reads that may reach the device, and when the last one ended. */
   #deviceReads = 0
@@ -63,7 +63,7 @@ export class CachedPages {
     this.#freshAt = now
   }
 
-  /** See File.isCached. `size` is that of the file. */
+  /** Whether the range is in the page cache; null if the kernel cannot tell. `size` is the size of the file. */
   has(descriptor: number, size: number, position: number, length: number): boolean | null {
     const end = Math.min(position + length, size)
     if (end <= position) return true
@@ -99,13 +99,13 @@ export class CachedPages {
     }
     const count = calls.readNoWait(descriptor, target, offset, length, position)
     if (count > 0) return count
-    // After an error other than EAGAIN, the read on a thread meets the same error and reports it.
+    // The caller now reads on a thread. If this was a real error and not EAGAIN, that read reports it.
     this.#confirmedAt = -Infinity
     this.#freshAt = -Infinity
     return 0
   }
 
-  /** See File.dropCached. */
+  /** Advises the kernel to evict a range from the page cache. */
   drop(descriptor: number, position: number, length: number): void {
     this.#confirmedAt = -Infinity
     this.#freshAt = -Infinity
@@ -113,7 +113,7 @@ export class CachedPages {
     if (length > 0) loadLinuxCalls()?.dropCached(descriptor, position, length)
   }
 
-  /** Tries the flag with a read behind the end of the file, which needs no device. */
+  /** Tests whether RWF_NOWAIT is supported, with a read beyond the end of the file, which causes no I/O. */
   #takesNoWait(calls: LinuxCalls, descriptor: number): boolean {
     if (this.#hasNoWait === null) {
       const result = calls.readNoWait(descriptor, pages, 0, 1, BEHIND_END)
@@ -132,7 +132,7 @@ function areSamplesThere(end: number, limit: number, isThere: (position: number)
   return true
 }
 
-/** Whether cachestat counts the pages of `[position, end)` and the samples behind them; null if it is refused. */
+/** Asks cachestat whether `[position, end)` and some later pages are cached. Returns null if the call fails. */
 function areCounted(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
   const { pageBytes } = calls
   const count = calls.countCached(descriptor, position, end - position)
@@ -142,7 +142,7 @@ function areCounted(calls: LinuxCalls, descriptor: number, size: number, positio
   return areSamplesThere(end, limit, sample => calls.countCached(descriptor, sample, 1) > 0)
 }
 
-/** The same with mincore. */
+/** Asks mincore whether `[position, end)` and some later pages are cached. Returns null if the call fails. */
 function areResident(calls: LinuxCalls, descriptor: number, size: number, position: number, end: number) {
   const { pageBytes } = calls
   const start = position - (position % pageBytes)
@@ -164,7 +164,7 @@ function areResident(calls: LinuxCalls, descriptor: number, size: number, positi
   }
 }
 
-/** Test libraries replace the other monotonic clocks with fakes that stand still. */
+/** Returns monotonic time. It uses `process.uptime`, because test libraries fake the other clocks. */
 function uptimeMs(): number {
   return process.uptime() * 1000
 }

@@ -11,7 +11,7 @@ export interface NamedCall {
 
 export interface WorkerEvents {
   onReady(): void
-  /** The worker takes no more calls. `wasReady` is false if it could not start. */
+  /** Called when the worker has ended. `wasReady` is false if it could not start. */
   onEnd(wasReady: boolean): void
 }
 
@@ -21,7 +21,7 @@ interface Answer {
   readonly error?: { readonly message: string }
 }
 
-/** A message to another thread copies its bytes, so a call reads or writes at most this many. Callers repeat it. */
+/** The most bytes that one call reads or writes, because they are copied between threads. */
 const copyBytesMax = 1024 * 1024
 const idleMs = 30_000
 
@@ -60,7 +60,7 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
 
   constructor(events: WorkerEvents) {
     this.#events = events
-    // Descriptors must outlive the worker that opened them. The preloaded modules of the process are of no use here.
+    // The options keep descriptors open after the worker exits, and skip the modules that the process preloads.
     const resourceLimits = { maxYoungGenerationSizeMb: 1 }
     this.#worker = new Worker(script, { eval: true, trackUnmanagedFds: false, execArgv: [], env: {}, resourceLimits })
     this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer))
@@ -111,7 +111,7 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
     const wasReady = this.#state === 'ready'
     this.#state = 'ended'
     void this.#worker.terminate()
-    // Nobody knows whether the call has had its effect, so it fails like a broken device.
+    // Fail the running call with EIO, because it is unknown whether it took effect.
     this.#running?.call.settle(
       Object.assign(new Error('EIO: a thread for files has ended', { cause }), { code: 'EIO' }),
     )

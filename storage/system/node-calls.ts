@@ -26,7 +26,7 @@ interface Calls {
   rmdir(path: string): void
 }
 
-/** A lane gets a worker when it has not moved for one or two of these intervals. */
+/** How often waiting lanes are checked. A lane that made no progress between two checks gets a worker. */
 const checkIntervalMs = 15
 /** After a worker could not start, for example at the limit of threads, none is started for this time. */
 const startPauseMs = 10_000
@@ -49,7 +49,7 @@ export function offLoop<Name extends keyof Calls>(
   })
 }
 
-/** Lets calls overflow to worker threads from now on. On Deno, threads do not share descriptors. */
+/** Lets calls overflow to worker threads from now on, except on Deno, whose threads do not share descriptors. */
 export function allowWorkers(): void {
   if (workers === 'unwanted' && process.versions.deno === undefined) workers = 'allowed'
 }

@@ -4,7 +4,7 @@ import { offLoop, opened } from './node-calls.js'
 
 export const isWindows = process.platform === 'win32'
 
-/** A read that updates the access time waits for the journal. Only Linux has the flag, and only for a file's owner. */
+/** Linux's flag against updates of the access time, which can block a read. Only a file's owner may use it. */
 const noAccessTime = fs.constants.O_NOATIME ?? 0
 
 export function flagsOf(options: OpenOptions): number {

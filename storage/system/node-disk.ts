@@ -28,10 +28,10 @@ function blockThread(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 }
 
-/** Windows syncs only what is open for writing. Other systems refuse to open a folder for writing. */
+/** The mode in which a folder is opened for a sync. Windows needs write access, which other systems refuse. */
 const folderAccess = isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY
 
-/** NTFS can sync a folder, but network shares and other file systems of Windows cannot. Kafka never tries it there. */
+/** Whether the error only means that the file system cannot sync folders, as with network shares on Windows. */
 function lacksFolderSync(error: unknown): boolean {
   const { code = '' } = error as NodeJS.ErrnoException
   return isWindows && !['ENOENT', 'EIO', 'ENOSPC'].includes(code)
@@ -41,7 +41,7 @@ class NodeDisk implements Disk {
   readonly #table: FileTable
 
   constructor(openFilesMax: number) {
-    // Descriptors that wait to be closed count too. On Windows none may wait, because an open file blocks renames.
+    // Reserve part of the limit for closing in the background, but not on Windows, where open files block renames.
     const closingMax = isWindows ? 0 : Math.floor(openFilesMax / 16)
     this.#table = {
       open: new OpenFiles(Math.max(8, openFilesMax - closingMax)),
@@ -186,7 +186,7 @@ class NodeDisk implements Disk {
   lock(path: string): Lock | null {
     const lock = lockFile(path, loadFileLocks())
     if (lock === null) return null
-    // A log directory is locked for as long as it is in use.
+    // The lock marks a log directory that is in use, so give that directory its own lanes until the release.
     const removeLanes = addLanes(parentOf(path))
     return {
       release: () => {

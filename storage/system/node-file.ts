@@ -9,7 +9,7 @@ import type { SystemFile } from './windows-disk.js'
 
 const noDescriptor = -1
 
-/** What the files of one disk share. */
+/** The state that all open files of one disk share. */
 export interface FileTable {
   readonly open: OpenFiles
   readonly closer: DescriptorCloser
@@ -25,11 +25,11 @@ export class NodeFile implements SystemFile, EvictableFile {
   readonly #flags: number
   readonly #cached = new CachedPages()
   #descriptor = noDescriptor
-  /** Operations that run off the event loop. They need the descriptor. */
+  /** The number of operations that run off the event loop. The descriptor stays open while there are any. */
   #busy = 0
   /** Set while a thread opens the descriptor again. */
   #reopening: Promise<void> | null = null
-  /** Network file systems report failed writes when a descriptor is closed. The next sync passes that on. */
+  /** The error from closing an evicted descriptor. On NFS it can mean a lost write, so the next sync throws it. */
   #evictionError: unknown = null
   #isUsed = false
   #isClosed = false
@@ -152,7 +152,7 @@ export class NodeFile implements SystemFile, EvictableFile {
       try {
         this.#grow(await writeOffLoop(descriptor, chunks, this.size))
       } catch (error) {
-        // As in `#removeRest`, the error of the write is the one to report.
+        // Remove the partial write. If that fails too, report only the error of the write.
         await offLoop('ftruncate', descriptor, this.size).catch(() => {})
         throw error
       }
@@ -205,7 +205,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   close(): void {
-    // The caller may remove the file next.
+    // Finish reopening now, because the caller may remove the file next.
     if (this.#reopening !== null) this.#overtakeReopening()
     this.#isClosed = true
     if (this.#busy === 0) this.#release()
@@ -260,7 +260,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     if (this.#isClosed && this.#descriptor === noDescriptor) throw new Error(`${this.path} is closed`)
     this.#busy++
     try {
-      // Windows needs to know at any time which files are open.
+      // On Windows, `#use` reopens synchronously instead, because an unknown open handle would block renames.
       if (this.#descriptor === noDescriptor && !isWindows) await (this.#reopening ??= this.#reopen())
       return await run(this.#use())
     } finally {
@@ -281,7 +281,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     }
   }
 
-  /** Opens the descriptor while the path still leads to this file. What the thread opens is then discarded. */
+  /** Reopens the file synchronously before its path changes. The pending asynchronous open is then discarded. */
   #overtakeReopening(): void {
     try {
       if (this.#descriptor === noDescriptor) this.#adopt(openNow(this.path, this.#flags))
@@ -306,7 +306,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     return descriptor
   }
 
-  /** Removes what a failed write left behind the end, so that it is not mistaken for data. */
+  /** Truncates the bytes of a failed write, so that they are not mistaken for data. */
   #removeRest(descriptor: number): void {
     try {
       fs.ftruncateSync(descriptor, this.size)

@@ -31,7 +31,7 @@ export function makeFolders(path: string): void {
   }
 }
 
-/** A time for `utimes`. It adds a microsecond: the system rounds down, which could yield the millisecond before. */
+/** Converts ms to seconds for `utimes`. Adds a microsecond, so that rounding down cannot lose a millisecond. */
 export function secondsOf(timeMs: number): number {
   return (timeMs + 0.001) / 1000
 }
@@ -48,7 +48,7 @@ export async function removeTree(path: string): Promise<void> {
   try {
     const refusal = await offLoop('unlink', path).catch((error: NodeJS.ErrnoException) => error)
     if (!refusal) return
-    // Systems and runtimes refuse to unlink a folder with different errors.
+    // Check whether the path is a folder. The error code of `unlink` for a folder differs between systems.
     if (((await offLoop('lstat', path)).mode & fs.constants.S_IFMT) !== fs.constants.S_IFDIR) throw refusal
     for (const name of await offLoop('readdir', path)) await removeTree(`${path}/${name}`)
     await offLoop('rmdir', path)

@@ -10,10 +10,10 @@ import { noteFallback, requireTested } from '#protocol/records/native-package.js
 /** The versions of `@koromix/koffi-linux-*` that may be loaded. */
 export const callPackageVersions: readonly string[] = ['3.3.6']
 
-/** The number of preadv2 on each supported processor. Older versions of musl have no function for it. */
+/** The system call number of preadv2 for each processor. Older versions of musl have no wrapper for it. */
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
-/** The number of cachestat, which Linux has since 6.5. */
+/** The system call number of cachestat, which Linux has since 6.5. */
 const CACHESTAT = 451
 
 const RWF_NOWAIT = 8
@@ -65,12 +65,12 @@ export function loadLinuxCalls(): LinuxCalls | null {
   return loaded
 }
 
-/** Like `loadLinuxCalls`, but null until something has called that. */
+/** Returns the system calls if they are loaded already, and null otherwise. */
 export function loadedLinuxCalls(): LinuxCalls | null {
   return loaded ?? null
 }
 
-/** Throws if the package is not there, or is not tested on this system. */
+/** Loads the system calls. Throws if the package is missing or is not tested on this system. */
 export function requireLinuxCalls(
   require: (id: string) => unknown,
   { platform, arch, versions }: { platform: string; arch: string; versions: Record<string, string | undefined> },

@@ -16,7 +16,7 @@ export class Replacement implements PathStep {
     this.#temporary = `${path}.async.tmp`
   }
 
-  /** Returns whether the file has the new content. Its name is not synced yet. */
+  /** Writes, syncs and renames the temporary file. Returns false if `isStale` cancels it. Syncs no folder. */
   async run(content: Uint8Array, isStale?: () => boolean): Promise<boolean> {
     const { O_WRONLY, O_CREAT, O_TRUNC } = fs.constants
     const descriptor = await offLoop('open', this.#temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
@@ -41,7 +41,7 @@ export class Replacement implements PathStep {
   beforeChange(changed: string): void {
     if (this.#stage === 'writing' && changed !== this.path) this.#stage = 'moved'
     if (this.#stage !== 'renaming') return
-    // Either the thread or this call renames the file. After that, the thread cannot overwrite newer content.
+    // Do the pending rename now, so that the thread cannot do it later and overwrite newer content.
     try {
       fs.renameSync(this.#temporary, this.path)
       this.#stage = 'renamed'

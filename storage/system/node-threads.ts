@@ -36,7 +36,7 @@ async function stat(path: string): ReturnType<DiskThreads['stat']> {
 
 /** A direct read must begin and end at blocks of the device, in the file and in memory. */
 const blockBytes = 4096
-/** The target of all probes; nobody looks at its content. */
+/** The buffer into which all probes read. Its content is never used. */
 let block: Uint8Array | undefined
 
 async function probe(path: string): Promise<void> {
@@ -47,7 +47,7 @@ async function probe(path: string): Promise<void> {
   }
 }
 
-/** Returns false if the system or the file system has no direct reads. */
+/** Reads the start of a file with O_DIRECT, bypassing the page cache. Returns false if that is not supported. */
 async function readDirectly(path: string): Promise<boolean> {
   if (constants.O_DIRECT === undefined) return false
   block ??= alignedBlock()
@@ -60,7 +60,7 @@ async function readDirectly(path: string): Promise<boolean> {
   }
 }
 
-/** A buffer that can grow gets whole pages from the system, so it is aligned. Others come from `malloc`. */
+/** Allocates a page-aligned buffer for O_DIRECT. Only growable buffers are sure to start at a page. */
 function alignedBlock(): Uint8Array {
   const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [blockBytes, { maxByteLength: blockBytes }])
   return new Uint8Array(pages, 0, blockBytes)

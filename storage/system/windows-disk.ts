@@ -21,14 +21,14 @@ export interface SystemFile extends File {
   closeNow(): void
 }
 
-/** The operations of Windows itself. */
+/** The underlying disk, on which the restrictions of Windows apply. */
 export interface SystemDisk extends Omit<Disk, 'open' | 'replaceFile' | 'replaceFileAsync' | 'writeFile'> {
   open(path: string, options?: OpenOptions): SystemFile
 }
 
-/** How long an operation is repeated, ms. It blocks the event loop, but its failure takes a log directory offline. */
+/** How long a blocked operation is retried. That stalls the event loop, but giving up fails the directory. */
 const patienceMs = 2000
-/** The same for removals in the background, which `Removals` tries again later. */
+/** How long a blocked background removal is retried. It is short, because `Removals` tries again later. */
 const removalPatienceMs = 50
 const pauseMsMax = 100
 
@@ -126,7 +126,7 @@ export class WindowsDisk implements Disk {
   readonly syncDirectoryAsync: Disk['syncDirectoryAsync'] = path => this.#system.syncDirectoryAsync(path)
   readonly modifiedTime: Disk['modifiedTime'] = path => this.#system.modifiedTime(path)
   readonly space: Disk['space'] = path => this.#system.space(path)
-  /** Files must be closed in the same step as a rename or a removal, which a queue cannot do. */
+  /** Windows gets no write queue, because files must be closed in the same step as a rename or a removal. */
   readonly threads = (): null => null
 
   /** Repeats an operation while another program may be blocking it. */
@@ -171,7 +171,7 @@ export class WindowsDisk implements Disk {
   }
 }
 
-/** Whether another program may be the cause. Windows reports a missing permission as EPERM too. */
+/** Whether the error may come from another program that has the file open. EPERM can also mean no permission. */
 function isBlocked(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException
   return code === 'EBUSY' || code === 'EPERM' || code === 'ENOTEMPTY'
@@ -306,7 +306,7 @@ class WindowsFile implements File {
     this.#host.files.add(this)
   }
 
-  /** Later reads and writes fail. They must not reach a new file with the same name. */
+  /** Closes the handle for good, so that later reads and writes cannot reach a new file with the same name. */
   markRemoved(): void {
     this.#isRemoved = true
     this.#closeHandle()

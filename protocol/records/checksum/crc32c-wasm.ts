@@ -28,9 +28,7 @@ import { runCrc } from './crc-tables.js'
 interface Level {
   /** The distances of the earlier bytes that are added to a byte, the nearest first. */
   readonly taps: readonly number[]
-  /**
-   * The reach of the taps in bytes, rounded up to vectors. The memory before the data has zeros or the previous part.
-   */
+  /** The largest tap, rounded up to 16. So many bytes before the data must be zeros or the previous chunk. */
   readonly reach: number
   /** The position of the data. */
   readonly dataAt: number
@@ -42,22 +40,22 @@ const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
 const memoryBytes = 64 * 1024
 const endAt = 0
 const stepBytes = 64
-/** The bytes that the far level processes at once. Together with its reach, they fit into a first-level cache. */
+/** The chunk size of the `far` level. A chunk and the bytes that its taps read fit into the L1 cache. */
 const chunkBytes = 24576
-/** Up to this size, the near level alone is faster. */
+/** Inputs up to this size skip the `far` level, because `near` alone is faster for them. */
 const nearBytesMax = 10240
 /** Below this size, the tables are faster. */
 const tableBytesMax = 512
 
 const { local, advance, less, repeat, loadVector, storeVector } = op
 
-/** The vector at `at + reach + offset` plus its taps. Load offsets cannot be negative, so `at` is lower. */
+/** Emits the XOR of the vector at `at + reach + offset` with its taps. `reach` keeps load offsets positive. */
 function folded({ taps, reach }: Level, at: Code, offset: number): Code {
   const addTap = (sum: Code, tap: number) => op.xorVectors(sum, loadVector(at, reach + offset - tap))
   return taps.reduce(addTap, loadVector(at, reach + offset))
 }
 
-/** fold(at - reach, end - reach): folds `[at, end)` in place. The length is a multiple of 64 bytes. */
+/** Builds the function `fold(at - reach, end - reach)`, which folds `[at, end)` in place in steps of 64 bytes. */
 function foldOf(level: Level): WasmFunction {
   const [at, end] = [local(0), local(1)]
   const step = []
@@ -68,8 +66,8 @@ function foldOf(level: Level): WasmFunction {
 }
 
 /**
- * tail(at - reach, to, toEnd): folds the bytes before `at` into the vectors from `at` on and moves these to
- * `[to, toEnd)`. Writes zeros in their place, so that they are not folded again.
+ * Builds the function `tail(at - reach, to, toEnd)` for the last bytes, which cannot be eliminated. It applies the taps
+ * to each vector from `at` on, stores the result in `[to, toEnd)`, and zeroes the original vector.
  */
 function tailOf(level: Level): WasmFunction {
   const [at, to, toEnd] = [local(0), local(1), local(2)]
@@ -85,16 +83,13 @@ export type CrcRunner = (register: number, buffer: Uint8Array, start: number, en
 
 const wholeSteps = (bytes: number) => bytes - (bytes % stepBytes)
 
-/**
- * Compiles the module. `tables` are those of CRC-32C, for the last bytes. Throws if the engine has no WebAssembly or no
- * SIMD.
- */
+/** Compiles the module. The CRC-32C `tables` process the last bytes. Throws without WebAssembly or SIMD. */
 export function makeFoldedCrc(tables: Int32Array): CrcRunner {
   const functions = { foldNear: foldOf(near), tailNear: tailOf(near), foldFar: foldOf(far), tailFar: tailOf(far) }
   const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, memoryBytes)
   const bytes = new Uint8Array(memory.buffer)
 
-  /** Folds `length` bytes of a level and moves the remaining ones to `to`. Returns their number. */
+  /** Folds `length` bytes into a shorter input with the same checksum, stored at `to`. Returns the new length. */
   const reduce = (level: Level, fold: Fold, tail: Tail, length: number, to: number): number => {
     const count = wholeSteps(length - level.taps.at(-1)!)
     const at = level.dataAt - level.reach
@@ -122,7 +117,7 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
     const { dataAt, reach } = far
     bytes.fill(0, dataAt - reach, dataAt)
     while (end - at > chunkBytes) {
-      // The remaining bytes are folded in the next step.
+      // Leave enough bytes for the final `reduce`.
       const count = Math.min(chunkBytes, wholeSteps(end - at - reach - stepBytes))
       put(before, buffer, at, at + count, dataAt)
       before = 0

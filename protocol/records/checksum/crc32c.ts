@@ -35,7 +35,7 @@ function loadNative(): NativeCrc {
   for (const build of builds) {
     const name = `${crcPackage}-${build}`
     try {
-      // Load it directly: the package itself would search for it at every start.
+      // Load the platform package directly, because the main package would search for it at every start.
       return requireTested(require, name, name, crcPackageVersions) as NativeCrc
     } catch {
       // This package is for another platform.
@@ -62,7 +62,7 @@ function wasm(): Crc32cImplementation {
   return { name: 'wasm', crc32c: (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0 }
 }
 
-/** Compiled on first use, so that an idle broker does not need the memory. */
+/** Adds the WebAssembly implementation for large inputs. It is compiled on first use, to save memory. */
 function withFolding(small: Crc32cImplementation): Crc32cImplementation {
   let large: Crc32c | undefined
   const begin = (): Crc32c => {

@@ -36,7 +36,7 @@ function copy(): Code {
   return sequence(copyStep(), when(less(add(to, 32), stop), rest), set(to, stop))
 }
 
-/** Repeats the pattern of a near match, which doubles its distance each time, until `copy` can take over. */
+/** Repeats the pattern of an overlapping match until its distance is at least 16 bytes, which `copy` needs. */
 function widenPattern(): Code {
   const double = [copyVector(0), advance(to, distance), advance(distance, distance)]
   return when(less(distance, 16), repeat(double, less(distance, 16)))
@@ -49,7 +49,7 @@ function addLengthBytes(): Code {
   return repeat([set(byte, load8(at)), advance(at, 1), advance(length, byte)], and(equal(byte, 255), less(at, end)))
 }
 
-/** Continues a `length` of 15. Long matches are frequent and irregular, so the first byte needs no branch. */
+/** Reads the extra bytes of a match length of 15. The first byte is read without a branch, for speed. */
 function extendMatchLength(): Code {
   return sequence(
     set(kind, equal(length, 15)),
@@ -60,7 +60,7 @@ function extendMatchLength(): Code {
   )
 }
 
-/** A block is a series of: token (two lengths of four bits) | literals | distance u16. The last one has no match. */
+/** Builds the lz4 decoder. A block is a series of token | literals | distance u16, and ends after literals. */
 function lz4Decoder(): WasmFunction {
   const literals = sequence(
     set(token, load8(at)),
@@ -92,7 +92,7 @@ function lz4Decoder(): WasmFunction {
 
 /** Reads the rare elements of snappy: a literal of more than 60 bytes, and a copy with a distance of four bytes. */
 function rareSnappyElement(): Code {
-  // `byte` is the number of bytes of the length. No block that fits into the memory needs the highest bits.
+  // `byte` is the size of the length field. Lengths from 2^30 on are refused, as they cannot fit into the memory.
   const longLiteral = sequence(
     set(byte, subtract(length, 60)),
     set(length, and(load32(at, 1), shiftRight(-1, subtract(32, shiftLeft(byte, 3))))),
@@ -121,14 +121,14 @@ function commonSnappyElement(): Code {
     set(at, add(byte, select(kind, kind, length))),
     set(length, select(equal(kind, 1), add(and(shiftRight(token, 2), 7), 4), length)),
     set(from, select(kind, subtract(to, distance), byte)),
-    // A literal counts as a copy from far enough away. The input lies after the output, so it passes both checks.
+    // Treat a literal as a copy with distance 16. It passes both checks, because the input lies after the output.
     set(distance, select(kind, distance, 16)),
     refuseIf(less(from, start)),
     refuseIf(equal(distance, 0)),
   )
 }
 
-/** A block, after its length, is a series of elements. The lowest two bits of their first byte give their kind. */
+/** Builds the snappy decoder. A block is a series of elements, each with its kind in the lowest two bits. */
 function snappyDecoder(): WasmFunction {
   const isRare = or(equal(kind, 3), equal(and(token, 0xf3), 0xf0))
   const element = [

@@ -64,7 +64,7 @@ export function loadCompression(type: CompressionType): Promise<void> {
 }
 
 function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
-  // The last four bytes are the size of the decompressed data. Trust them only up to the highest possible ratio.
+  // The last four bytes give the decompressed size. It is only a hint, because the client controls it.
   const hint =
     source.length < 18 ? 0 : new DataView(source.buffer, source.byteOffset + source.length - 4).getUint32(0, true)
   if (hint > 0 && hint <= bytesMax && hint < scratchBytesMax && hasKeptDecoder('gzip')) {
@@ -85,7 +85,7 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   throw tooLarge('gzip', bytesMax)
 }
 
-/** The error of node:zlib if no gzip member begins at a position. */
+/** The messages with which node:zlib rejects an invalid gzip header. */
 const headerErrors = new Set(['incorrect header check', 'unknown compression method', 'unknown header flags set'])
 
 function corruptGzip(error: Error): InvalidRecordError {
@@ -115,10 +115,7 @@ function inflateLz4(source: Uint8Array, bytesMax: number, ignoreHeaderChecksum: 
   return target.subarray(0, length)
 }
 
-/**
- * Like `decompress`, but the next call of any function of this module may overwrite the result. For data that is only
- * looked at.
- */
+/** Like `decompress`, but avoids a copy: the next call of any function of this module may overwrite the result. */
 export function decompressTransient(
   type: CompressionType,
   source: Uint8Array,

@@ -1,9 +1,6 @@
 import { InvalidRecordError } from '../error.js'
 
-/**
- * The error for data that exceeds the limit when decompressed: MESSAGE_TOO_LARGE. The Java client then splits the batch
- * and retries.
- */
+/** Creates the MESSAGE_TOO_LARGE error for data that inflates too much. The Java client then splits the batch. */
 export function tooLarge(codec: string, bytesMax: number): InvalidRecordError {
   return new InvalidRecordError(
     'MESSAGE_TOO_LARGE',

@@ -8,7 +8,7 @@ import { InvalidRecordError } from '../error.js'
  *   window   [32 KiB that matches may refer to | current piece ...]
  */
 const historyBytes = 32 * 1024
-/** The same size as in Kafka, because data before an error in the same piece is lost. */
+/** The size of an output piece. It matches Kafka's, so that both read equally far into damaged data. */
 const pieceBytes = 16 * 1024
 const matchBytesMax = 258
 const codeBitsMax = 15
@@ -18,7 +18,7 @@ lengthBase.push(195, 227, 258)
 const lengthExtraBits = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 2, 3, 3, 3, 3, 4, 4, 4, 4, 5, 5, 5, 5, 0]
 const distanceBase = [1, 2, 3, 4, 5, 7, 9, 13, 17, 25, 33, 49, 65, 97, 129, 193, 257, 385, 513, 769, 1025, 1537, 2049]
 distanceBase.push(3073, 4097, 6145, 8193, 12_289, 16_385, 24_577)
-/** The order in which a block stores the code lengths of its code lengths. */
+/** The order in which a dynamic block lists the lengths of its code-length alphabet (RFC 1951, 3.2.7). */
 const codeLengthOrder = [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15]
 
 function corrupt(what: string): InvalidRecordError {
@@ -71,7 +71,7 @@ let fixed: readonly [Code, Code] | null = null
 /** Reads the DEFLATE stream at `source[start]`. */
 export class Inflater {
   readonly #source: Uint8Array
-  /** The position of the next byte. After the end, zeros are read until the end is detected. */
+  /** The position of the next input byte. Reads beyond the end yield zeros, and `#isCut` detects them. */
   #at: number
   #bits = 0
   #bitCount = 0

@@ -26,7 +26,7 @@ interface Stream {
 
 const { createGunzip, createZstdDecompress } = zlib as unknown as Record<string, (() => Stream) | undefined>
 const creators = { gzip: createGunzip, zstd: createZstdDecompress }
-/** Z_FINISH makes incomplete gzip data an error. The caller knows that a frame of zstd is complete. */
+/** The flush modes. Z_FINISH rejects incomplete gzip data; zstd frames are checked by the caller. */
 const flushes = { gzip: zlib.constants.Z_FINISH, zstd: 0 }
 const streams: Record<KeptType, Stream | null> = { gzip: null, zstd: null }
 let isEnabled = false
@@ -54,12 +54,12 @@ export function inflateKept(type: KeptType, source: Uint8Array, target: Uint8Arr
     stream = streams[type] = creators[type]!()
     stream.on('error', () => {})
   }
-  // The decoder of zstd resets itself after a frame, and `reset` would allocate it anew.
+  // Reset only gzip. The zstd decoder resets itself after a frame, and `reset` would allocate it again.
   if (type === 'gzip') stream.reset()
   stream._handle.writeSync(flushes[type], source, 0, source.length, target, 0, room)
   const roomLeft = stream._writeState[0]!
   if (!stream.destroyed && roomLeft > 0 && stream._writeState[1] === 0) return room - roomLeft
-  // The decoder has stopped inside the data, so it cannot begin other data.
+  // Discard the decoder: it has stopped in the middle of the data, so it cannot be reused.
   stream.destroy()
   streams[type] = null
   return -1

@@ -47,13 +47,13 @@ const efforts: readonly Effort[] = [
 
 /** Working memory for one block. */
 interface Workspace {
-  /** The last position of each hash, and for each position the one before it with the same hash; -1: none. */
+  /** Hash chains: `lastSeen` maps a hash to its last position, and `previous` links to earlier positions or -1. */
   readonly lastSeen: Int32Array
   readonly previous: Int32Array
   /** The match at each position; a length of 0 means a literal. */
   readonly lengths: Int32Array
   readonly distances: Int32Array
-  /** Bytes that the encoding takes from a position on, and the literals that it begins with. */
+  /** For each position: the encoded size of the rest of the block, and the number of literals that start there. */
   readonly costs: Int32Array
   readonly literalRuns: Int32Array
 }

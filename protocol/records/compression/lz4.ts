@@ -58,9 +58,7 @@ function readFrameHeader(source: Uint8Array, ignoreHeaderChecksum: boolean): Fra
   }
 }
 
-/**
- * Calls `visit` with the bounds of every block, up to the end mark. `verify` also compares block checksums.
- */
+/** Calls `visit` with the bounds of every block, up to the end mark. `verify` also compares block checksums. */
 function eachBlock(
   source: Uint8Array,
   header: FrameHeader,
@@ -270,7 +268,7 @@ function deflateBlock(
     if (to < 0) return 0
     at = matched
     anchor = matched
-    // The next match may begin within this one.
+    // Also index a position near the end of this match, so that later matches can refer to it.
     if (at <= lastStart) lastSeen[hashOf(views.source.getInt32(at - 2, true))] = at - 1
   }
   to = writeSequence(views, anchor, end, 0, 0, target, to, targetEnd)

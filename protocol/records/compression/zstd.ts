@@ -22,7 +22,7 @@ const frameMagic = 0xfd2fb528
 const skippableMagic = 0x184d2a50
 const windowCodeAt = 5
 const blockBytesMax = 128 * 1024
-/** The kept decoder keeps its window, too. Levels up to 19 need no larger one. */
+/** The largest window of the reused decoder, which never frees it. It is enough for levels up to 19. */
 const keptWindowBytesMax = 8 * 1024 * 1024
 
 const zstdPackage = '@bokuweb/zstd-wasm'
@@ -41,7 +41,7 @@ interface ZlibWithZstd {
   readonly constants: { readonly ZSTD_c_compressionLevel?: number }
 }
 
-/** The internal part of the package that starts it without a promise, and has the functions of the C library. */
+/** The package's internal module. It can be started synchronously, and exposes the functions of the C library. */
 interface WasmZstdModule {
   instantiateWasm?: (imports: unknown, received: (instance: object) => unknown) => unknown
   onRuntimeInitialized?: () => void
@@ -166,9 +166,9 @@ interface Frame {
   readonly isSkippable: boolean
   /** The largest possible decompressed size. */
   readonly bound: number
-  /** Whether the header has the size, which is then `bound`. */
+  /** Whether the frame header states the decompressed size. If so, `bound` is that exact size. */
   readonly isSizeKnown: boolean
-  /** The memory that a decoder needs for earlier bytes. Null if the size is known, because it then uses the result. */
+  /** The size of the decoder's history window. Null if the size is known, because no separate window is needed. */
   readonly windowBytes: number | null
 }
 
@@ -214,7 +214,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
     const type = (block >> 1) & 3
     const size = block >>> 3
     if (type === 3 || size > blockBytesMax) throw corrupt('unknown block type or size')
-    // Decoders disagree on this block: those of streams skip it, and the others refuse it.
+    // Reject an empty compressed block here, because some decoders skip it and others refuse it.
     if (type === 2 && size === 0) throw corrupt('a compressed block is empty')
     last = (block & 1) === 1
     bound += type === 2 ? blockMax : size
@@ -228,9 +228,10 @@ function walkFrame(source: Uint8Array, start: number): Frame {
 }
 
 /**
- * Returns null if the kept decoder cannot be used or refuses the frame. That decoder overwrites its window in a circle,
- * so a match from beyond the window would get other bytes than from the package. A frame that may be longer than its
- * window therefore gets a larger one, unless that would also raise the size limit of its blocks.
+ * Decompresses a frame with the reused native decoder. Returns null if that is unavailable or refuses the frame.
+ *
+ * The decoder's window is a ring buffer, so a match beyond the window would yield other bytes than in WebAssembly. To
+ * prevent that, the window in the header is enlarged, unless this would also raise the size limit of blocks.
  */
 function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
   if (!hasKeptDecoder('zstd')) return null
@@ -245,7 +246,7 @@ function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame
   return length < 0 ? null : target.subarray(0, length)
 }
 
-/** Like `decompress` of the package, which would allocate new memory for each result. */
+/** Decompresses with the WebAssembly package into the scratch memory, which saves an allocation per result. */
 function inflateWithPackage(module: WasmZstdModule, bytes: Uint8Array, room: number): Uint8Array {
   const at = module._malloc(bytes.length + room)
   if (at === 0) throw new Error('the decoder is out of memory')
@@ -262,7 +263,7 @@ function inflateWithPackage(module: WasmZstdModule, bytes: Uint8Array, room: num
   }
 }
 
-/** The result may be in the scratch memory. */
+/** Decompresses one frame. The result may be in the scratch memory. */
 function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: number): Uint8Array {
   if (frame.isSizeKnown && frame.bound > room) throw tooLarge('zstd', bytesMax)
   const bytes = source.subarray(frame.start, frame.end)

@@ -10,7 +10,7 @@ const withOwnBytes: Pack<SizedJob> = job => {
   return [{ ...job, bytes }, [bytes.buffer as ArrayBuffer]]
 }
 
-/** Huge jobs have a thread of their own, because they may take minutes. */
+/** Creates the two threads for batch jobs. Huge jobs get their own thread, because they may take minutes. */
 export function createBatchThreads(script = scriptBeside(import.meta.url, 'batch-worker')): BatchThreads {
   const newThread = () => new JobThread<SizedJob, JobOutcome>(script, withOwnBytes)
   const [usual, huge] = [newThread(), newThread()]
@@ -19,7 +19,7 @@ export function createBatchThreads(script = scriptBeside(import.meta.url, 'batch
 
 let shared: BatchThreads | undefined
 
-/** The threads of this process. All of its nodes share them. */
+/** Returns the batch threads that all nodes of this process share. */
 export function processBatchThreads(): BatchThreads {
   return (shared ??= createBatchThreads())
 }

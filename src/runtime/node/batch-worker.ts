@@ -10,7 +10,7 @@ import { now, soon } from './real-time.js'
 /** Jobs with several steps take turns, so that a very long one does not hold up the next. */
 const SLICE_MS = 10
 
-/** Bytes that can be handed to another thread. Small buffers share their memory with others, so they are copied. */
+/** Returns bytes that can be transferred to another thread. A view into a larger buffer is copied. */
 function movable(bytes: Uint8Array): Uint8Array {
   return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes)
 }

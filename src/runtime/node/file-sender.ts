@@ -2,7 +2,7 @@ import type net from 'node:net'
 import type { LinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { FileRange } from '../ports.js'
 
-/** Node.js is given a copy of this much when the socket is full, so that it reports when there is room again. */
+/** When the socket is full, this many bytes are written through Node.js, whose callback signals new room. */
 const WAKING_BYTES = 16384
 /** Bytes that have left the page cache are read off the event loop in pieces of this size. */
 const COLD_BYTES = 131072
@@ -24,13 +24,13 @@ interface Write {
  * which a truncation changes, so the peer must not get the end of that write.
  */
 export class FileSender {
-  /** Bytes that neither Node.js nor the system has taken. */
+  /** The number of queued bytes that were not passed to Node.js or the kernel yet. */
   bytes = 0
   readonly #socket: net.Socket
   readonly #calls: LinuxCalls
   readonly #onIdle: () => void
   readonly #writes: Write[] = []
-  /** The next byte of the first write is in this part, at this position. */
+  /** The progress of the first write: the index of its current part, and the position in that part. */
   #part = 0
   #from = 0
   /** Chunks whose callback Node.js has not called yet. */
@@ -110,7 +110,7 @@ export class FileSender {
 
   #sendBytes(bytes: Uint8Array, isFollowed: boolean): void {
     const sent = isFollowed ? this.#calls.sendMore(descriptorOf(this.#socket), bytes) : 0
-    // After an error, Node.js meets the same error, and reports it.
+    // If nothing was sent, write through Node.js, which also reports any error of the socket.
     if (sent > 0) this.#advance(sent)
     else this.#hand(bytes)
   }

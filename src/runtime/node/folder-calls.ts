@@ -1,4 +1,4 @@
-/** The system calls of folder stores that are in a thread. They cannot be cancelled, and may outlive a store. */
+/** The running system calls of folder object stores. They cannot be cancelled, and may outlive their store. */
 const running = new Set<Promise<unknown>>()
 
 export function trackFolderCall<T>(call: Promise<T>): Promise<T> {

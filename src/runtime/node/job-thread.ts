@@ -4,9 +4,9 @@ import { startTimer } from './real-time.js'
 
 /** A thread without jobs ends after this time, which frees its memory. */
 const IDLE_MS: Millis = 10_000
-/** After a thread has failed, jobs are refused for this time, so that not each of them starts another one. */
+/** After a thread has failed, jobs are refused for this time, so that they do not keep starting new threads. */
 const RETRY_MS: Millis = 10_000
-/** How many jobs a thread has at a time. Only these have a copy of their data. */
+/** How many jobs are sent to the thread at once. This bounds memory, because sending a job copies its data. */
 const SENT_MAX = 2
 
 export interface JobMessage<Job> {
@@ -19,7 +19,7 @@ export interface OutcomeMessage<Outcome> {
   readonly outcome: Outcome
 }
 
-/** Prepares a job for its message. Returns the job to send, and its buffers that move to the thread. */
+/** Prepares a job for `postMessage`. Returns the job to send, and the buffers to transfer. */
 export type Pack<Job> = (job: Job) => readonly [Job, ArrayBuffer[]]
 
 interface Pending<Job, Outcome> extends JobMessage<Job> {
@@ -77,7 +77,7 @@ export class JobThread<Job, Outcome> {
   }
 
   #start(): Worker {
-    // The options of the process may load the code of a test runner or a tracer, which the thread does not need.
+    // Clear `execArgv`, which may preload a test runner or a tracer that the thread does not need.
     const worker = new Worker(this.#script, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 4 } })
     const onEnd = (error: unknown): void => {
       if (this.#worker === worker) this.#fail(error)

@@ -4,10 +4,10 @@ import { createInterface } from 'node:readline'
 import { startTimer } from './real-time.js'
 
 const IDLE_MS = 30_000
-/** libuv runs lookups on half of these threads. */
+/** The size of the child's thread pool. libuv uses at most half of it for lookups. */
 const POOL_THREADS = '128'
 
-/** When its input ends, the process kills itself, because an exit would wait for the lookups that hang. */
+/** The script of the child. It kills itself when stdin closes, because a normal exit waits for hanging lookups. */
 const SCRIPT = `
 const { lookup } = require('node:dns')
 require('node:readline').createInterface({ input: process.stdin }).on('line', line => {
@@ -50,7 +50,7 @@ export class LookupProcess {
     return this.#state
   }
 
-  /** Resolves with null if the process ends without an answer. */
+  /** Looks up a host in the child process. Resolves with null if the child ends without an answer. */
   async lookUp(host: string, hints: number): Promise<readonly string[] | null> {
     const id = this.#nextId++
     this.#cancelExpiry()
@@ -66,7 +66,7 @@ export class LookupProcess {
     try {
       answer = JSON.parse(line)
     } catch {
-      // A library of the name service has printed something.
+      // Ignore lines that are not JSON: a resolver library may print to stdout.
       return
     }
     const resolve = this.#waiting.get(answer?.id)

@@ -2,9 +2,7 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
 const MIB = 1048576
-/**
- * Requests and responses in flight live outside the heap, so they get shares of the machine's or container's memory.
- */
+/** Requests and responses in flight live outside the heap, so they get a share of the machine's memory. */
 const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB
 const FLIGHT_BYTES_MAX = 1024 * MIB
@@ -12,7 +10,7 @@ const REQUEST_SHARE = 1 / 2
 /** Groups and transactions live inside the heap, so they get a share of the heap limit. */
 const GROUP_SHARE = 1 / 2
 
-/** The largest sizes of the parts of a broker, bytes. `BrokerPorts` says what each is for. */
+/** The memory limits of a broker, in bytes. `BrokerPorts` describes each limit. */
 export interface MemoryShares {
   readonly flightBytesMax: number
   readonly requestBytesMax: number
@@ -21,7 +19,7 @@ export interface MemoryShares {
 
 /** The memory of this machine or container, bytes. OTTLA_MEMORY_MIB lowers it for nodes that share a machine. */
 export function availableMemory(): number {
-  // Each of these is 0 or not a number if it sets no limit.
+  // A limit that is not set is 0 or NaN.
   const limits = [process.constrainedMemory?.() ?? 0, Number(process.env.OTTLA_MEMORY_MIB) * MIB]
   return Math.min(totalmem(), ...limits.filter(limit => limit > 0))
 }

@@ -14,9 +14,9 @@ import { now, startTimer } from './real-time.js'
 
 /** A lookup waits this long for a thread before a child process is started for it. */
 const THREAD_WAIT_MS: Millis = 100
-/** A child process that has failed is replaced only this long after its start. */
+/** A failed child process is not restarted until this long after its start. */
 const RESTART_MS: Millis = 60_000
-/** In Electron and in single executables, the program is not a runtime. Deno would ask for a permission. */
+/** Matches executables that can run the child's script. Electron cannot, and Deno would ask for a permission. */
 const RUNTIME = /(^|[\\/])(node|nodejs|bun)[\d.-]*(\.exe)?$/i
 
 let inPool = 0
@@ -44,13 +44,13 @@ export function connectionLookup(attempt: Attempt): LookupFunction {
   }
 }
 
-/** All addresses of a name, also of a family that this machine cannot connect to. */
+/** Looks up all addresses of a name, including IP versions that this machine cannot connect with. */
 export async function allAddressesOf(host: string): Promise<FoundAddress[]> {
   forSettings ??= new HostAddresses(createNodeClock(), name => lookUp(name, false))
   return (await forSettings.of(host)).map(withFamily)
 }
 
-/** Looks up the name of an address. It does not wait for a thread, but other lookups count the one that it holds. */
+/** Does a reverse lookup. It starts at once, but counts against the pool share of lookups. */
 export async function nameOfAddress(address: string, port: number): Promise<{ readonly hostname: string }> {
   const { lookupService } = await import('node:dns/promises')
   inPool++
@@ -68,7 +68,7 @@ async function lookUp(host: string, isForConnection: boolean): Promise<readonly 
   if (!(await takeThread())) {
     const addresses = await (await runningChild())?.lookUp(host, hints)
     if (addresses) return addresses
-    // Without a child process, the lookup exceeds the share, so that it does not wait for slow names.
+    // No child process has answered, so exceed the pool share instead of waiting behind slow lookups.
     inPool++
   }
   try {
@@ -78,7 +78,7 @@ async function lookUp(host: string, isForConnection: boolean): Promise<readonly 
   }
 }
 
-/** Resolves with false if the share of the pool stays full. */
+/** Reserves a pool thread for a lookup. Resolves with false if none becomes free in time. */
 async function takeThread(): Promise<boolean> {
   if (inPool < poolShares().lookups) {
     inPool++

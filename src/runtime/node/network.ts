@@ -27,22 +27,19 @@ import { now, soon, startTimer } from './real-time.js'
  */
 const RECEIVE_BYTES = 262144
 
-/**
- * A connection reads this much before others get their turn. libuv alone would read a busy socket up to 32 times in a
- * row.
- */
+/** A connection yields to other connections after this many bytes. libuv would read it up to 32 times in a row. */
 const TURN_BYTES_MAX = 2097152
-/** A connection that reads alone yields once in this many windows of TURN_BYTES_MAX, so that others are noticed. */
+/** If only one connection is reading, it yields only after this many times TURN_BYTES_MAX. */
 const WINDOWS_ALONE_MAX = 4
 
-/** Released entries are removed from the start of a queue once there are this many of them. */
+/** The queue of write callbacks is compacted when this many of its entries have been called. */
 const DONES_COMPACTED = 256
 
 /** Responses of at least this size are sent in two parts, the first of WAKING_BYTES, to wake the peer early. */
 const WAKING_BYTES_MIN = 16384
 const WAKING_BYTES = 512
 
-/** `write` returns false if more bytes are waiting. */
+/** `write` returns false when at least this many bytes are waiting. */
 const HIGH_WATER_BYTES = 65536
 
 export interface NodeNetworkOptions {
@@ -80,7 +77,7 @@ export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
     keepAlive: options.keepAlive ?? true,
     now: options.now ?? now,
   }
-  // Deno has the functions for the shared buffer, but TLS never reads from a socket that uses them.
+  // Deno gets no shared buffer, because its TLS never reads from a socket that uses one.
   const rewrap = options.sharedBuffer ?? process.versions.deno === undefined
   return {
     listen: (listen, onConnection) => startListener(listen, shared, rewrap, onConnection),
@@ -129,7 +126,7 @@ async function startListener(
 
 /** Like Kafka, binds a name with several addresses to its IPv4 address. */
 async function bindAddress(host: string): Promise<string> {
-  // Most nodes start with this name. `isIP` and `lookup` take 10 ms when they first see something else than IPv4.
+  // A shortcut for the most common name: the first call of `isIP` or `lookup` with a name takes 10 ms.
   if (host === 'localhost') return '127.0.0.1'
   if (host === '' || net.isIP(host) !== 0) return host
   const addresses = await allAddressesOf(host)
@@ -153,7 +150,7 @@ function openConnection(options: ConnectOptions, shared: Shared): Promise<Connec
       buffer: () => connection?.aim() ?? shared.buffer,
       callback: length => connection!.received(length),
     }
-    // TLS may take over any connection, and on Deno it never reads from a socket that has this option.
+    // On Deno, use 'data' events, because its TLS never reads from a socket with the option `onread`.
     const usesData = process.versions.deno !== undefined
     const socket = new net.Socket((usesData ? {} : { onread }) as unknown as net.SocketConstructorOpts)
     const fail = (why: string, cause?: unknown): void => {
@@ -213,10 +210,7 @@ export function plainAddress(address: string): string {
     : address
 }
 
-/**
- * Creates a second Socket around the handle of an accepted one, which reads into our buffers. Null if this Node.js does
- * not support it.
- */
+/** Wraps the handle of an accepted socket in a new Socket that reads into our buffers; null if unsupported. */
 function wrap(accepted: net.Socket, shared: Shared): NodeConnection | null {
   const owner = accepted as unknown as { _handle: Handle | null }
   const handle = owner._handle
@@ -259,10 +253,10 @@ class NodeConnection implements Connection {
   readonly #dones: ((() => void) | undefined)[] = []
   #head = 0
   #wantsDrain = false
-  /** Null until `expectRequest` was called. */
+  /** Measures how quickly the peer sends its next request. Null until `expectRequest` was called. */
   #pace: AskingPace | null = null
   #expects = false
-  /** Null until the first range of a file. While it has writes, all later ones go through it, to keep their order. */
+  /** Sends file ranges; created on first use. While it is busy, all writes go through it, to keep their order. */
   #files: FileSender | null = null
   #endsAfterFiles = false
 
@@ -319,7 +313,7 @@ class NodeConnection implements Connection {
     return this.#mayReadOn(length)
   }
 
-  /** Pauses after each window if other connections read, and sometimes even if none does. */
+  /** Decides whether to keep reading. After TURN_BYTES_MAX, the connection may have to yield to other connections. */
   #mayReadOn(length: number): boolean {
     const shared = this.#shared
     if (shared.lastReader !== this) {
@@ -411,10 +405,7 @@ class NodeConnection implements Connection {
     return this.#pace?.isQuick ?? false
   }
 
-  /**
-   * Sends the start of a large response separately, so that the waiting peer wakes up while the rest is copied. Returns
-   * the rest.
-   */
+  /** Sends the start of a large response early, to wake the peer while the rest is copied. Returns the rest. */
   #wake(chunk: Uint8Array): Uint8Array {
     if (!this.#expects || chunk.length < WAKING_BYTES_MIN || this.#pace?.isQuick !== true) return chunk
     this.#socket.write(chunk.subarray(0, WAKING_BYTES))

@@ -3,12 +3,12 @@ import { readFileSync, statSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { wallTime } from './real-time.js'
 
-/** Without a boot id, the time of the boot is rounded to this. Two processes that round differently only lose trust. */
+/** Outside Linux, the boot time, rounded to this step, identifies a boot. A mismatch only looks like a reboot. */
 const BOOT_TIME_STEP_MS = 20_000
 
 let bootId: string | undefined
 
-/** Implements `BrokerPorts.pageCacheId`. A copy of a file has another inode or another time of change. */
+/** Returns an id that changes when the machine reboots or a file is replaced by a copy; null after an error. */
 export function pageCacheId(files: readonly string[]): string | null {
   try {
     bootId ??=

@@ -1,8 +1,8 @@
 type NextTick = typeof process.nextTick
 
-/** How many callers need the real function now. */
+/** How many callers currently need the real `process.nextTick`. */
 let users = 0
-/** The function that the test has installed. */
+/** The fake `process.nextTick` that the test has installed. */
 let fake: NextTick
 
 /**
@@ -24,7 +24,7 @@ export function useRealNextTick(): () => void {
   }
 }
 
-/** The function that a fake of @sinonjs/fake-timers replaced; null for anything else. */
+/** Returns the real `nextTick` behind a fake of @sinonjs/fake-timers; null if the argument is no such fake. */
 function realNextTick(nextTick: NextTick): NextTick | null {
   const { clock } = nextTick as NextTick & { readonly clock?: { readonly _nextTick?: NextTick } }
   return clock?._nextTick ?? null

@@ -46,7 +46,7 @@ interface Time extends Clocks {
   readonly keepProcessAlive: typeof keepProcessAlive
 }
 
-/** Lets the simulator run commands, which have no clock port, in its own time. Returns a function that undoes it. */
+/** Replaces the clocks and timers of this module, for the simulator. Returns a function that restores them. */
 export function replaceTime(time: Time): () => void {
   const before = { now, wallTime, startTimer, soon, keepProcessAlive }
   ;({ now, wallTime, startTimer, soon, keepProcessAlive } = time)
@@ -59,7 +59,7 @@ interface Clocks {
 }
 
 function nodeClocks(): Clocks {
-  // Fakes become own properties of the object. The prototype keeps the function of Node.js.
+  // Take `now` from the prototype, because test libraries put their fake on the object itself.
   const now: () => Millis = Object.getPrototypeOf(performance).now.bind(performance)
   const dateNow = Date.now
   return { now, wallTime: isNative(dateNow) ? () => dateNow() : () => Math.floor(performance.timeOrigin + now()) }
@@ -78,7 +78,7 @@ function bunClocks(): Clocks {
     return (timer as unknown as { readonly _idleStart: Millis })._idleStart
   }
   const origin = coarse()
-  /** What to add to the fine clock to get the time since `origin`. It is measured when that clock is first real. */
+  /** Converts `fine()` to the time since `origin`. It is measured at the first read without fake timers. */
   let offset: Millis | null = null
   let latest = 0
   const read = (): Millis => {
@@ -93,7 +93,7 @@ function bunClocks(): Clocks {
   }
 }
 
-/** The fakes of @sinonjs/fake-timers (Sinon, Jest, Vitest) have a property `clock`, those of node:test are bound. */
+/** Detects a fake timer. Fakes of Sinon, Jest and Vitest have a `clock`; fakes of node:test are bound functions. */
 function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound ')
 }
@@ -102,7 +102,7 @@ function isNative(candidate: object): boolean {
   return Function.prototype.toString.call(candidate).includes('[native code]')
 }
 
-/** The date of a text or a time. Fakes convert these as `Date` does. */
+/** Creates a date from text or a timestamp. That reads no clock, so it is safe with fake timers. */
 export function dateOf(value: string | Millis): Date {
   return new Date(value)
 }

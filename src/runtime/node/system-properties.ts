@@ -23,14 +23,14 @@ export function processProperties(): SystemProperties {
       try {
         return given.get(name) ?? PREDEFINED.get(name)?.()
       } catch {
-        // The process has no home or working directory, or the runtime does not permit the question.
+        // The process has no home or working directory, or lacks the permission to read it.
         return undefined
       }
     },
   }
 }
 
-/** Java prefers the user database to `HOME`. Null if the user is not in it, which is common in containers. */
+/** Reads the user's account, which Java prefers to `HOME`. Returns null if there is none, as in many containers. */
 function account(): { readonly homedir: string; readonly username: string } | null {
   try {
     return userInfo()

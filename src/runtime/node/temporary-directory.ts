@@ -32,7 +32,7 @@ interface Owner {
 /** Directories of this process, deleted when it exits without having removed them. */
 const directories = new Set<string>()
 
-/** The deletion of what crashed processes left behind; null before this process has made a directory. */
+/** Resolves when the directories of crashed processes are deleted. The first new directory starts that. */
 let cleaning: Promise<void> | null = null
 
 /**
@@ -78,7 +78,7 @@ async function removeAbandonedDirectories(): Promise<void> {
   const names = await readdir(tmpdir())
   const roots = names.filter(name => name.startsWith(PREFIX)).map(name => join(tmpdir(), name))
   const abandoned = roots.filter(root => isAbandoned(root, pidSpace))
-  // Another user may own the directory. Then it stays.
+  // Ignore errors, because another user may own the directory.
   await Promise.all(abandoned.map(root => rm(root, { recursive: true, force: true }).catch(() => {})))
 }
 
@@ -116,7 +116,7 @@ function startTimeOf(pid: number): string | null {
   }
 }
 
-/** Null if it cannot be determined: then no process can tell whether another one is running. */
+/** Identifies the boot and namespace in which process ids are valid. Returns null if they cannot be read. */
 function currentPidSpace(): string | null {
   if (process.platform !== 'linux') return hostname()
   try {

@@ -27,7 +27,7 @@ export function cipherOptionsOf({ cipherSuites, maxVersion }: TlsSettings): tls.
   return { ciphers }
 }
 
-/** OpenSSL fails if it knows none of the suites for TLS 1.2, although those for TLS 1.3 would be enough. */
+/** Builds OpenSSL's cipher list. Unknown suites are left out, because they could make the whole list fail. */
 function ciphersOf(suites: readonly string[]): string {
   const known = suites.filter(name => name.startsWith('TLS_') || tls.getCiphers().includes(name.toLowerCase()))
   return (known.length === 0 ? suites : known).join(':')

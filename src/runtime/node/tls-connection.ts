@@ -11,13 +11,13 @@ import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
  */
 const SLICE_BYTES = 262144
 
-/** `write` returns false if more bytes are waiting. A write stays counted until the next turn of the event loop. */
+/** `write` returns false when at least this many bytes are waiting. A write counts until its callback has run. */
 const HIGH_WATER_BYTES = 65536
 
 /** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, or else destroys the result with an error. */
 export type Handshake = (plain: Socket, onSecure: (peerCertificate: Buffer | null) => void) => TLSSocket
 
-/** An entry of the write queue. The last chunk of a write has its `done`. */
+/** An entry of the write queue. Only the last chunk of a write carries the `done` callback. */
 interface Chunk {
   bytes: Uint8Array
   done: (() => void) | undefined
@@ -32,7 +32,7 @@ export class TlsConnection implements Connection {
   readonly #buffers: TlsReadBuffers
   readonly #handshake: Handshake
   #socket: TLSSocket | null = null
-  /** Null until the peer is accepted, so that no byte of another peer reaches the handler. */
+  /** Created only after the peer is verified, so that no unverified data reaches the handler. */
   #reader: TlsReader | null = null
   #handler: ConnectionHandler | null = null
   #onHandshake: ((error: Error | null) => void) | null = null
@@ -44,7 +44,7 @@ export class TlsConnection implements Connection {
   #first: Chunk | null = null
   #last: Chunk | null = null
   #bytesWaiting = 0
-  /** The size of the slice that the socket is writing, or -1, and the `done` callbacks that wait for it. */
+  /** The size of the slice that the socket is writing; -1 while it is idle. */
   #sliceBytes = -1
   readonly #sliceDones: (() => void)[] = []
   #wantsDrain = false
@@ -65,7 +65,7 @@ export class TlsConnection implements Connection {
     else this.#reader?.start(handler)
   }
 
-  /** A client calls this before `start`. */
+  /** Starts the TLS handshake. A client calls this before `start`. */
   shakeHands(onHandshake: ((error: Error | null) => void) | null): void {
     this.#onHandshake = onHandshake
     if (this.#plain.destroyed) {

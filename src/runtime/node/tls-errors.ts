@@ -23,7 +23,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
     /NO_SHARED_|NO_SUITABLE_SIGNATURE/,
     'no common cipher suite that fits the key; check ssl.cipher.suites and the key store',
   ],
-  // Node.js has this code for the verdicts of OpenSSL that it has no name for.
+  // Node.js reports UNSPECIFIED for verification errors of OpenSSL that it has no name for.
   [
     /^UNSPECIFIED$/,
     "the peer's chain breaks a name constraint, or has a key or signature that is too weak for OpenSSL",
@@ -43,7 +43,7 @@ export function tlsReason(error: Error): string {
   return code === undefined ? text : `${text} (${code})`
 }
 
-/** `cause` is null if the peer closed the connection without an alert. */
+/** Creates the error for a failed handshake. `cause` is null if the peer closed the connection without an alert. */
 export function handshakeError(cause: Error | null): Error {
   const reason = cause === null ? 'the peer closed the connection; it may not accept our certificate' : tlsReason(cause)
   return new Error(`TLS handshake failed: ${reason}`, { cause })

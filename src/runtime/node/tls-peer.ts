@@ -25,7 +25,7 @@ const NAMES_LENGTH_MAX = 500
 export class PeerVerifier {
   readonly #settings: TlsSettings
   #store: TrustStore | null = null
-  /** The digests of chains that had a valid path. While OpenSSL accepts them too, the search is not repeated. */
+  /** The digests of chains that were verified before. They are not verified again while OpenSSL accepts them. */
   readonly #known = new Set<string>()
 
   constructor(settings: TlsSettings) {
@@ -43,7 +43,7 @@ export class PeerVerifier {
     return certificate.raw
   }
 
-  /** Throws if the server is refused. */
+  /** Checks the server's certificate chain and host name. Throws if the server is refused. */
   verifyServer(socket: TLSSocket, host: string): void {
     const certificate = certificateOf(socket)
     if (certificate === null) throw new Error('the server sent no certificate')
@@ -81,8 +81,8 @@ export class PeerVerifier {
       this.#known.add(digest)
     } catch (error) {
       if (verdict !== null || !(error instanceof CertificateRefusal) || error.code !== NO_ISSUER) throw error
-      // OpenSSL has found a path, so Node.js may have left out a part of the chain. In a `tls.Server`, some of its
-      // versions show no issuer at all. Only then is the verdict of OpenSSL on the authorities all there is.
+      // OpenSSL found a path and we did not, so Node.js may have hidden part of the chain. Try again with the chain as
+      // it was sent. If Node.js shows no issuer at all, rely on OpenSSL for the issuers.
       const sent = sentChainOf(socket, certificate)
       if (sent.length > 1 || linked.length > 1 || isSelfIssued(certificate)) store.verify(sent, wallTime())
       else checkCertificate(certificate, false, wallTime())
@@ -90,10 +90,10 @@ export class PeerVerifier {
   }
 }
 
-/** OpenSSL's objection to the peer of a socket of `tls.connect` or `tls.Server`, or null. */
+/** Returns OpenSSL's verification error for the peer, or null if OpenSSL accepts it. */
 function verdictOf({ authorized, authorizationError }: TLSSocket): Error | null {
   if (authorized) return null
-  // In spite of its declared type, this is the code of the error.
+  // `authorizationError` is declared as an Error, but is really the error code.
   const code = String(authorizationError)
   return new CertificateRefusal(code, reasonOfCode(code) ?? "the peer's certificate is not valid")
 }

@@ -25,7 +25,7 @@ export class TlsReadBuffers {
     this.record = sharedBuffer ? Buffer.allocUnsafeSlow(RECORD_BYTES) : null
   }
 
-  /** Hands over the staged bytes unless `reader` can add to them. Returns whether the stage is empty. */
+  /** Flushes the staged bytes if they are another reader's or leave no room. Returns whether the stage is empty. */
   makeRoom(reader: TlsReader, bytes: number): boolean {
     if (this.#owner !== reader || this.#stagedBytes + bytes > STAGE_BYTES) this.flush()
     return this.#owner === null
@@ -105,7 +105,7 @@ export class TlsReader {
     this.#socket.pause()
   }
 
-  /** Continues later, because the handler must not be called during its own call. */
+  /** Resumes reading asynchronously, so that the handler is never called from within its own call. */
   resume(): void {
     if (!this.#paused || this.#resumes || this.#handler === null) return
     this.#resumes = true
@@ -120,7 +120,7 @@ export class TlsReader {
     })
   }
 
-  /** The socket is closed. Calls `onFinished` when the handler has all bytes that came before, or wants none. */
+  /** Call this when the socket closes. Calls `onFinished` once all held bytes are delivered or discarded. */
   finish(onFinished: () => void): void {
     this.#buffers.flush()
     this.#onFinished = onFinished
@@ -142,10 +142,7 @@ export class TlsReader {
   }
 }
 
-/**
- * Does what the option `onread` does, which Node.js ignores for TLS over an existing socket. Returns false if this
- * Node.js does not support it.
- */
+/** Makes a TLS socket read into `buffer`, which the option `onread` cannot do. Returns false if unsupported. */
 function readInto(socket: TLSSocket, buffer: Buffer, onRead: (length: number) => void): boolean {
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferKey = symbols.find(({ description }) => description === 'kBuffer')

@@ -38,7 +38,7 @@ export function connectVerified(
 ): tls.TLSSocket {
   const { host } = options
   const name = net.isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {}
-  // Node.js only records its verdict, because the verifier decides.
+  // Turn off the rejection by Node.js, because `verifier` checks the certificate below.
   const socket = tls.connect({ ...options, ...name, rejectUnauthorized: false, checkServerIdentity: () => undefined })
   return socket.once('secureConnect', () => {
     try {
@@ -105,7 +105,7 @@ function serverHandshake(
   }
 }
 
-/** Node.js completes the handshake with any client certificate, and keeps OpenSSL's verdict for this call. */
+/** Returns OpenSSL's verification error for the client's certificate, or null. The handshake succeeds either way. */
 export function verifyError(socket: tls.TLSSocket): Error | null {
   const { ssl } = socket as unknown as { ssl?: { verifyError?(): Error | string | null | undefined } }
   if (ssl?.verifyError === undefined)

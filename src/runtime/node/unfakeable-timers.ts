@@ -2,12 +2,9 @@ import { Socket } from 'node:net'
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { Millis } from '../ports.js'
 
-/**
- * Replaces `setTimeout` with the idle timeout of a socket that is never connected. Returns a function that cancels the
- * call.
- */
+/** Emulates `setTimeout` with the idle timeout of an unconnected socket. Returns a function that cancels it. */
 export function startSocketTimer(delayMs: Millis, wake: () => void): () => void {
-  // A socket takes a timeout of 0 as none.
+  // Wait at least 1 ms, because 0 turns a socket's timeout off.
   const socket = new Socket().setTimeout(Math.max(1, delayMs), wake)
   return () => void socket.setTimeout(0).off('timeout', wake)
 }

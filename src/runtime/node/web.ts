@@ -16,7 +16,7 @@ function isConnecting(socket: Socket | null): boolean {
   return socket?.connecting === true && !socket.destroyed
 }
 
-/** A request may have credentials, so it gets its socket only after the server is verified. */
+/** Opens a TLS connection, and resolves only after the server is verified, as requests may carry credentials. */
 async function connectTls({ url, signal, connectTimeoutMs }: WebRequest, settings: TlsSettings): Promise<Socket> {
   const { connectVerified, tlsOptionsOf } = await import('./tls.js')
   const { PeerVerifier } = await import('./tls-peer.js')

@@ -1,10 +1,7 @@
 import { useRealNextTick } from './real-next-tick.js'
 import { keepProcessAlive } from './real-time.js'
 
-/**
- * Runs work that starts or stops brokers. Until it is done, the process stays alive and `process.nextTick` is the real
- * function.
- */
+/** Runs `work` with the real `process.nextTick`, and keeps the process alive until the work is done. */
 export async function whileAlive<T>(work: () => Promise<T>): Promise<T> {
   const releases = [keepProcessAlive(), useRealNextTick()]
   try {

@@ -56,7 +56,7 @@ export interface Extension {
 /** The fields of a certificate that decide whether it is trusted. Reading them is much faster than OpenSSL's parser. */
 export interface Certificate {
   readonly raw: Buffer
-  /** Versions 1 and 2 have no extensions. */
+  /** The X.509 version. Versions 1 and 2 have no extensions. */
   readonly version: number
   readonly serialNumber: Buffer
   readonly signatureAlgorithm: Element
@@ -90,7 +90,7 @@ export function readCertificate(raw: Buffer): Certificate {
 
 const parsed = new WeakMap<Certificate, X509Certificate>()
 
-/** The form that has the public key and can verify the signature. */
+/** Returns the certificate as an X509Certificate of Node.js, which has the public key and verifies signatures. */
 export function parsedOf(certificate: Certificate): X509Certificate {
   if (!parsed.has(certificate)) parsed.set(certificate, parseCertificate(certificate.raw))
   return parsed.get(certificate)!
@@ -134,7 +134,7 @@ export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 }
 
-/** The certificate, followed by those of `others` that lead from it towards a root. */
+/** Builds a chain from `certificate` towards a root, with issuers taken from `others`. */
 export function chainOf(certificate: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
   const rest = others.filter(other => !other.raw.equals(certificate.raw))
   const issuer = rest.find(other => isIssuedBy(certificate, other))

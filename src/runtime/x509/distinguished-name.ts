@@ -39,7 +39,7 @@ function attributeText(attribute: Element): string {
   return `${keyword}=${text}`
 }
 
-/** Equal for names that Java regards as the same: letter case, spaces and the two usual string types do not matter. */
+/** Normalizes a name for comparison as Java does: case, extra spaces and the usual string types do not matter. */
 export function canonicalName(name: Element): string {
   return canonicalParts(name).join()
 }

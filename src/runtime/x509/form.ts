@@ -6,7 +6,7 @@ import { type Certificate, EXTENSION, nameOf } from './certificate.js'
 import { childrenOf, type Element, readElement, TAG } from './der.js'
 import { CertificateRefusal } from './refusal.js'
 
-/** Whether an element has a certain form. It may also throw if not. */
+/** Checks the ASN.1 structure of an element. For a mismatch, it returns false or throws. */
 type Form = (element: Element) => boolean
 
 /** The tags of the kinds of GeneralName. */
@@ -33,7 +33,7 @@ const either =
   element =>
     forms.some(form => form(element))
 
-/** One or more entries. */
+/** Matches a list of one or more entries. */
 function list(entry: Form, tag: number = TAG.sequence): Form {
   return element => element.tag === tag && element.content.length > 0 && childrenOf(element).every(entry)
 }
@@ -63,7 +63,7 @@ function generalName(uri: RegExp, addressLengths: readonly number[]): Form {
 }
 
 const name = generalName(URI, [4, 8, 16, 32])
-/** Java supports no distances other than the minimum of 0. */
+/** A GeneralSubtree of name constraints. Java accepts only `minimum` 0, and no `maximum`. */
 const subtree = fields(
   [generalName(/^\.?[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i, [8, 32])],
   [tagged(TAG.implicit, bytes => bytes.length === 1 && bytes[0] === 0)],
@@ -87,7 +87,7 @@ const FORMS: Readonly<Record<string, Form>> = {
   [EXTENSION.inhibitAnyPolicy]: count(TAG.integer),
 }
 
-/** Java ignores a malformed extension that is not critical. Here that holds only for these, which restrict nothing. */
+/** The extensions that may be malformed if they are not critical. Java tolerates that in all extensions. */
 const TOLERATED: readonly string[] = [EXTENSION.subjectKeyId, EXTENSION.authorityKeyId, EXTENSION.alternativeNames]
 
 export function isMalformed({ extensions }: Certificate, id: string): boolean {

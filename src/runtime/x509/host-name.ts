@@ -10,7 +10,7 @@ import { isMalformed, NAME } from './form.js'
 const COMMON_NAME = '2.5.4.3'
 const UNIVERSAL_STRING = 0x1c
 const BMP_STRING = 0x1e
-/** Java refuses underscores. They are allowed here, because the names of containers often have them. */
+/** One label of a host name. Unlike Java, this allows underscores, which container names often have. */
 const LABEL = /^(?!-)[\w*-]{1,63}(?<!-)$/
 
 /** The 4 or 16 bytes of an IP address; null for other text. */
@@ -63,7 +63,7 @@ function alternativeNames(certificate: Certificate, kind: number): Buffer[] {
     .map(({ content }) => content)
 }
 
-/** Only the first label may have wildcards, and another label must follow it. */
+/** Matches a host against a certificate's name. Only the first of two or more labels may have wildcards. */
 function matches(host: string, pattern: string): boolean {
   if (host.includes('*') || ![host, pattern].every(name => name.split('.').every(label => LABEL.test(label)))) {
     return false
@@ -72,8 +72,7 @@ function matches(host: string, pattern: string): boolean {
   const [patternLabel = '', ...patternDomain] = pattern.toLowerCase().split('.')
   if (domain.join('.') !== patternDomain.join('.')) return false
   if (!patternLabel.includes('*')) return label === patternLabel
-  // A partial wildcard never matches an encoded international label, because a part of the encoding says nothing about
-  // the name that it stands for.
+  // A partial wildcard such as `x*` never matches a Punycode label (`xn--`), whose letters are only an encoding.
   return domain.length > 0 && (patternLabel === '*' || (!label.startsWith('xn--') && matchesParts(label, patternLabel)))
 }
 

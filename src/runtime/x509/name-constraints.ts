@@ -13,7 +13,7 @@ type Name = Pick<Element, 'tag' | 'content'>
 
 const MAIL_ADDRESS = '1.2.840.113549.1.9.1'
 const HOST_NAME = /^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i
-/** Bounds the time for one certificate below one authority. */
+/** The most comparisons of names with constraints per check, so that a huge certificate cannot stall the node. */
 const COMPARISONS_MAX = 20_000
 
 /** Throws a CertificateRefusal unless the authority permits all names in `below`, which starts with the peer. */
@@ -42,8 +42,8 @@ export function checkNameConstraints(authority: Certificate, below: readonly Cer
 }
 
 /**
- * Java merges the constraints of a path. That fails if it cannot compare two subtrees, or if the permitted subtrees of
- * one kind have nothing in common, even if no certificate has a name of that kind. `path` lacks the trusted one.
+ * Throws if Java could not merge the name constraints of a path: if two subtrees cannot be compared, or if the
+ * permitted subtrees of one kind do not overlap. `path` does not include the trusted certificate.
  */
 export function checkConstraintsAgree(path: readonly Certificate[]): void {
   const permitted = path.map(one => readSubtrees(one, 0))
@@ -65,7 +65,7 @@ export function checkConstraintsAgree(path: readonly Certificate[]): void {
 }
 
 function isSubtree({ tag, content }: Name, outer: Name): boolean {
-  // The subtrees of URIs are hosts and domains, like those of mail addresses.
+  // URI constraints are hosts or domains, so compare them like mail constraints.
   if (tag !== NAME.ip) return isWithin({ tag: tag === NAME.uri ? NAME.mail : tag, content }, outer) === true
   const half = content.length / 2
   const hasLongerMask = outer.content.every((byte, at) => at < half || (byte & content[at]!) === byte)
@@ -80,7 +80,7 @@ function readSubtrees(authority: Certificate, field: number): Name[] {
     .map(subtree => childOf(subtree, 0))
 }
 
-/** The common name counts as an address or a DNS name if it looks like one, and no alternative name is of that kind. */
+/** Lists the names that constraints apply to. The common name stands in for a missing DNS name or IP address. */
 function readNames(certificate: Certificate): Name[] {
   const { subject } = certificate
   const names: Name[] = entriesOf(certificate, EXTENSION.alternativeNames)
@@ -95,7 +95,7 @@ function readNames(certificate: Certificate): Name[] {
   return subject.content.length === 0 ? names : [...names, { tag: NAME.directory, content: subject.encoded }]
 }
 
-/** Compares two names of one kind. Returns null if Java cannot compare them. */
+/** Whether the first name lies within the subtree of the second. Returns null if Java cannot compare them. */
 function isWithin({ tag, content: name }: Name, { content: base }: Name): boolean | null {
   const [text = '', end = ''] = [name, base].map(bytes => bytes.toString('latin1').toLowerCase())
   if (text === '' || end === '') return null

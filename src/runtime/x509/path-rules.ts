@@ -55,7 +55,7 @@ export function checkPath(path: readonly Certificate[], now: Millis): boolean {
   throw new CertificateRefusal('NO_EXPLICIT_POLICY', problem)
 }
 
-/** The part of `checkPath` that needs no other certificate. */
+/** Checks the form, dates and strength of one certificate. Throws and returns like `checkPath`. */
 export function checkCertificate(certificate: Certificate, isTrusted: boolean, now: Millis): boolean {
   checkForm(certificate)
   checkDates(certificate, isTrusted, now)
@@ -83,14 +83,13 @@ function checkCriticalExtensions(certificate: Certificate): void {
   }
 }
 
-/** `below` has the authorities between this one and the peer's certificate. */
+/** Checks that `authority` may issue certificates. `below` has the intermediates between it and the peer. */
 function checkAuthority(authority: Certificate, isTrusted: boolean, below: readonly Certificate[]): void {
   const refuse = (code: string, problem: string): never => {
     throw new CertificateRefusal(code, `the issuer ${nameOf(authority)} ${problem}`)
   }
   const [isAuthority, lengthMax] = entriesOf(authority, EXTENSION.basicConstraints)
-  // A certificate before version 3 has no extensions, so it may issue others only if it is a trusted root. Any other
-  // such certificate may be that of a client.
+  // Certificates before version 3 cannot say whether they are a CA, so only trusted roots among them may issue.
   const mayIssue = authority.version === 3 ? isTrue(isAuthority) : isTrusted && isSelfIssued(authority)
   if (!mayIssue) refuse('INVALID_CA', 'is not a certificate authority: its basic constraints lack CA:TRUE')
   if (!allowsBit(authority, EXTENSION.keyUsage, KEY_USAGE.keyCertSign)) {

@@ -4,11 +4,11 @@ import { childOf, childrenOf, integerOf, oidOf, TAG } from './der.js'
 const ANY_POLICY = '2.5.29.32.0'
 
 /**
- * Whether a path has a common certificate policy if one of its authorities demands that (RFC 5280, section 6.1). Java
- * checks this, and Node.js does not. `path` starts below the trusted certificate and ends with that of the peer.
+ * Checks the certificate policies of a path (RFC 5280, section 6.1), as Java does and Node.js does not. `path` starts
+ * below the trusted certificate and ends with the peer's certificate.
  *
- * Any policy will do, so a set of the policies that the next certificate may have replaces the tree of the RFC. The
- * three counters say for how many more certificates a freedom lasts.
+ * Any policy is acceptable, so the set `expected` replaces the RFC's policy tree. The three counters are the RFC's
+ * explicit_policy, policy_mapping and inhibit_anyPolicy.
  */
 export function satisfiesPolicies(path: readonly Certificate[]): boolean {
   let expected = new Set([ANY_POLICY])
@@ -27,7 +27,7 @@ export function satisfiesPolicies(path: readonly Certificate[]): boolean {
     if (mappings.some(id => oidOf(id) === ANY_POLICY)) return false
     expected = isLast ? new Set(common) : mapped(new Set(common), certificate, withMappings > 0)
     const step = counts ? 1 : 0
-    // Java ignores this extension unless it is critical, as the RFC demands.
+    // Java ignores inhibitAnyPolicy unless it is marked as critical.
     const inhibits = certificate.extensions.get(EXTENSION.inhibitAnyPolicy)?.isCritical === true
     const inhibit = inhibits ? extensionOf(certificate, EXTENSION.inhibitAnyPolicy) : null
     withoutPolicy = Math.min(withoutPolicy - step, constraintOf(certificate, 0))

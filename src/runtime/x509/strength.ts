@@ -10,7 +10,7 @@ import { CertificateRefusal } from './refusal.js'
 
 const RSA_PSS = '1.2.840.113549.1.1.10'
 const SHA1 = '1.3.14.3.2.26'
-/** By the identifier of the signature algorithm or, for RSA-PSS, of its digest. */
+/** The names of weak digests, keyed by the OID of the signature algorithm or, for RSA-PSS, of its digest. */
 const WEAK_DIGESTS = new Map([
   ['1.2.840.113549.1.1.2', 'MD2'],
   ['1.2.840.113549.1.1.3', 'MD4'],
@@ -72,7 +72,7 @@ export function checkKeyStrength(certificate: Certificate, key: KeyObject): bool
   if (type.startsWith('rsa')) return (modulusLength ?? 0) >= STRONG_MODULUS_BITS
   if (type === 'dsa') return false
   if (type === 'ed25519' || type === 'ed448') return true
-  // The key object also has a name for a curve that the certificate spells out, which Java refuses.
+  // Read the curve from the certificate: Java refuses explicit curve parameters, which `key` does not reveal.
   const [algorithm, curve] = childrenOf(certificate.keyAlgorithm)
   if (oidOf(algorithm) === EC_KEY && curve?.tag === TAG.oid && CURVES.includes(oidOf(curve))) return true
   const problem = `the kind of key in the certificate ${nameOf(certificate)} is not supported`

@@ -14,7 +14,7 @@ import { canonicalName } from './distinguished-name.js'
 import { checkPath } from './path-rules.js'
 import { CertificateRefusal } from './refusal.js'
 
-/** As in Java. The limit also bounds the signatures that a peer can make this process verify. */
+/** The longest accepted chain, as in Java. It also bounds how many signatures a peer can make us verify. */
 export const CHAIN_LENGTH_MAX = 10
 export const NO_ISSUER = 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'
 
@@ -25,10 +25,10 @@ export const NO_ISSUER = 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'
  * two authorities with the same name apart unless the certificates have key ids. Like Java, this class tries them all.
  */
 export class TrustStore {
-  /** By the canonical name of the subject. */
+  /** The trusted certificates, keyed by the canonical name of their subject. */
   readonly #trusted = new Map<string, Certificate[]>()
 
-  /** A text may have several certificates. */
+  /** Each PEM text may contain several certificates. */
   constructor(pemTexts: readonly string[]) {
     for (const text of pemTexts) {
       for (const [, body] of text.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END/g)) {
@@ -43,7 +43,7 @@ export class TrustStore {
       const name = canonicalName(certificate.subject)
       this.#trusted.set(name, [...(this.#trusted.get(name) ?? []), certificate])
     } catch {
-      // A damaged certificate is not trusted. The others of the store still are.
+      // Skip a damaged certificate, and keep the rest of the store.
     }
   }
 
@@ -80,8 +80,8 @@ export class TrustStore {
   }
 
   /**
-   * The certificates that are not in the store, but have signatures that lead into it. The search goes downwards from
-   * the store, so that it uses no key of a stranger. Such a key could be made to take a long time for each signature.
+   * Returns the sent certificates whose signatures lead to a trusted certificate. The search starts at the store, so it
+   * never verifies with an untrusted key, which an attacker could craft to be very slow.
    */
   #linked(sent: readonly Certificate[]): Set<Certificate> {
     const others = sent.filter(one => !this.has(one))
@@ -92,7 +92,7 @@ export class TrustStore {
     return new Set(others.filter(one => linked.has(one)))
   }
 
-  /** Removes each certificate from `unused` when it joins a path, so that the search ends soon for any chain. */
+  /** Yields the paths from `start` into the store. Each certificate of `unused` is tried once, to bound the work. */
   *#pathsFrom(start: readonly Certificate[], unused: Set<Certificate>): Iterable<Certificate[]> {
     const last = start.at(-1)!
     for (const issuer of this.#issuersOf(last)) yield [...start, issuer]
@@ -125,7 +125,7 @@ function isSignedBy(certificate: Certificate, issuer: Certificate): boolean {
   }
 }
 
-/** A certificate may name the key id and the serial number of its issuer. Java then tries no other trusted one. */
+/** Whether `issuer` matches the key id and serial number that the certificate gives for its issuer, if any. */
 function fitsKeyId(certificate: Certificate, issuer: Certificate): boolean {
   const fields = entriesOf(certificate, EXTENSION.authorityKeyId)
   const [keyId, serialNumber] = [0, 2].map(field => fields.find(({ tag }) => tag === TAG.implicit + field)?.content)

@@ -5,9 +5,9 @@ import { type Element, encode, TAG } from './der.js'
 
 export const DAY_MS: Millis = 86_400_000
 
-/** The start of a month, which counts from 1. */
+/** Returns the start of a month (1 to 12) in ms since 1970. */
 function monthStart(year: number, month: number): Millis {
-  // In a year that starts in March, the leap day comes last.
+  // Count years from March, so that the leap day is the last day of a year.
   const years = month > 2 ? year : year - 1
   const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
   const daysBefore1970 = 719_468
