@@ -4,11 +4,9 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
-import { asksForHealth, healthFields } from '../replication/health/health-tag.js'
 import type { Partition } from '../replication/partition/partition.js'
+import { HEALTH_TAG, summarizeSetAside, TIER_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
-import { summaryFields } from '../replication/set-aside/summary-tag.js'
-import { asksForTier, tierFields } from '../replication/tier-tag.js'
 import { clusterHandler } from '../request/handler.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
@@ -61,12 +59,12 @@ function responseOf(
 ) {
   const isWanted = filterOf(request.topics)
   const results = replicas.directories.map(directory => {
-    const result = describe(replicas, directory, isWanted, asksForTier(request))
-    if (watches === undefined || !asksForHealth(request)) return result
+    const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request))
+    if (watches === undefined || !HEALTH_TAG.isIn(request)) return result
     const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
-    return { ...result, ...healthFields({ state: watches.stateOf(directory), handedOver }) }
+    return { ...result, ...HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver }) }
   })
-  return { results, ...(asksForHealth(request) && summaryFields(allDirectories)) }
+  return { results, ...(HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
 }
 
 type Filter = (topic: string, partition: number) => boolean
@@ -123,7 +121,7 @@ function add(
     partitionSize: log.size,
     offsetLag: offsetLagOf(replica, log, isFutureKey),
     isFutureKey,
-    ...(status && tierFields(status)),
+    ...(status && TIER_TAG.write(status)),
   })
 }
 

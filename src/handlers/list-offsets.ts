@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
-import { asksForLastEpoch, encodeLastEpoch } from '../replication/last-epoch-tag.js'
 import { type FoundOffset, findOffset } from '../replication/partition/offset-lookup.js'
+import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf } from '../replication/replication-error.js'
 import { listLastEpochs } from '../replication/reports/log-end-reporter.js'
@@ -121,10 +121,11 @@ async function lookUp(
       startedAt,
       timeoutMs,
     })
-    if (!asksForLastEpoch(request)) return { errorCode: ErrorCode.NONE, ...found }
+    if (!LAST_EPOCH_TAG.isIn(request)) return { errorCode: ErrorCode.NONE, ...found }
     const { log } = partition
     await log.prepareEpochs()
-    return { errorCode: ErrorCode.NONE, ...found, ...encodeLastEpoch(listLastEpochs(log).at(-1)?.epoch) }
+    const last = listLastEpochs(log).at(-1)
+    return { errorCode: ErrorCode.NONE, ...found, ...(last && LAST_EPOCH_TAG.write(last.epoch)) }
   } catch (error) {
     const code = errorCodeOf(error)
     if (code === ErrorCode.UNKNOWN_SERVER_ERROR && !(error instanceof ApiError)) throw error

@@ -14,7 +14,7 @@ import { batchPositions } from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import type { UnknownTaggedField } from '#protocol/schema.js'
-import { ASK_FOR_LAST_EPOCH } from '../replication/last-epoch-tag.js'
+import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ResponseStatus } from './failure.js'
 import { byTopic, nameOf, type TopicPartition } from './partitions.js'
 import type { PartitionWithLeader, Transport } from './transport.js'
@@ -77,7 +77,7 @@ async function list(
 ): Promise<ListedOffset[]> {
   const { topics } = await transport.toLeader(partitions, ListOffsets, {
     replicaId,
-    ...(replicaId === DEBUGGING_CONSUMER ? ASK_FOR_LAST_EPOCH : {}),
+    ...(replicaId === DEBUGGING_CONSUMER ? LAST_EPOCH_TAG.request : {}),
     isolationLevel: Number(isCommitted),
     timeoutMs: LOOKUP_MS_MAX,
     topics: byTopic(partitions, ({ partition, leaderEpoch = UNKNOWN }) => ({

@@ -3,11 +3,10 @@
  * stays unnoticed until the leader stops. The report is a tagged field far above Kafka's numbers. A node tries its
  * links and adds the field only if the request has the tag too.
  */
-import { messageCodec } from '#protocol/codec.js'
+
 import { ProtocolError } from '#protocol/protocol-error.js'
-import { Reader } from '#protocol/reader.js'
-import { array, int32, message, string, struct, type UnknownTaggedField } from '#protocol/schema.js'
-import { Writer } from '#protocol/writer.js'
+import { array, int32, message, string, struct } from '#protocol/schema.js'
+import { privateMessageTag, privateTag, type Tagged } from '../base/private-tag.js'
 
 /** The result of one voter's attempt to reach another. */
 export interface VoterLink {
@@ -36,10 +35,6 @@ export interface LinkReport {
 /** 'own' asks a voter for its links. 'all' asks the leader, which asks the other voters. */
 export type LinkScope = (typeof SCOPES)[number]
 
-interface Tagged {
-  readonly unknownTaggedFields?: UnknownTaggedField[]
-}
-
 const TAG = 30_020
 const SCOPES = ['own', 'all'] as const
 const Report = message({
@@ -53,28 +48,31 @@ const Report = message({
     refused: array(struct({ voter: int32, address: string, problem: string })),
   },
 })
+const REPORT_TAG = privateMessageTag(TAG, Report)
+const SCOPE_TAG = privateTag<LinkScope>(TAG, {
+  encode: scope => Uint8Array.of(SCOPES.indexOf(scope)),
+  decode: data => SCOPES[data[0] ?? -1] ?? null,
+})
 
 /** The fields with which a request asks for the report. */
 export function askForLinks(scope: LinkScope): Tagged {
-  return { unknownTaggedFields: [{ tag: TAG, data: Uint8Array.of(SCOPES.indexOf(scope)) }] }
+  return SCOPE_TAG.write(scope)
 }
 
 /** Null if the request does not ask for the report. */
 export function readLinkScope(request: Tagged): LinkScope | null {
-  return SCOPES[request.unknownTaggedFields?.find(({ tag }) => tag === TAG)?.data[0] ?? -1] ?? null
+  return SCOPE_TAG.read(request)
 }
 
 export function writeLinkReport(report: LinkReport): Tagged {
-  const writer = new Writer()
-  messageCodec(Report, 0).write(writer, report)
-  return { unknownTaggedFields: [{ tag: TAG, data: writer.toBuffer() }] }
+  return REPORT_TAG.write(report)
 }
 
 /** The report in a response. It is empty if the node does not know the tag. */
 export function readLinkReport(response: Tagged): LinkReport {
-  const field = response.unknownTaggedFields?.find(({ tag }) => tag === TAG)
   try {
-    if (field !== undefined) return messageCodec(Report, 0).read(new Reader(Buffer.from(field.data)))
+    const report = REPORT_TAG.read(response)
+    if (report !== null) return report
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error
   }

@@ -1,7 +1,7 @@
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
-import { ASK_FOR_TIER, type ToldTier, tierOf } from '../../replication/tier-tag.js'
+import { type ReportedTier, TIER_TAG } from '../../replication/private-tags.js'
 import { byLeader, byTopic, nameOf, type Partition } from '../partitions.js'
 import type { Survey } from './survey.js'
 
@@ -13,7 +13,7 @@ export interface LeaderLog {
   /** The disk of the log. Its sizes are -1 if the broker does not tell them. */
   readonly directory: { readonly path: string; readonly totalBytes: number; readonly usableBytes: number }
   /** Null if the log is not tiered, and for Kafka's brokers. */
-  readonly tier: ToldTier | null
+  readonly tier: ReportedTier | null
 }
 
 /** The log of each leader, by `nameOf` its partition. Leaves out those whose leader does not tell. */
@@ -24,7 +24,7 @@ export async function leaderLogs(survey: Survey, partitions: readonly Partition[
     if (leader === null) return
     for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
       const topics = byTopic(batch, one => one.partition).map(one => ({ topic: one.name, partitions: one.partitions }))
-      const response = await survey.ask(leader, DescribeLogDirs, { topics, ...ASK_FOR_TIER })
+      const response = await survey.ask(leader, DescribeLogDirs, { topics, ...TIER_TAG.request })
       if (response === null) return
       if (response.results.length === 0) return survey.addGap('Sizes need the permission Describe on the cluster.')
       for (const { logDir: path, totalBytes, usableBytes, topics: hosted } of response.results) {
@@ -32,7 +32,7 @@ export async function leaderLogs(survey: Survey, partitions: readonly Partition[
         for (const { name: topic, partitions: logs } of hosted) {
           for (const log of logs.filter(({ isFutureKey }) => !isFutureKey)) {
             const name = nameOf({ topic, partition: log.partitionIndex })
-            found.set(name, { bytes: log.partitionSize, directory, tier: tierOf(log) })
+            found.set(name, { bytes: log.partitionSize, directory, tier: TIER_TAG.read(log) })
           }
         }
       }

@@ -9,7 +9,7 @@ import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { ascending, batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import { decodeLastEpoch } from '../../replication/last-epoch-tag.js'
+import { LAST_EPOCH_TAG } from '../../replication/private-tags.js'
 import type { Client } from '../client.js'
 import { checked, hasCode, type ResponseStatus } from '../failure.js'
 import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'
@@ -67,7 +67,8 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
       end: ends.get(`${node} ${name}`)?.offset ?? null,
       newestTimestamp: newest.get(`${node} ${name}`)?.timestamp ?? null,
       // Other brokers tell only the epoch of the record with the greatest timestamp, which is usually the last one.
-      newestEpoch: decodeLastEpoch(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
+      newestEpoch:
+        LAST_EPOCH_TAG.read(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
     }))
     const isAway = (node: number) => !up.has(node) || offline.get(name)?.includes(node) === true
     const complete = ascending(unique([...isr, ...(eligible.get(name) ?? [])]).filter(isAway))

@@ -2,13 +2,10 @@
  * What a broker tells the controller about its logs. It is a tagged field of BrokerHeartbeat far above Kafka's numbers,
  * which other controllers ignore. So it needs no connection or permission of its own, and it has a broker epoch.
  */
-import { encodeMessage, messageCodec } from '#protocol/codec.js'
-import { ApiError, ErrorCode } from '#protocol/errors.js'
-import type { BrokerHeartbeatRequest } from '#protocol/messages/broker-heartbeat.js'
-import { Reader } from '#protocol/reader.js'
-import { array, type Decoded, int32, int64, message, struct, uuid } from '#protocol/schema.js'
 
-const TAG = 30_000
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { array, type Decoded, int32, int64, message, struct, uuid } from '#protocol/schema.js'
+import { privateMessageTag, type Tagged } from '../base/private-tag.js'
 
 const LogEndsMessage = message({
   name: 'LogEnds',
@@ -37,20 +34,18 @@ const LogEndsMessage = message({
 export type LogEnds = Decoded<typeof LogEndsMessage.fields>
 export type LogEnd = LogEnds['ends'][number]
 
-type Tagged = Pick<BrokerHeartbeatRequest, 'unknownTaggedFields'>
+const LOG_ENDS_TAG = privateMessageTag(30_000, LogEndsMessage)
 
 /** The fields to add to a heartbeat. */
 export function encodeLogEnds(logEnds: LogEnds): Tagged {
   if (logEnds.ends.length === 0 && logEnds.damaged.length === 0) return {}
-  return { unknownTaggedFields: [{ tag: TAG, data: encodeMessage(LogEndsMessage, 0, logEnds) }] }
+  return LOG_ENDS_TAG.write(logEnds)
 }
 
 /** Throws INVALID_REQUEST if the field is malformed. */
 export function decodeLogEnds(request: Tagged): LogEnds {
-  const field = request.unknownTaggedFields?.find(({ tag }) => tag === TAG)
-  if (field === undefined) return { ends: [], damaged: [] }
   try {
-    return messageCodec(LogEndsMessage, 0).read(new Reader(Buffer.from(field.data)))
+    return LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }
   } catch (error) {
     throw new ApiError(ErrorCode.INVALID_REQUEST, `Malformed log ends: ${(error as Error).message}`)
   }

@@ -9,7 +9,9 @@
  * - No log wins an election while a voter that runs has committed more. Raft itself ensures that only as long as all
  *   voters keep their disks.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
+import type { Tagged } from '../../base/private-tag.js'
 import { type Address, replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -31,7 +33,7 @@ import {
   recoveriesIn,
   spanOfBatch,
 } from './history.js'
-import { foreignNodesFields, hasHistoryTag, historyFields, readHistoryField, type Tagged } from './history-tag.js'
+import { foreignNodesFields, HISTORY_TAG } from './history-tag.js'
 import {
   foreignNodeText,
   foreignVotersError,
@@ -116,13 +118,13 @@ export class HistoryGuard {
   // Requests from peers
 
   admits(request: Tagged): boolean {
-    const peer = readHistoryField(request)
+    const peer = HISTORY_TAG.read(request)
     return peer === null || this.#meet(peer) === null
   }
 
   /** Whether the offset of a fetch refers to other records than ours, so that it must not count for a commit. */
   hasReusedEpoch(request: Tagged): boolean {
-    return findReusedEpoch(this.#own.history.spans, readHistoryField(request)?.spans ?? []) !== undefined
+    return findReusedEpoch(this.#own.history.spans, HISTORY_TAG.read(request)?.spans ?? []) !== undefined
   }
 
   /**
@@ -131,7 +133,7 @@ export class HistoryGuard {
    */
   abstains(request: Tagged, candidateEnd: EpochEndOffset): boolean {
     const { own, clock, config } = this.#options
-    const candidate = own.current.spans.length === 0 ? readHistoryField(request) : null
+    const candidate = own.current.spans.length === 0 ? HISTORY_TAG.read(request) : null
     if (candidate === null) return false
     if (this.#isBehindVoter(candidateEnd)) {
       if (candidate.spans.length === 0) this.#notes.warn({}, NOT_FOUNDING_TEXT)
@@ -144,11 +146,11 @@ export class HistoryGuard {
   }
 
   responseFields(request: Tagged): Tagged {
-    return hasHistoryTag(request) ? this.#own.fields : {}
+    return HISTORY_TAG.isIn(request) ? this.#own.fields : {}
   }
 
   describeFields(request: Tagged): Tagged {
-    return hasHistoryTag(request) ? foreignNodesFields(this.#peers.foreignNodes(this.#options.clock.now())) : {}
+    return HISTORY_TAG.isIn(request) ? foreignNodesFields(this.#peers.foreignNodes(this.#options.clock.now())) : {}
   }
 
   // Calls to peers
@@ -177,7 +179,7 @@ export class HistoryGuard {
     let peer = null as NodeHistory | null
     const send: RequestSender['send'] = async (api, minVersion, request) => {
       const response = await sender.send(api, minVersion, { ...request, ...this.#own.fields })
-      peer = readHistoryField(response)
+      peer = HISTORY_TAG.read(response)
       const conflict = peer && this.#meet(peer)
       if (peer === null || conflict === null) return response
       this.#stopIfExcluded(peer, address, conflict)
@@ -247,7 +249,7 @@ export class HistoryGuard {
     const { current } = this.#options.own
     if (this.#told?.of !== current) {
       const history = { ...current, spans: boundedSpans(current.spans, current.committedOffset) }
-      this.#told = { of: current, history, fields: historyFields(history) }
+      this.#told = { of: current, history, fields: HISTORY_TAG.write(history) }
     }
     return this.#told
   }

@@ -1,4 +1,5 @@
 /** Converts requests of peers for the raft machine, and its results to responses. */
+
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { AddRaftVoterRequest, AddRaftVoterResponse } from '#protocol/messages/add-raft-voter.js'
 import type { BeginQuorumEpochRequest, BeginQuorumEpochResponse } from '#protocol/messages/begin-quorum-epoch.js'
@@ -9,10 +10,10 @@ import type { FetchSnapshotRequest, FetchSnapshotResponse } from '#protocol/mess
 import type { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '#protocol/messages/remove-raft-voter.js'
 import type { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '#protocol/messages/update-raft-voter.js'
 import type { VoteRequest, VoteResponse } from '#protocol/messages/vote.js'
+import type { Tagged } from '../../base/private-tag.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
 import { addressOn, replicaKey } from '../../metadata/voters.js'
 import type { HistoryGuard } from '../history/history-guard.js'
-import type { Tagged } from '../history/history-tag.js'
 import type {
   ChangeVoterResult,
   DescribeQuorumResult,

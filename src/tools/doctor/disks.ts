@@ -1,8 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { healthOf, type ToldHealth } from '../../replication/health/health-tag.js'
-import { readSummaries } from '../../replication/set-aside/summary-tag.js'
+import { HEALTH_TAG, type ReportedHealth, SET_ASIDE_TAG } from '../../replication/private-tags.js'
 import { counted } from '../../runtime/counted.js'
 import { CheckSkipped, type Finding } from './finding.js'
 
@@ -40,13 +39,13 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
       }
     }
-    const health = healthOf(result)
+    const health = HEALTH_TAG.read(result)
     if (health !== null) yield* healthFindings(subject, health, drain)
   }
   yield* setAsideFindings(nodeId, response)
 }
 
-function* healthFindings(subject: string, { state, handedOver }: ToldHealth, drain: string): Generator<Finding> {
+function* healthFindings(subject: string, { state, handedOver }: ReportedHealth, drain: string): Generator<Finding> {
   const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
   if (state === 'stalled') {
     yield {
@@ -67,7 +66,7 @@ function* healthFindings(subject: string, { state, handedOver }: ToldHealth, dra
 }
 
 export function* setAsideFindings(nodeId: number, response: DescribeLogDirsResponse): Generator<Finding> {
-  for (const { directory, kind, bytes, partitionCount, partitions } of readSummaries(response)) {
+  for (const { directory, kind, bytes, partitionCount, partitions } of SET_ASIDE_TAG.read(response) ?? []) {
     const more = partitionCount - partitions.length
     const what = `${partitions.join(', ')}${more > 0 ? ` and ${more} more` : ''} (${bytes} bytes)`
     // The command is not among `commands`, because those get the address of the cluster and run anywhere.

@@ -7,7 +7,7 @@ import { addressText } from '../../kafka-client/address.js'
 import { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import { ASK_FOR_HEALTH } from '../../replication/health/health-tag.js'
+import { HEALTH_TAG } from '../../replication/private-tags.js'
 import { counted } from '../../runtime/counted.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
@@ -185,7 +185,7 @@ class Examination {
   async disks(): Promise<string> {
     const reached = this.#brokers.filter(({ link }) => link !== null)
     if (reached.length === 0) throw new CheckSkipped('no broker was reached')
-    const request = { topics: [], ...ASK_FOR_HEALTH }
+    const request = { topics: [], ...HEALTH_TAG.request }
     const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
     for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
     this.#hasDisks = true

@@ -5,7 +5,7 @@ import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.j
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
-import { ASK_FOR_HEALTH } from '#src/replication/health/health-tag.js'
+import { HEALTH_TAG } from '#src/replication/private-tags.js'
 import { reportDisks } from '#src/services/metrics/disk-metrics.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
 import { StallingCluster } from './stalling-cluster.js'
@@ -55,7 +55,7 @@ test('new replicas avoid a stalled directory, and doctor and the metrics show it
   const findings = async (tags: object) => [
     ...diskFindings(1, await cluster.ask(1, [DescribeLogDirs, 4], { topics: [], ...tags })),
   ]
-  const [stalled, ...others] = await findings(ASK_FOR_HEALTH)
+  const [stalled, ...others] = await findings(HEALTH_TAG.request)
   assert.match(stalled!.problem, /\/a of broker 1 is stalled.* handed over 1 replica\./)
   assert.deepEqual([stalled!.id, others, await findings({})], ['disk-stalled', [], []])
   const series = new Map<string, number>()
@@ -65,7 +65,7 @@ test('new replicas avoid a stalled directory, and doctor and the metrics show it
   assert.ok(seen('io_seconds_bucket /b probe +Inf')! > 0)
   one.recover()
   await cluster.clock.advance(2000)
-  assert.equal((await findings(ASK_FOR_HEALTH))[0]!.id, 'disk-slow')
+  assert.equal((await findings(HEALTH_TAG.request))[0]!.id, 'disk-slow')
 })
 
 test('if all disks stall at once, each partition keeps a leader, and writes resume without the hold time', async t => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
+import { summarizeSetAside } from '#src/replication/private-tags.js'
 import { SetAsideKeeper } from '#src/replication/set-aside/keeper.js'
-import { summaryFields } from '#src/replication/set-aside/summary-tag.js'
 import { silentLogger } from '#src/runtime/silent-logger.js'
 import { setAsideFindings } from '#src/tools/doctor/disks.js'
 import { put, rig } from '../../../storage/support.js'
@@ -28,7 +28,7 @@ test('a loss of an earlier process is reported until it expires, and a stray log
     await new Promise(setImmediate)
     return text
   }
-  const findings = () => [...setAsideFindings(1, summaryFields([directory]) as never)].map(({ id }) => id)
+  const findings = () => [...setAsideFindings(1, summarizeSetAside([directory]) as never)].map(({ id }) => id)
 
   keeper.start()
   assert.match(await warningAfter(1), /events-0 are set aside: an election.*ottla set-aside list \/data/)

@@ -1,0 +1,45 @@
+import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { Reader } from '#protocol/reader.js'
+import type { Decoded, Encodable, Fields, Message, UnknownTaggedField } from '#protocol/schema.js'
+
+/** A message, or a struct within one, that can carry tagged fields which its schema does not declare. */
+export interface Tagged {
+  readonly unknownTaggedFields?: UnknownTaggedField[]
+}
+
+/**
+ * A tagged field that Ottla adds to one of Kafka's messages. Its number is far above Kafka's own, and Kafka ignores it.
+ * Spread `request` or the result of `write` into the message.
+ */
+export interface PrivateTag<In, Out> {
+  /** The field without a value, with which a request asks for the field in its response. */
+  readonly request: Tagged
+  isIn(message: Tagged): boolean
+  write(value: In): Tagged
+  /** Decodes the field. Returns null if the message does not have it. */
+  read(message: Tagged | undefined): Out | null
+}
+
+export function privateTag<In, Out = In>(
+  tag: number,
+  codec: { encode(value: In): Uint8Array; decode(data: Buffer): Out | null },
+): PrivateTag<In, Out> {
+  const find = (message: Tagged | undefined) => message?.unknownTaggedFields?.find(field => field.tag === tag)
+  return {
+    request: { unknownTaggedFields: [{ tag, data: new Uint8Array(0) }] },
+    isIn: message => find(message) !== undefined,
+    write: value => ({ unknownTaggedFields: [{ tag, data: codec.encode(value) }] }),
+    read(message) {
+      const data = find(message)?.data
+      return data === undefined ? null : codec.decode(Buffer.from(data.buffer, data.byteOffset, data.length))
+    },
+  }
+}
+
+/** A private tag whose value has a schema. `read` ignores an oversized field, and throws for a malformed field. */
+export function privateMessageTag<F extends Fields>(tag: number, schema: Message<F>, bytesMax = Infinity) {
+  return privateTag<Encodable<F>, Decoded<F>>(tag, {
+    encode: value => encodeMessage(schema, 0, value),
+    decode: data => (data.length > bytesMax ? null : messageCodec(schema, 0).read(new Reader(data))),
+  })
+}
