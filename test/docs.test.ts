@@ -46,11 +46,10 @@ test('files and folders that a page names exist', () => {
 /** A name, perhaps with its class or an argument: `flush`, `Dispatcher.onFrame`, `forwarded(createTopics)`. */
 const NAME = /^[A-Za-z]\w*(\.\w+)?(\(\w*\))?$/
 
-test('functions and classes named beside a file in docs/internals/architecture.md are in that file', () => {
+test('functions and classes named beside a file in docs/internals/ are in that file', () => {
   const missing: string[] = []
-  for (const [, path, description] of textOf('docs/internals/architecture.md').matchAll(
-    /^\| `([\w./-]+\.ts)` \| (.*) \|$/gm,
-  )) {
+  const internals = pages.filter(page => page.startsWith('docs/internals/')).map(textOf)
+  for (const [, path, description] of internals.join('').matchAll(/^\| `([\w./-]+\.ts)` \| (.*) \|$/gm)) {
     const source = readFileSync(path!, 'utf8')
     const names = [...description!.matchAll(/`([^`]+)`/g)].map(([, code]) => code!).filter(code => NAME.test(code))
     for (const code of names) {

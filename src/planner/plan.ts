@@ -1,4 +1,4 @@
-/** The planner: a pure function from a layout and a goal to moves. docs/operate/balancing.md has its rules. */
+/** The planner: a pure function from a layout and a goal to moves. docs/internals/planner.md has its rules. */
 import { sum } from '../base/lists.js'
 import { finished, isPause, type Steps } from '../base/slices.js'
 import { evenBytes } from './even-bytes.js'

@@ -8,7 +8,7 @@
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
- * npm run bench -- scaling [options]     writes the table of docs/operate/scaling.md
+ * npm run bench -- scaling [options]     writes the table of docs/internals/performance.md
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
  * npm run bench -- tiered [options]      measures remote reads, and producers beside them
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy

@@ -1,4 +1,4 @@
-/** Measures one node at a usual size and at ten times that, and writes the table of docs/operate/scaling.md. */
+/** Measures one node at a usual size and at ten times that, for a table of docs/internals/performance.md. */
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -22,12 +22,12 @@ import { measure } from './works.js'
 
 const usage = `npm run bench -- scaling [--partitions N]
 
-Measures one node with 10,000 and with 100,000 partitions, and writes the table into docs/operate/scaling.md. Needs 6 GB of disk.
+Measures one node with 10,000 and with 100,000 partitions, and writes the table into docs/internals/performance.md. Needs 6 GB of disk.
 
   --partitions N   measure N (a multiple of 100) and ten times N, and only print the table
 `
 
-const PAGE = 'docs/operate/scaling.md'
+const PAGE = 'docs/internals/performance.md'
 const PARTITIONS_OF_A_TOPIC = 50
 const IDLE_MS = 3000
 const LOAD_SECONDS = 5

@@ -39,7 +39,7 @@ interface Queue extends Task {
 }
 
 /**
- * Automatic balancing, for one epoch of the active controller. docs/operate/balancing.md has its rules. It works in
+ * Automatic balancing, for one epoch of the active controller. docs/internals/planner.md has its rules. It works in
  * rounds, one
  * at a time. The controller goes on between the steps of a round, so only `writeMoves` sees a state that is certain.
  *

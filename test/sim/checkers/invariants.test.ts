@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
-const DOCUMENTS = ['docs/operate/replication.md', 'docs/operate/balancing.md']
+const PAGE = 'docs/internals/invariants.md'
 const SIMULATOR_ONLY = 'checked by the simulator'
 
 /** A comment, a string, or a single character of other code. */
@@ -19,7 +19,7 @@ interface Row {
 }
 
 function rows(): Row[] {
-  const table = DOCUMENTS.flatMap(path => readFileSync(path, 'utf8').split('## Invariants')[1]!.split('\n'))
+  const table = readFileSync(PAGE, 'utf8').split('\n')
   const found = table
     .filter(line => line.startsWith('| **'))
     .map(line => {

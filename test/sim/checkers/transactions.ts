@@ -1,5 +1,5 @@
 /*
- * What transactional producers know, and what must follow from it. See docs/operate/replication.md for the invariants.
+ * What transactional producers know, and what must follow from it. See docs/internals/invariants.md.
  *
  * - Transactions are atomic: with read_committed, a consumer gets all records of a committed transaction in order, and
  *   none of any other. A transaction whose commit request got no response is committed or aborted as a whole.

@@ -2,7 +2,7 @@
  * Compares a backup with a running cluster: its source, or one that was restored from it. It only reads.
  *
  * This is a check of the code that makes backups, so it reads the cluster in its own way. It shares only the reader of
- * the format and the meaning of --topics with that code. docs/operate/backup-check.md lists the rules.
+ * the format and the meaning of --topics with that code. docs/reference/backups.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'

@@ -92,7 +92,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
     name: 'replace one of several disks',
     sections: [
       'operations.md: Replacing a disk or a machine',
-      'operations.md: One of several disks, not that of the metadata',
+      'operations.md: One of several disks, without the metadata log',
     ],
     async prepare(operator: Operator) {
       await startCluster(operator, site => {
