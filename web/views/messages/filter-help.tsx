@@ -30,9 +30,9 @@ export function FilterHelp() {
         <Dialog title="Filters" isWide onClose={() => setOpen(false)}>
           {/* With the focus on its only button, the dialog would open at its end. */}
           <p class="filter-intro" tabIndex={-1} autofocus>
-            A filter is a condition in CEL, the Common Expression Language. It can use <code>key</code>,{' '}
-            <code>value</code>, <code>headers</code>, <code>timestamp</code>, <code>partition</code> and{' '}
-            <code>offset</code>. In an open message, the button beside a field writes the condition for you.
+            A filter is a condition in a language based on CEL, the Common Expression Language. It can use{' '}
+            <code>key</code>, <code>value</code>, <code>headers</code>, <code>timestamp</code>, <code>partition</code>{' '}
+            and <code>offset</code>. In an open message, the button beside a field writes the condition for you.
           </p>
           <dl class="filter-examples">
             {EXAMPLES.map(([filter, meaning]) => (

@@ -23,7 +23,7 @@ export function addConsume(add: Add, run: Run): void {
     .option('--grep <pattern>', 'only records whose value matches this regular expression', once(String))
     .option(
       '--filter <condition>',
-      'only records whose fields match this condition (docs/reference/filters.md)',
+      'only records whose fields match this condition, based on CEL (docs/reference/filters.md)',
       once(nonEmpty),
     )
     .option(
