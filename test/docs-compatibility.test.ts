@@ -1,6 +1,6 @@
 /** Checks the generated parts of docs/reference/compatibility.md. `UPDATE=1 npm test -- docs-compatibility` rewrites them. */
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { APIS } from '#protocol/messages/index.js'
 import type { NodeServices } from '#src/broker/network/serving.js'
@@ -45,6 +45,16 @@ function expectBetween(marker: string, expected: string): void {
 test('the table of supported APIs is that of the handlers', () => expectBetween('apis', apiTable()))
 
 test('the table of features is that of the code', () => expectBetween('features', featureTable()))
+
+test('the private tagged fields are those of the code', () => {
+  const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(path => path.endsWith('.ts'))
+  const inCode = sources.flatMap(
+    path =>
+      readFileSync(`src/${path}`, 'utf8').match(/(?<=(?:TAG\w* = |[tT]ag\w*(?:<.*>)?(?:\(|: ))\s*)3\d_\d{3}/g) ?? [],
+  )
+  const documented = readFileSync(FILE, 'utf8').match(/(?<=^\| )3\d{4}/gm)!
+  assert.deepEqual(new Set(documented), new Set(inCode.map(tag => tag.replace('_', ''))))
+})
 
 test('every API and version that is advertised has a handler and is documented', () => {
   const page = readFileSync(FILE, 'utf8')

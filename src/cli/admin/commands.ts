@@ -1,4 +1,4 @@
-/** The names, arguments and options of the commands for any Kafka cluster. docs/use/cli.md describes them. */
+/** The names, arguments and options of the commands for any Kafka cluster. docs/reference/commands.md lists them. */
 
 import { type Command, Option } from 'commander'
 import { Status, suggestion } from '../../kafka-client/failure.js'

@@ -1,4 +1,4 @@
-/** `--measure`: the figures of docs/use/console.md. Each run has a new tab with an empty cache. */
+/** `--measure`: the figures of docs/internals/performance.md. Each run has a new tab with an empty cache. */
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,10 +1,14 @@
 /** `--screenshots`: the pictures of docs/use/console.md. */
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { startCluster } from '#src/index.js'
 import { projectDirectory } from '../broker.js'
+import { runOrThrow } from '../process.js'
 import { createPayments } from './payments.js'
 import { registryClient } from './registry-client.js'
 import type { ConsoleSuite } from './suite.js'
-import { LAPTOP, type Tab, TOUCH_PHONE } from './tab.js'
+import { LAPTOP, type Tab } from './tab.js'
+import { OTTLA } from './target.js'
 
 const CUSTOMERS = ['Felice', 'Milena', 'Max', 'Dora', 'Julie']
 const ITEMS = ['ink', 'paper', 'stamps']
@@ -13,7 +17,8 @@ const FAILED = `/messages?${new URLSearchParams({
   filter: 'value.status == "FAILED" && value.amount > 100.00',
   columns: 'value.amount,value.customer.name',
 })}`
-const PAYMENTS = '/messages?topic=payments&columns=value.status,value.amount,value.customer.name'
+/** The charts get a point every ten seconds. */
+const TRAFFIC_SECONDS = 120
 
 function orders(count: number): string {
   const order = (at: number) => ({
@@ -28,6 +33,44 @@ function orders(count: number): string {
 async function openFirstMessage(tab: Tab): Promise<void> {
   await tab.page.locator('tbody tr').first().click()
   await tab.page.getByRole('button', { name: 'Filter by value.amount' }).hover()
+}
+
+async function save(tab: Tab, name: string): Promise<void> {
+  await tab.page.waitForLoadState('networkidle')
+  await tab.page.screenshot({ path: join(projectDirectory, 'docs', 'images', `console-${name}.png`) })
+}
+
+/** Shows a cluster with traffic whose fourth node is new and empty, so that the doctor recommends balancing. */
+async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> {
+  const layout = { partitions: 8, replicationFactor: 3 }
+  const topics = { orders: layout, payments: layout, shipments: layout }
+  const kafka = await startCluster({ brokers: 3, console: true, topics })
+  defer(() => kafka.close())
+  for (let second = 0; second < TRAFFIC_SECONDS; second++) {
+    for (const [at, topic] of Object.keys(topics).entries()) {
+      const length = Math.round((200 + 60 * Math.sin(second / 12)) / (at + 1))
+      await kafka.produce(
+        topic,
+        Array.from({ length }, (_, id) => ({ key: `${id}`, value: 'ink '.repeat(250) })),
+      )
+    }
+    if (second % 25 === 0) {
+      const consume = ['consume', 'orders', '--group', 'billing', '--key', 'none', '-b', kafka.bootstrapServers]
+      await runOrThrow(process.execPath, [OTTLA, ...consume])
+    }
+    await setTimeout(1000)
+  }
+  await kafka.addNode()
+  const photograph = async (tab: Tab) => {
+    await tab.open('/', kafka.consoleUrl!)
+    await tab.see('Recommended actions')
+    await save(tab, 'health')
+    await tab.open('/nodes', kafka.consoleUrl!)
+    await tab.click('Balance')
+    await tab.see(/The plan changes/)
+    await save(tab, 'balance')
+  }
+  await check('health and balance', photograph, LAPTOP)
 }
 
 export async function checks(suite: ConsoleSuite): Promise<void> {
@@ -50,8 +93,6 @@ export async function checks(suite: ConsoleSuite): Promise<void> {
   }
   for (const [name, path, text, theme, screen] of [
     ['messages', FAILED, '50 matches', 'light', LAPTOP],
-    ['messages-dark', PAYMENTS, 'Müller', 'dark', LAPTOP],
-    ['messages-phone', FAILED, '50 matches', 'light', TOUCH_PHONE],
     ['topics', '/topics', 'shipments', 'light', {}],
     ['schemas', '/schemas?subject=orders-value&compare=1', 'lines added', 'dark', {}],
   ] as const) {
@@ -60,9 +101,9 @@ export async function checks(suite: ConsoleSuite): Promise<void> {
       await tab.useTheme(theme)
       await tab.see(text)
       if (name === 'messages') await openFirstMessage(tab)
-      await tab.page.waitForLoadState('networkidle')
-      await tab.page.screenshot({ path: join(projectDirectory, 'docs', 'images', `console-${name}.png`) })
+      await save(tab, name)
     }
     await check(name, photograph, screen)
   }
+  await photographCluster(suite)
 }

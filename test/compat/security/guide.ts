@@ -11,7 +11,7 @@ import { check } from '../suite.js'
 import { kcatSuite } from '../suites/kcat.js'
 import type { SecurityContext } from './context.js'
 
-/** Follows the section "One node" of docs/operate/security.md on free ports, and runs the commands of acls.md and quotas.md. */
+/** Follows "Secure one node" of docs/operate/security.md on free ports, then the commands of acls.md and quotas.md. */
 export function guideChecks(context: SecurityContext): Promise<void> {
   return check(context, 'the files and commands of docs/operate/security.md work', async () => {
     await kcatSuite.install()

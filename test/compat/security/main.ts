@@ -33,7 +33,7 @@ const parts: Readonly<Record<string, Part>> = {
 const usage = `npm run compat -- security [options]
 
 Tests TLS, SASL, ACLs and quotas with real clients, Kafka's tools and nodes of Apache Kafka. With UPDATE=1, the part
-clients rewrites its table in docs/operate/security.md.
+clients rewrites its table in docs/internals/client-logins.md.
 
   --only A,B   only run these parts: ${Object.keys(parts).join(', ')}
   --kafka      test Apache Kafka in the parts that allow it, to validate the checks themselves

@@ -3,7 +3,7 @@ import type { ExplainedDifference } from '../part.js'
 const FAILS = /^fails$/
 const WORKS = /^TLSv1/
 
-/** docs/operate/tls.md lists these for users. */
+/** docs/reference/security.md lists these for users. */
 export const explained: readonly ExplainedDifference[] = [
   {
     name: /a signature with SHA-1$/,

@@ -13,7 +13,7 @@ const kafka = await startBroker({ options: Object.fromEntries(options.map(option
 after(() => kafka.close().finally(remove))
 const { ok } = commandsFor({ bootstrapServers: env.OTTLA_BOOTSTRAP_SERVER })
 
-test('the examples of docs/use/cli.md print what the page shows', async () => {
+test('the examples of the manual print what its pages show', async () => {
   assert.ok(examples.length > 40)
   for (const { command, output } of examples) assert.equal(stable(await shell(command)), stable(output), command)
 })

@@ -1,4 +1,4 @@
-/** Runs the examples of docs/use/cli.md, in their order, with bash and the bundled command. */
+/** Runs the `console` examples of the manual, in their order, with bash and the bundled command. */
 import { execFile, execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,11 @@ import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 
 export const page = readFileSync('docs/use/cli.md', 'utf8')
 
-export const examples = [...page.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)].map(match => ({
+/** Later pages use the topics, groups and users of earlier ones. */
+const LATER_PAGES = ['docs/use/records.md', 'docs/use/groups.md', 'docs/reference/commands.md']
+const allPages = page + LATER_PAGES.map(path => readFileSync(path, 'utf8')).join('')
+
+export const examples = [...allPages.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)].map(match => ({
   command: match[1]!,
   output: match[2]!,
 }))

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { METRICS } from '#src/services/metrics/catalog.js'
 
-const PAGE = 'docs/operate/monitoring.md'
+const PAGE = 'docs/reference/metrics.md'
 
 test('the manual lists every metric; UPDATE=1 writes the table', () => {
   const rows = Object.entries(METRICS).map(
