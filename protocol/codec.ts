@@ -1,4 +1,4 @@
-import { ProtocolError } from './protocol-error.js'
+import { ProtocolError } from './errors.js'
 import type { Reader } from './reader.js'
 import {
   type Api,

@@ -206,3 +206,8 @@ export class ApiError extends Error {
     this.code = code
   }
 }
+
+/** The bytes violate the protocol. Decoding throws no other error. */
+export class ProtocolError extends Error {
+  override readonly name = 'ProtocolError'
+}

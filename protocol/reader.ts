@@ -1,4 +1,4 @@
-import { ProtocolError } from './protocol-error.js'
+import { ProtocolError } from './errors.js'
 
 /** The most array elements in one message. Without a limit, a small frame could decode to a very large object. */
 export const ELEMENTS_MAX = 2_000_000

@@ -341,7 +341,7 @@ test('embedded brokers use no timers and clocks that test libraries replace', ()
         .split('\n')
         .flatMap((line, index) => (fakeable.test(line) ? [`${path}:${index + 1}`] : [])),
     )
-  expectNone(problems, 'Take a Clock, src/runtime/node/real-time.ts or src/runtime/microtask.ts.')
+  expectNone(problems, 'Take a Clock, src/runtime/node/real-time.ts or src/runtime/pause.ts.')
 })
 
 test('lines and functions are small enough to see', () => {

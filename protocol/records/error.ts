@@ -46,3 +46,11 @@ export class LargeBatchError extends Error {
     super(`The batch inflates to more than ${inflatedBytesMax} bytes`)
   }
 }
+
+/** Creates the MESSAGE_TOO_LARGE error for data that inflates too much. The Java client then splits the batch. */
+export function tooLarge(codec: string, bytesMax: number): InvalidRecordError {
+  return new InvalidRecordError(
+    'MESSAGE_TOO_LARGE',
+    `The ${codec} data inflates to more than the ${bytesMax} bytes allowed`,
+  )
+}

@@ -1,8 +1,8 @@
 import * as batch from './batch.js'
 import { compressionTypeOf, inflatedBytesMaxDefault } from './compression/compression.js'
+import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, LargeBatchError } from './error.js'
 import { readLegacyRecords } from './legacy.js'
-import { decompressInPieces } from './pieces.js'
 import { RecordScanner } from './scanner.js'
 
 export interface TimestampQuery {

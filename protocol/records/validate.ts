@@ -6,9 +6,9 @@ import {
   compressionTypes,
   inflatedBytesMaxDefault,
 } from './compression/compression.js'
+import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from './error.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, recordsOnLoopMax } from './loop-limits.js'
-import { decompressInPieces } from './pieces.js'
 import { expectEnd, openRecords } from './reader.js'
 import { type RecordCursor, readRecord, recordCursor } from './record.js'
 import { RecordErrors, refuseRecords } from './record-errors.js'

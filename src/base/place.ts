@@ -1,5 +1,5 @@
 import { closestName } from '../config/closest-name.js'
-import { printable } from '../runtime/printable.js'
+import { printable } from '../runtime/text.js'
 
 export type Path = readonly (string | number)[]
 

@@ -1,6 +1,5 @@
 /** The retry loop of all clients. Each client describes its rules as a RetryPolicy. */
-import { pause } from '../runtime/node/pause.js'
-import { now } from '../runtime/node/real-time.js'
+import { now, pause } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import { BackOff, type BackOffPolicy, steadily } from './back-off.js'

@@ -1,7 +1,7 @@
 import { type ClusterImage, type MetadataImage, NO_LEADER, type TopicsImage } from '../metadata/image.js'
 import type { MetadataRecord, MetadataRecordValues } from '../metadata/record.js'
 import { LeaderRecovery } from '../metadata/state/partition-state.js'
-import { named } from '../runtime/named.js'
+import { named } from '../runtime/text.js'
 
 /** A line for the log of the active controller. */
 export interface Notable {

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../base/concurrency.js'
+import { murmur2 } from '../base/hashes.js'
 import { groupBy, sortedBy, unique } from '../base/lists.js'
-import { murmur2 } from '../base/murmur2.js'
 import { Failure, missing, refusal, usage } from './failure.js'
 import type { PartitionWithLeader, Transport } from './transport.js'
 

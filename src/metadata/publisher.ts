@@ -1,4 +1,4 @@
-import { startMicrotask } from '../runtime/microtask.js'
+import { startMicrotask } from '../runtime/pause.js'
 import { isEmptyDelta, type MetadataDelta, type MetadataSubscriber, type PublishedMetadata } from './delta.js'
 import type { MetadataImage } from './image.js'
 import { imageDifference } from './image-difference.js'

@@ -4,7 +4,7 @@
  *   frame version (uvarint, always 1) | record type (uvarint) | version of the record (uvarint) | body
  */
 import { messageCodec } from '#protocol/codec.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import { inRange } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'

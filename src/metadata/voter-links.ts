@@ -4,7 +4,7 @@
  * links and adds the field only if the request has the tag too.
  */
 
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { array, int32, message, string, struct } from '#protocol/schema.js'
 import { privateMessageTag, privateTag, type Tagged } from '../base/private-tag.js'
 

@@ -1,5 +1,5 @@
+import { ProtocolError } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Network, Timer } from '../runtime/ports.js'
 import { frameBuffer } from './spare-frames.js'

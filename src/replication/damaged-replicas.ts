@@ -1,8 +1,8 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { LogEnds } from '../metadata/registration/log-ends-tag.js'
-import { named } from '../runtime/named.js'
 import type { Logger } from '../runtime/ports.js'
+import { named } from '../runtime/text.js'
 
 interface StartingBroker {
   readonly nodeId: number

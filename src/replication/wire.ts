@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import type { Reader } from '#protocol/reader.js'
 
 /* Shared by the readers in this folder that parse requests and responses without the generic codec. */

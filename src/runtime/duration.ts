@@ -1,6 +1,6 @@
 import { calendarAdvice, parseTerms, TIME_UNITS, TIME_UNITS_TEXT } from '../config/amounts.js'
 import type { Millis } from './ports.js'
-import { printable } from './printable.js'
+import { printable } from './text.js'
 
 const SHOWN_LENGTH_MAX = 40
 

@@ -8,3 +8,16 @@ export interface Logger {
   fatal(fields: object, message: string): void
   child(fields: object): Logger
 }
+
+const ignore = (): void => {}
+
+/** Discards all lines. */
+export const silentLogger: Logger = {
+  trace: ignore,
+  debug: ignore,
+  info: ignore,
+  warn: ignore,
+  error: ignore,
+  fatal: ignore,
+  child: () => silentLogger,
+}

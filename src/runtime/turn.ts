@@ -1,4 +1,4 @@
-import { startMicrotask } from './microtask.js'
+import { startMicrotask } from './pause.js'
 
 /**
  * The stages at the end of each callback of the event loop (a read, a timer, a settled promise), in this order:

@@ -1,6 +1,5 @@
 import { requestCodec, responseCodec } from '#protocol/codec.js'
-import { ErrorCode } from '#protocol/errors.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
 import { REFERENCE_BYTES_MIN } from '#protocol/writer.js'
-import { ColdRead } from '#storage/cold-read.js'
+import { ColdRead } from '#storage/directory-io.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { LATE, within } from '../base/waits.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'

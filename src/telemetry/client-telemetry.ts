@@ -1,7 +1,6 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ApiError, ErrorCode, ProtocolError } from '#protocol/errors.js'
 import type { GetTelemetrySubscriptionsResponse } from '#protocol/messages/get-telemetry-subscriptions.js'
 import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import {
   compressionCodeOf,
   compressionTypeOf,

@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 
 const VARINT = 0
 const FIXED_64 = 1

@@ -1,5 +1,4 @@
-import type { Logger } from '../runtime/logger.js'
-import { silentLogger } from '../runtime/silent-logger.js'
+import { type Logger, silentLogger } from '../runtime/logger.js'
 
 const ignore = (): void => {}
 

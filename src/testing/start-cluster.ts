@@ -1,6 +1,6 @@
-import { startErrorOf } from '../base/start-error.js'
+import { startErrorOf } from '../base/errors.js'
 import type { Logger } from '../runtime/logger.js'
-import { whileAlive } from '../runtime/node/while-alive.js'
+import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { Cluster } from './cluster.js'
 import { CONTROL_ARGUMENTS, type ControlOptions, type ServerUrls } from './control-options.js'
 import type { TestControls } from './controls/control-types.js'

@@ -1,5 +1,4 @@
-import type { Disk } from '../disk.js'
-import { isDiskError } from '../disk-error.js'
+import { type Disk, isDiskError } from '../disk.js'
 import { folderName } from '../file-names.js'
 import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
 

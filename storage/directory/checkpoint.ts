@@ -1,5 +1,4 @@
-import type { Disk } from '../disk.js'
-import { isMissing } from '../disk-error.js'
+import { type Disk, isMissing } from '../disk.js'
 
 /*
  * The small text files beside the logs. Numbers are decimal, lines end with \n:

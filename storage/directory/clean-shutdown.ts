@@ -1,5 +1,4 @@
-import type { Disk } from '../disk.js'
-import { isDiskError } from '../disk-error.js'
+import { type Disk, isDiskError } from '../disk.js'
 
 /** The marker of a clean shutdown. The next process, Kafka or Ottla, then skips recovery. */
 export const cleanShutdownName = '.kafka_cleanshutdown'

@@ -15,7 +15,6 @@ import { LogError } from '../log/log-error.js'
 import { loadLog, newSegment, runToEnd } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
 import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
-import type { Removals } from '../log/removals.js'
 import { QueuedIo } from '../queue/queued-io.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
@@ -25,6 +24,7 @@ import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanS
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
 import { makeDurableDirectory } from './durable-directory.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
+import type { Removals } from './removals.js'
 
 export interface LogDirectoryOptions {
   readonly disk: Disk

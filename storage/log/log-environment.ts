@@ -1,14 +1,12 @@
-import { ColdRead } from '../cold-read.js'
 import type { CheckpointFile } from '../directory/checkpoint-file.js'
-import type { DirectoryIo } from '../directory-io.js'
-import type { Disk } from '../disk.js'
-import { isDiskError } from '../disk-error.js'
-import { PageCache } from '../page-cache.js'
+import { Removals } from '../directory/removals.js'
+import { ColdRead, type DirectoryIo } from '../directory-io.js'
+import { type Disk, isDiskError } from '../disk.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
+import { PageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
 import { BackgroundSyncs } from './background-syncs.js'
 import { LogError } from './log-error.js'
-import { Removals } from './removals.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo

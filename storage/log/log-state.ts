@@ -1,5 +1,5 @@
-import { ColdRead } from '../cold-read.js'
 import { formatEpochCheckpoint, readEpochCheckpoint } from '../directory/checkpoint.js'
+import { ColdRead } from '../directory-io.js'
 import { deletedSuffix, epochCheckpointName, offsetName, snapshotSuffix } from '../file-names.js'
 import { loadProducerState } from '../producers/producer-loader.js'
 import type { ProducerState } from '../producers/producer-state.js'

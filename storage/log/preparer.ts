@@ -1,4 +1,4 @@
-import { ColdRead } from '../cold-read.js'
+import { ColdRead } from '../directory-io.js'
 import type { Segment } from '../segment/segment.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'

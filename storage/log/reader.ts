@@ -1,5 +1,5 @@
-import { ColdRead } from '../cold-read.js'
-import { isMissing } from '../disk-error.js'
+import { ColdRead } from '../directory-io.js'
+import { isMissing } from '../disk.js'
 import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'

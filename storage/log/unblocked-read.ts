@@ -1,5 +1,5 @@
 /** Reads that never make the event loop wait for the device. They cost no promise while their data is cached. */
-import { ColdRead } from '../cold-read.js'
+import { ColdRead } from '../directory-io.js'
 import type { PartitionLog } from './log.js'
 import type { ReadResult } from './log-types.js'
 import { isOutdated, readLocation } from './reader.js'

@@ -1,5 +1,5 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
-import { ColdRead } from '../cold-read.js'
+import { ColdRead } from '../directory-io.js'
 import { metadataTopic } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
 import { lastOffsetAt } from '../segment/any-batch.js'

@@ -1,5 +1,5 @@
 import { strict as assert } from 'node:assert'
-import { isMissing } from '../disk-error.js'
+import { isMissing } from '../disk.js'
 import { deletedSuffix, logSuffix } from '../file-names.js'
 import type { QueueContext } from './queue-context.js'
 import { StoredFile } from './stored-file.js'

@@ -1,6 +1,5 @@
-import { ColdRead } from '../cold-read.js'
 import { metaPropertiesName } from '../directory/meta-properties.js'
-import type { BufferSource, DirectoryIo, IoKind, IoLoad } from '../directory-io.js'
+import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, runJobOnThreads, type Steps } from '../file-job.js'
 import { Limiter } from './limiter.js'

@@ -1,6 +1,5 @@
-import { ColdRead } from '../cold-read.js'
-import type { File, OpenOptions } from '../disk.js'
-import { isMissing } from '../disk-error.js'
+import { ColdRead } from '../directory-io.js'
+import { type File, isMissing, type OpenOptions } from '../disk.js'
 import { missingError, type QueueContext } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'

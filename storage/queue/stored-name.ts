@@ -1,4 +1,4 @@
-import { isMissing } from '../disk-error.js'
+import { isMissing } from '../disk.js'
 import { missingError } from './queue-context.js'
 
 /**

@@ -11,7 +11,7 @@
  * Kafka dictates the name of the outer folder. It refuses to start if a folder is not named like a partition, and it
  * opens, recovers and may truncate every other one, even with `-stray`. It skips only those of `__cluster_metadata`.
  */
-import { isMissing } from '../disk-error.js'
+import { isMissing } from '../disk.js'
 import { done, type FileCalls, type Steps } from '../file-job.js'
 import { logSuffix, offsetOfName, parseFolderName } from '../file-names.js'
 

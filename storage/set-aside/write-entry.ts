@@ -1,6 +1,5 @@
 import { parentOf } from '../directory/durable-directory.js'
-import type { Disk } from '../disk.js'
-import { isDiskError } from '../disk-error.js'
+import { type Disk, isDiskError } from '../disk.js'
 import { done, type FileCalls, runJobNow, type Steps } from '../file-job.js'
 import {
   formatManifest,

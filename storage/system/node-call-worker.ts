@@ -1,6 +1,5 @@
 import { Worker } from 'node:worker_threads'
 import type { CallWorker } from './call-lanes.js'
-import { afterDelay } from './node-delay.js'
 
 /** A call of `node:fs`, by the name and the parameters of its asynchronous form. */
 export interface NamedCall {
@@ -130,4 +129,15 @@ function startOf(chunks: readonly Uint8Array[]): Uint8Array {
     at += part.length
   }
   return bytes
+}
+
+type WaitAsync = (cell: Int32Array, index: number, value: number, ms: number) => { readonly value: Promise<string> }
+
+/**
+ * Calls `wake` after `ms`, which must be more than 0. It does not keep the process alive, and the fake timers of test
+ * libraries do not stop it.
+ */
+export function afterDelay(ms: number, wake: () => void): void {
+  const { waitAsync } = Atomics as unknown as { readonly waitAsync: WaitAsync }
+  void waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms).value.then(wake)
 }

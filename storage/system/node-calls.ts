@@ -1,7 +1,6 @@
 import fs from 'node:fs'
 import { type Call, CallLanes } from './call-lanes.js'
-import { type NamedCall, NodeCallWorker } from './node-call-worker.js'
-import { afterDelay } from './node-delay.js'
+import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.js'
 import { poolShares } from './node-pool-shares.js'
 
 /** The calls of `node:fs` that run off the event loop, with the arguments and results of their synchronous forms. */

@@ -1,9 +1,6 @@
 import * as fs from 'node:fs'
 import { absolutePath, parentOf } from '../directory/durable-directory.js'
-import type { DirectoryEntry, Disk, DiskThreads, Lock, OpenOptions } from '../disk.js'
-import { isMissing } from '../disk-error.js'
-import { movedError, PathSteps } from '../path-steps.js'
-import { OpenFiles } from '../segment/open-files.js'
+import { type DirectoryEntry, type Disk, type DiskThreads, isMissing, type Lock, type OpenOptions } from '../disk.js'
 import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
@@ -11,6 +8,8 @@ import { makeFolders, readWholeFile, removeTree, secondsOf, spaceOf } from './no
 import { loadFileLocks, lockFile } from './node-lock.js'
 import { Replacement } from './node-replacement.js'
 import { nodeThreads } from './node-threads.js'
+import { OpenFiles } from './open-files.js'
+import { movedError, PathSteps } from './path-steps.js'
 import { WindowsDisk } from './windows-disk.js'
 
 export interface NodeDiskOptions {

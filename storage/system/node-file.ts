@@ -1,10 +1,10 @@
 import * as fs from 'node:fs'
-import type { PathSteps } from '../path-steps.js'
-import type { EvictableFile, OpenFiles } from '../segment/open-files.js'
 import { CachedPages } from './node-cached-pages.js'
 import { offLoop } from './node-calls.js'
 import { type DescriptorCloser, isWindows, openNow, openOffLoop, writeFully, writeOffLoop } from './node-descriptors.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import type { EvictableFile, OpenFiles } from './open-files.js'
+import type { PathSteps } from './path-steps.js'
 import type { SystemFile } from './windows-disk.js'
 
 const noDescriptor = -1

@@ -1,7 +1,6 @@
 import * as fs from 'node:fs'
 import { parentOf } from '../directory/durable-directory.js'
-import type { Disk } from '../disk.js'
-import { isMissing } from '../disk-error.js'
+import { type Disk, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 
 /** Reads a whole file. Adds the path to errors that lack it. */

@@ -1,8 +1,8 @@
 import * as fs from 'node:fs'
-import { isMissing } from '../disk-error.js'
-import { movedError, type PathStep } from '../path-steps.js'
+import { isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { writeOffLoop } from './node-descriptors.js'
+import { movedError, type PathStep } from './path-steps.js'
 
 /** Replaces a small file off the event loop, through a temporary file. */
 export class Replacement implements PathStep {

@@ -1,6 +1,5 @@
 import { constants } from 'node:fs'
-import type { DiskThreads } from '../disk.js'
-import { isMissing } from '../disk-error.js'
+import { type DiskThreads, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'

@@ -1,10 +1,9 @@
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
-import { InvalidRecordError } from '../error.js'
-import { decompressInPieces } from '../pieces.js'
-import { isScratch, scratchBytesMax, takeScratch } from '../scratch.js'
-import { tooLarge } from './inflate-limit.js'
+import { InvalidRecordError, tooLarge } from '../error.js'
 import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
 import { lz4Deflate, lz4DeflatedBytesMax, lz4Inflate, lz4LevelFast } from './lz4.js'
+import { decompressInPieces } from './pieces.js'
+import { isScratch, scratchBytesMax, takeScratch } from './scratch.js'
 import { snappyDeflate, snappyDeflatedBytesMax, snappyInflate, snappyInflatedBytes } from './snappy.js'
 import {
   isZstdAtHand,

@@ -1,4 +1,4 @@
-import { viewOf } from '../copy.js'
+import { viewOf } from './copy.js'
 
 /*
  * The high-compression levels of LZ4 for one block of at most 64 KiB. The format is that of the fast level; only the

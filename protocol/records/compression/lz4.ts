@@ -1,9 +1,8 @@
 import { xxhash32 } from '../checksum/xxhash32.js'
-import { copyLiteral, copyMatch, viewOf } from '../copy.js'
-import { InvalidRecordError } from '../error.js'
-import { inflateBlockInWasm, takeScratch } from '../scratch.js'
-import { tooLarge } from './inflate-limit.js'
+import { InvalidRecordError, tooLarge } from '../error.js'
+import { copyLiteral, copyMatch, viewOf } from './copy.js'
 import { chooseMatches } from './lz4-high.js'
+import { inflateBlockInWasm, takeScratch } from './scratch.js'
 
 /*
  * Compresses and decompresses LZ4 frames. This limits the size inside each block, can read the faulty frames of old

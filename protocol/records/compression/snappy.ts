@@ -1,6 +1,6 @@
-import { copyLiteral, copyMatch, viewOf } from '../copy.js'
 import { InvalidRecordError } from '../error.js'
-import { inflateBlockInWasm } from '../scratch.js'
+import { copyLiteral, copyMatch, viewOf } from './copy.js'
+import { inflateBlockInWasm } from './scratch.js'
 
 /*
  * Compresses and decompresses snappy. Valid blocks are decompressed in WebAssembly (blocks-wasm.ts), if there is any.

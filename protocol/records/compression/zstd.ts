@@ -1,10 +1,9 @@
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { InvalidRecordError } from '../error.js'
-import { isScratch, takeScratch } from '../scratch.js'
+import { InvalidRecordError, tooLarge } from '../error.js'
 import { webAssembly } from '../wasm.js'
-import { tooLarge } from './inflate-limit.js'
 import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
+import { isScratch, takeScratch } from './scratch.js'
 
 /*
  * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the

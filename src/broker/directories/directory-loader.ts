@@ -2,8 +2,8 @@ import type { LoadReport, LogDirectory } from '#storage/directory/log-directory.
 import { LogError } from '#storage/log/log-error.js'
 import { inSlices } from '../../base/slices.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
-import { named } from '../../runtime/named.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import { named } from '../../runtime/text.js'
 import type { DynamicConfig } from '../dynamic-config.js'
 
 /** Loading yields to the event loop after this time, ms. */

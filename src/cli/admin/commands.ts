@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander'
 import { Status, suggestion } from '../../kafka-client/failure.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
 import { Profiles } from '../profile-store.js'
 import type { Environment } from '../target.js'

@@ -1,7 +1,7 @@
 import { dateOf } from '../../runtime/node/real-time.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 
-export { counted } from '../../runtime/counted.js'
+export { counted } from '../../runtime/text.js'
 
 export type Cell = string | number | null | readonly (string | number)[]
 /** The cell of a row for each heading. */

@@ -2,7 +2,7 @@ import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { Failure, Status } from '../../kafka-client/failure.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 
 /** What commands use of `process`. */
 export interface Stdio {

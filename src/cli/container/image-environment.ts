@@ -7,7 +7,7 @@ import { closestName } from '../../config/closest-name.js'
 import { parseProperties } from '../../config/properties.js'
 import { type ConfigSource, fileSource, optionOfVariable } from '../../config/sources.js'
 import { JAVA_VARIABLES, systemPropertiesOf } from '../../config/system-properties.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import type { LogLevelName } from '../node/logger.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>

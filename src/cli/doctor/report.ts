@@ -1,5 +1,4 @@
-import { counted } from '../../runtime/counted.js'
-import { printable } from '../../runtime/printable.js'
+import { counted, printable } from '../../runtime/text.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
 
 /** Up to 100 characters that end with a word, or one longer word. */

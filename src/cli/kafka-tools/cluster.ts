@@ -8,7 +8,7 @@ import { describeQuorum } from '../../kafka-client/admin/quorum.js'
 import type { Client, ClusterMetadata } from '../../kafka-client/client.js'
 import { checked, Failure, usage } from '../../kafka-client/failure.js'
 import { now } from '../../runtime/node/real-time.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { positiveNumber, type ToolArguments } from './arguments.js'
 import type { Tool } from './tool.js'
 

@@ -4,7 +4,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
 import { listOffsets } from '../../kafka-client/offsets.js'
 import { nameOf } from '../../kafka-client/partitions.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import type { Tool } from './tool.js'
 import { selectionOf } from './topics.js'
 

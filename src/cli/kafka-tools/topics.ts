@@ -5,7 +5,7 @@ import { createTopic, untilLed } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
 import { findTopics, type Partition, type Topic } from '../../kafka-client/partitions.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { positiveNumber, type ToolArguments } from './arguments.js'
 import type { Tool, ToolTask } from './tool.js'
 

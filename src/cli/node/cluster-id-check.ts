@@ -5,7 +5,7 @@ import { Vote } from '#protocol/messages/vote.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import type { Clock, Network } from '../../runtime/ports.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 
 /** The time for connecting and for each request, ms. */
 const TIMEOUT_MS = 3000

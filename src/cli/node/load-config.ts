@@ -8,7 +8,7 @@ import { brokerConfigFrom, type StartInput } from '../../config/start.js'
 import { decodeText } from '../../config/text-file.js'
 import { storeOptionsOf } from '../../config/tiering-settings.js'
 import { isLocal } from '../../kafka-client/address.js'
-import { nodeProviderSources } from '../../runtime/node/provider-sources.js'
+import { nodeProviderSources } from '../../runtime/node/system-properties.js'
 
 /** The default data directory of `ottla start`, relative to the working directory. */
 const DATA_DIRECTORY_DEFAULT = 'ottla-data'

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/lists.js'
-import { nodesText } from '../../base/nodes-text.js'
+import { nodesText } from '../../runtime/text.js'
 import type { LogLine, Redirect } from './effects.js'
 import type { Wait } from './node-watch.js'
 import { keyOf, type OwnMove, type Reason } from './state.js'

@@ -2,7 +2,7 @@
 import type { BrokerRegistration } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.js'
-import { named } from '../../runtime/named.js'
+import { named } from '../../runtime/text.js'
 import { isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { leaderAndIsrChanges } from '../nodes/broker-changes.js'

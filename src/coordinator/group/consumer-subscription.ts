@@ -1,6 +1,6 @@
 import { messageCodec } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import { readerOf } from '../record-codec.js'
 

@@ -1,6 +1,6 @@
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../../base/java-order.js'
-import { named } from '../../runtime/named.js'
+import { named } from '../../runtime/text.js'
 import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { keptBytes } from '../kept-bytes.js'
 import type { ShardLog } from '../shard-log.js'

@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { javaHash, timelineMapOrder } from '../../base/java-order.js'
 import type { Ticket } from '../../runtime/machine.js'
-import { named } from '../../runtime/named.js'
+import { named } from '../../runtime/text.js'
 import { batchBytes, recordBytes } from '../shard-machine.js'
 import type {
   CommitCommand,

@@ -1,5 +1,5 @@
 import { messageCodec } from '#protocol/codec.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import type { Reader } from '#protocol/reader.js'
 import type { Decoded, Fields, Message } from '#protocol/schema.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'

@@ -3,6 +3,7 @@
  * is the version (int16) and a message.
  */
 import { messageCodec } from '#protocol/codec.js'
+import { ProtocolError } from '#protocol/errors.js'
 import {
   GroupMetadataKey,
   GroupMetadataValue,
@@ -11,7 +12,6 @@ import {
   OffsetCommitKey,
   OffsetCommitValue,
 } from '#protocol/internal/group-records.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import type { Reader } from '#protocol/reader.js'
 import { type Decoded, type Encodable, type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
 import { keptBytes } from '../kept-bytes.js'

@@ -1,12 +1,12 @@
 /** The records of `__share_group_state`, in Kafka's format. */
 import { messageCodec } from '#protocol/codec.js'
+import { ProtocolError } from '#protocol/errors.js'
 import {
   ShareSnapshotKey,
   ShareSnapshotValue,
   ShareUpdateKey,
   ShareUpdateValue,
 } from '#protocol/internal/share-records.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
 import type { ShareKey, StateBatch } from './share-state.js'

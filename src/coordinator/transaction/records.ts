@@ -1,7 +1,7 @@
 /** The records of `__transaction_state`, in Kafka's format. */
 import { messageCodec } from '#protocol/codec.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { TransactionLogKey, TransactionLogValue } from '#protocol/internal/transaction-records.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
 import { type PartitionSet, partitionSet } from './partition-set.js'

@@ -1,9 +1,8 @@
 /** What speaks against stopping some nodes, given the state of their cluster. */
 
 import { ascending, groupBy, unique } from '../../base/lists.js'
-import { nodesText } from '../../base/nodes-text.js'
 import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
-import { counted } from '../../runtime/counted.js'
+import { counted, nodesText } from '../../runtime/text.js'
 import { nameOf, type Partition } from '../partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
 

@@ -1,15 +1,20 @@
 import { constants } from 'node:fs'
 import { constants as system } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { isDiskError } from '#storage/disk-error.js'
+import { isDiskError } from '#storage/disk.js'
 import { addLanes } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import type { FolderLocation } from '../../config/store-url.js'
 import type { Millis } from '../../runtime/ports.js'
 import { expectKey, isKey } from '../keys.js'
-import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
-import { StoreFailure } from '../object-store.js'
+import {
+  type ObjectContent,
+  type ObjectStore,
+  type StoredObject,
+  StoreFailure,
+  type UnfinishedUpload,
+} from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
 import { codeOf, TimedFileCalls, unlessAbsent } from './file-calls.js'
 import { FolderListing } from './folder-listing.js'

@@ -1,5 +1,5 @@
 import { mapConcurrently } from '../../base/concurrency.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { type BucketClient, parseDocument } from './bucket-client.js'
 import type { HttpAnswer } from './http-client.js'
 import { kindOfCode, S3Error } from './s3-error.js'

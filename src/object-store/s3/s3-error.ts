@@ -1,4 +1,4 @@
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import type { StoreFailureKind } from '../object-store.js'
 import type { HttpAnswer } from './http-client.js'
 import { parseXml, textAt } from './xml.js'

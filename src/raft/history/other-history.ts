@@ -1,5 +1,5 @@
 /** What a node tells its operator when it meets another history. */
-import { nodesText } from '../../base/nodes-text.js'
+import { nodesText } from '../../runtime/text.js'
 import { type Conflict, type History, missedRecoveries, type NodeHistory } from './history.js'
 
 /** The node cannot go on without dropping committed metadata. The message names the cause and the ways out. */

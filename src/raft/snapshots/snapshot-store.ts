@@ -1,5 +1,4 @@
-import { ColdRead } from '#storage/cold-read.js'
-import type { DirectoryIo } from '#storage/directory-io.js'
+import { ColdRead, type DirectoryIo } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import {

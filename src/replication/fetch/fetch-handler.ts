@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { ColdRead } from '#storage/cold-read.js'
+import { ColdRead } from '#storage/directory-io.js'
 import { LogError } from '#storage/log/log-error.js'
 import { readLocation } from '#storage/log/reader.js'
 import { CLUSTER_NAME } from '../../metadata/acl/acl-codes.js'

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { ColdRead } from '#storage/cold-read.js'
-import type { DirectoryIo } from '#storage/directory-io.js'
+import { ColdRead, type DirectoryIo } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Partition } from '../partition/partition.js'
 import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'

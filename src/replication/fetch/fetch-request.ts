@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { Reader, textAt } from '#protocol/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { TopicIndex } from '../topic-index.js'

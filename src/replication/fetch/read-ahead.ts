@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import { ColdRead } from '#storage/cold-read.js'
+import { ColdRead } from '#storage/directory-io.js'
 import { HeldSlice } from '#storage/log/held-slice.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'

@@ -1,6 +1,5 @@
 import { AssertionError } from 'node:assert'
-import { ErrorCode, errorName } from '#protocol/errors.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'

@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'

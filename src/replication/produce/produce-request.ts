@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 
 /** Maximum number of partitions in a request. */
 const PARTITIONS_MAX = 500_000

@@ -1,5 +1,5 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { isDiskError } from '#storage/disk-error.js'
+import { isDiskError } from '#storage/disk.js'
 import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'

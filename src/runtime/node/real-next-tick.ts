@@ -1,3 +1,5 @@
+import { keepProcessAlive } from './real-time.js'
+
 type NextTick = typeof process.nextTick
 
 /** How many callers currently need the real `process.nextTick`. */
@@ -28,4 +30,14 @@ export function useRealNextTick(): () => void {
 function realNextTick(nextTick: NextTick): NextTick | null {
   const { clock } = nextTick as NextTick & { readonly clock?: { readonly _nextTick?: NextTick } }
   return clock?._nextTick ?? null
+}
+
+/** Runs `work` with the real `process.nextTick`, and keeps the process alive until the work is done. */
+export async function whileAlive<T>(work: () => Promise<T>): Promise<T> {
+  const releases = [keepProcessAlive(), useRealNextTick()]
+  try {
+    return await work()
+  } finally {
+    for (const release of releases) release()
+  }
 }

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { EOL, homedir, userInfo } from 'node:os'
 import { delimiter, join, sep } from 'node:path'
+import type { ProviderSources } from '../../config/providers.js'
 import { type SystemProperties, systemPropertiesOf } from '../../config/system-properties.js'
 
 /** The properties that Java and Kafka's scripts set by themselves. They are looked up only when a file names them. */
@@ -37,4 +39,9 @@ function account(): { readonly homedir: string; readonly username: string } | nu
   } catch {
     return null
   }
+}
+
+/** The files and variables of this process, for `config.providers`. */
+export function nodeProviderSources(): ProviderSources {
+  return { environment: process.env, readFile: path => readFileSync(path) }
 }

@@ -1,4 +1,4 @@
-import { CertificateRefusal } from '../x509/refusal.js'
+import { CertificateRefusal } from '../x509/certificate.js'
 
 /** Reasons for operators, by the codes of Node.js and OpenSSL. The first match counts. */
 const REASONS: readonly (readonly [RegExp, string])[] = [

@@ -1,12 +1,18 @@
 import { createHash } from 'node:crypto'
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import type { TlsSettings } from '../ports.js'
-import { printable } from '../printable.js'
-import { type Certificate, isSelfIssued, nameOf, parsedOf, readCertificate } from '../x509/certificate.js'
+import { printable } from '../text.js'
+import {
+  type Certificate,
+  CertificateRefusal,
+  isSelfIssued,
+  nameOf,
+  parsedOf,
+  readCertificate,
+} from '../x509/certificate.js'
 import { coversHost } from '../x509/host-name.js'
 import { checkCertificate } from '../x509/path-rules.js'
 import { checkPurposes, type Role } from '../x509/purposes.js'
-import { CertificateRefusal } from '../x509/refusal.js'
 import { CHAIN_LENGTH_MAX, NO_ISSUER, TrustStore } from '../x509/trust-store.js'
 import { wallTime } from './real-time.js'
 import { reasonOfCode } from './tls-errors.js'

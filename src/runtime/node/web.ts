@@ -2,8 +2,7 @@ import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import type { TlsSettings, Web, WebRequest, WebResponse } from '../ports.js'
 import { connectionLookup } from './name-lookups.js'
-import { pause } from './pause.js'
-import { startTimer } from './real-time.js'
+import { pause, startTimer } from './real-time.js'
 
 const HTTPS_PORT = 443
 

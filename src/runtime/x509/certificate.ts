@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import type { Millis } from '../ports.js'
-import { printable } from '../printable.js'
+import { printable } from '../text.js'
 import { childOf, childrenOf, type Element, integerOf, isTrue, octetsOf, oidOf, readElement, TAG } from './der.js'
 import { canonicalName, distinguishedName } from './distinguished-name.js'
 import { timeOf } from './validity.js'
@@ -139,4 +139,14 @@ export function chainOf(certificate: X509Certificate, others: readonly X509Certi
   const rest = others.filter(other => !other.raw.equals(certificate.raw))
   const issuer = rest.find(other => isIssuedBy(certificate, other))
   return issuer === undefined ? [certificate] : [certificate, ...chainOf(issuer, rest)]
+}
+
+/** Why a certificate is not accepted. `code` is the one that Node.js has for this kind of problem. */
+export class CertificateRefusal extends Error {
+  readonly code: string
+
+  constructor(code: string, message: string) {
+    super(message)
+    this.code = code
+  }
 }

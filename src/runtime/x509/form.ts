@@ -2,9 +2,8 @@
  * Refuses certificates that Java's parser refuses. OpenSSL parses extensions only when it needs them, and the readers
  * in this folder skip what they do not need, so neither would notice.
  */
-import { type Certificate, EXTENSION, nameOf } from './certificate.js'
+import { type Certificate, CertificateRefusal, EXTENSION, nameOf } from './certificate.js'
 import { childrenOf, type Element, readElement, TAG } from './der.js'
-import { CertificateRefusal } from './refusal.js'
 
 /** Checks the ASN.1 structure of an element. For a mismatch, it returns false or throws. */
 type Form = (element: Element) => boolean

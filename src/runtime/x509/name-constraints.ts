@@ -2,12 +2,11 @@
  * Name constraints by Java's rules. OpenSSL must approve them too, but that alone is not enough: it skips most common
  * names, and its verdict may be about another path.
  */
-import { type Certificate, EXTENSION, entriesOf, isSelfIssued, nameOf } from './certificate.js'
+import { type Certificate, CertificateRefusal, EXTENSION, entriesOf, isSelfIssued, nameOf } from './certificate.js'
 import { childOf, childrenOf, type Element, oidOf, readElement, TAG } from './der.js'
 import { canonicalParts } from './distinguished-name.js'
 import { isMalformed, NAME } from './form.js'
 import { addressBytes, commonNameOf } from './host-name.js'
-import { CertificateRefusal } from './refusal.js'
 
 type Name = Pick<Element, 'tag' | 'content'>
 

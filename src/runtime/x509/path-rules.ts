@@ -2,6 +2,7 @@ import type { Millis } from '../ports.js'
 import {
   allowsBit,
   type Certificate,
+  CertificateRefusal,
   EXTENSION,
   entriesOf,
   isSelfIssued,
@@ -14,7 +15,6 @@ import { checkForm } from './form.js'
 import { checkConstraintsAgree, checkNameConstraints } from './name-constraints.js'
 import { satisfiesPolicies } from './policies.js'
 import { KEY_USAGE } from './purposes.js'
-import { CertificateRefusal } from './refusal.js'
 import { checkKeyStrength, checkSignatureStrength } from './strength.js'
 
 /** The extensions that may be critical: Java's path validation understands these and no others. */

@@ -1,6 +1,5 @@
-import { allowsBit, type Certificate, EXTENSION, entriesOf, nameOf } from './certificate.js'
+import { allowsBit, type Certificate, CertificateRefusal, EXTENSION, entriesOf, nameOf } from './certificate.js'
 import { oidOf } from './der.js'
-import { CertificateRefusal } from './refusal.js'
 
 /*
  * Java checks the purposes of the peer's own certificate only. OpenSSL also applies them to the authorities above it,

@@ -1,7 +1,6 @@
 import type { KeyObject } from 'node:crypto'
-import { type Certificate, nameOf } from './certificate.js'
+import { type Certificate, CertificateRefusal, nameOf } from './certificate.js'
 import { childOf, childrenOf, oidOf, TAG } from './der.js'
-import { CertificateRefusal } from './refusal.js'
 
 /*
  * Signatures and keys are weak, strong, or in between. For those in between, such as RSA with 1024 bits or SHA-224, the

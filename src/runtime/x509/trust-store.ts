@@ -1,6 +1,7 @@
 import type { Millis } from '../ports.js'
 import {
   type Certificate,
+  CertificateRefusal,
   EXTENSION,
   entriesOf,
   extensionOf,
@@ -12,7 +13,6 @@ import {
 import { TAG } from './der.js'
 import { canonicalName } from './distinguished-name.js'
 import { checkPath } from './path-rules.js'
-import { CertificateRefusal } from './refusal.js'
 
 /** The longest accepted chain, as in Java. It also bounds how many signatures a peer can make us verify. */
 export const CHAIN_LENGTH_MAX = 10

@@ -7,7 +7,7 @@
  *   "a\nb"      a JSON string: for text that is empty, has control characters, or begins with one of the two marks
  */
 
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { FormatError } from '../formats/format.js'
 import { isJson } from './json-parts.js'
 

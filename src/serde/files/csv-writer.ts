@@ -1,6 +1,6 @@
 /** Records as rows of CSV. The default columns hold all that an import needs to write the same records. */
 import { dateOf } from '../../runtime/node/real-time.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { type FieldPath, fieldText, parseFieldPath } from '../fields.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'

@@ -1,4 +1,4 @@
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { isNumberFormat } from '../numbers.js'
 import { bufferOf, plainBytes } from '../plain.js'
 import { inputOf, type RecordCodec } from '../record-codec.js'

@@ -1,7 +1,7 @@
 /** A record as one line of JSON, with the fields of seed files. json-record.ts reads it. */
 import { isUtf8 } from 'node:buffer'
 import { groupBy } from '../../base/lists.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { bufferOf } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlacedRecord, RecordBytes } from '../types.js'

@@ -1,5 +1,5 @@
 import { type Credentials, HttpError } from '../../base/http.js'
-import { pause } from '../../runtime/node/pause.js'
+import { pause } from '../../runtime/node/real-time.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import { isSameToken } from '../http/access.js'
 import { credentialsOf } from '../http/credentials.js'

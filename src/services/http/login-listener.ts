@@ -2,7 +2,7 @@ import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { type Endpoint, usesSasl, usesTls } from '../../config/listeners.js'
 import type { TlsSettings } from '../../runtime/ports.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { listenerSslValues } from '../../security/tls/ssl-values.js'
 import type { ServerTls } from './secure-server.js'
 

@@ -1,6 +1,6 @@
 /** What the HTTP server and its routes know of each other. */
 import type { Method } from '../../base/http.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 
 export interface Route {
   /** GET routes also answer HEAD. */

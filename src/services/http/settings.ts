@@ -1,7 +1,7 @@
 /** Reads the options of HTTP and metrics. All functions throw errors with a message for the user. */
 import { createHash } from 'node:crypto'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import { type HttpAddress, isLoopback, parseAddress } from './address.js'
 
 /** The usual port of the JMX exporter. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 
 const LENGTH_MAX = 255
 const HASH_LENGTH = 12

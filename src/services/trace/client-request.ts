@@ -1,7 +1,7 @@
 import { messageCodec, requestCodec } from '#protocol/codec.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { decodeResponse, requestHeaderVersion } from '#protocol/frame.js'
 import { RequestHeader } from '#protocol/header.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
 import { Reader } from '#protocol/reader.js'
 import { type Api, inRange } from '#protocol/schema.js'
 import { CLIENT_APIS, isFromNode, OPENING_APIS } from './client-apis.js'

@@ -1,4 +1,4 @@
-import { printable } from '../../runtime/printable.js'
+import { printable } from '../../runtime/text.js'
 import type { TracedMessage, TracedRebalance, TracedRequest } from './trace-types.js'
 
 /** A line shows at most this many names of one kind, and this many characters of each name. */

@@ -1,4 +1,4 @@
-import { startErrorOf } from '../../base/start-error.js'
+import { startErrorOf } from '../../base/errors.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'

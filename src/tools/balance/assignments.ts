@@ -4,9 +4,14 @@ import { unique } from '../../base/lists.js'
 import { listed, type Path, shown, suggestion } from '../../base/place.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { Move, MoveBlocker, Plan } from '../../planner/goal.js'
-import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
-import { endsBelowMinIsr } from '../../planner/layout.js'
-import { counted } from '../../runtime/counted.js'
+import {
+  type DirectoryLayout,
+  endsBelowMinIsr,
+  type Layout,
+  type NodeLayout,
+  type PartitionLayout,
+} from '../../planner/layout.js'
+import { counted } from '../../runtime/text.js'
 import { UNKNOWN_MIN_ISR } from './read-layout.js'
 
 export interface WantedReplicas extends TopicPartition {

@@ -3,7 +3,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
 import { groupBy, unique } from '../../base/lists.js'
-import { nodesText } from '../../base/nodes-text.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
@@ -21,6 +20,7 @@ import {
   throttledPartitions,
 } from '../../planner/throttles.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
+import { nodesText } from '../../runtime/text.js'
 import { readOptions, settleOptions } from './options.js'
 import { startSurvey } from './read-layout.js'
 

@@ -1,13 +1,13 @@
 /** Tells why a cluster is not even although its plan is done. An empty plan alone does not mean that all is well. */
 
 import { unique } from '../../base/lists.js'
-import { nodesText } from '../../base/nodes-text.js'
 import type { Steps } from '../../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT, type Plan } from '../../planner/goal.js'
 import type { DirectoryLayout, Layout, NodeLayout } from '../../planner/layout.js'
 import { applying } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { copiesOf } from '../../planner/schedule.js'
+import { nodesText } from '../../runtime/text.js'
 
 const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'

@@ -4,8 +4,8 @@ import { type RecordedBackup, recordedBackups } from '../../kafka-client/admin/r
 import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { counted } from '../../runtime/counted.js'
 import type { Millis } from '../../runtime/ports.js'
+import { counted } from '../../runtime/text.js'
 import { CheckSkipped, type Examined, type Finding, firstFew, listed } from './finding.js'
 
 /** A cluster without a backup gets a note, but no finding: many need none, or are saved in another way. */

@@ -1,7 +1,7 @@
 /** Options that brokers accept at start, but that conflict with each other or with the size of the cluster. */
 import type { ConfigMap } from '../../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
-import { counted } from '../../runtime/counted.js'
+import { counted } from '../../runtime/text.js'
 import { type Finding, firstFew, listed } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 

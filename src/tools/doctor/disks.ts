@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { HEALTH_TAG, type ReportedHealth, SET_ASIDE_TAG } from '../../replication/private-tags.js'
-import { counted } from '../../runtime/counted.js'
+import { counted } from '../../runtime/text.js'
 import { CheckSkipped, type Finding } from './finding.js'
 
 const MIB = 1048576

@@ -5,7 +5,7 @@ import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-tr
 import type { Client } from '../../kafka-client/client.js'
 import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import { counted } from '../../runtime/counted.js'
+import { counted } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
 import { type BrokerConnection, METADATA_VERSION_MIN } from './connect.js'
 import { type Finding, firstFew, listed } from './finding.js'

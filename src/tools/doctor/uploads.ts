@@ -3,8 +3,8 @@ import { groupBy, sum, unique } from '../../base/lists.js'
 import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
 import { savesSpace, type TopicTiering } from '../../kafka-client/admin/tier-options.js'
 import { nameOf, type Partition } from '../../kafka-client/partitions.js'
-import { counted } from '../../runtime/counted.js'
 import type { Millis } from '../../runtime/ports.js'
+import { counted } from '../../runtime/text.js'
 import { type Finding, firstFew, listed } from './finding.js'
 
 export interface TieredPartition extends Partition {

@@ -4,8 +4,8 @@ import { createBroker } from '#src/broker/create-broker.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { format } from '#src/metadata/format/bootstrap.js'
 import { formatOptionsOf } from '#src/metadata/format/node-format.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import type { Logger } from '#src/runtime/ports.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 
 export interface Pauses {

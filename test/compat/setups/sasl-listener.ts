@@ -1,11 +1,11 @@
 /** Gives the settings of the SASL listener A, and logins at it, to Kafka's classes and to Ottla's. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeRandom } from '#src/runtime/node/random.js'
 import { processProperties } from '#src/runtime/node/system-properties.js'
 import { createNodeWeb } from '#src/runtime/node/web.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
 import type { ListenerMechanisms } from '#src/security/sasl/mechanism.js'
 import { NodeSasl } from '#src/security/sasl/node-sasl.js'
 import type { SaslPorts } from '#src/security/sasl/ports.js'

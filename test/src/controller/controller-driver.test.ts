@@ -9,7 +9,7 @@ import { brokerLooksDead } from '#src/controller/nodes/early-fencing.js'
 import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import { SeededRandom } from '../../support/random.js'
 import { identity, MemoryMetadataLog, nodeConfig, registration, settled, TestClock } from './support.js'
 

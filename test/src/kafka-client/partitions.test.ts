@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { murmur2 } from '#src/base/murmur2.js'
+import { murmur2 } from '#src/base/hashes.js'
 import { partitionOfKey } from '#src/kafka-client/partitions.js'
 
 test('keys have the hashes that Apache Kafka gives them', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { reportClients } from '#src/services/metrics/client-metrics.js'
 import { PrometheusText } from '#src/services/metrics/prometheus-text.js'
 import { PushedMetrics, SERIES_PER_CLIENT_MAX } from '#src/telemetry/pushed-metrics.js'

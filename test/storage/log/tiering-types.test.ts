@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { planRetention } from '#storage/log/retention.js'
-import { repairSnapshots } from '#storage/segment/segment-copy.js'
+import { repairSnapshots } from '#storage/log/segment-copy.js'
 import { configOf, put, type Rig, restarted, rig, startMs, values } from '../support.js'
 import { tiered } from '../tiered-support.js'
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ColdRead } from '#storage/cold-read.js'
-import type { DirectoryIo } from '#storage/directory-io.js'
+import { ColdRead, type DirectoryIo } from '#storage/directory-io.js'
 import type { Disk, File } from '#storage/disk.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { HeldThreads, queueOn } from './support.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { indexSuffix } from '#storage/file-names.js'
-import { PageCache } from '#storage/page-cache.js'
+import { PageCache } from '#storage/segment/index-page-cache.js'
 import { OffsetIndex } from '#storage/segment/offset-index.js'
 import { TimeIndex } from '#storage/segment/time-index.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'

@@ -5,7 +5,6 @@
  */
 
 import { ascending, sortedBy, unique } from '../../../base/lists.js'
-import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import type { Address } from '../../../kafka-client/address.js'
 import { clearOptions, clearThroughOther } from '../../../kafka-client/admin/clear-options.js'
@@ -21,6 +20,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { NodeOrDirectory } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
+import { nodesText } from '../../../runtime/text.js'
 import { type CarryOptions, carryOut } from '../../../tools/balance/carry-out.js'
 import { drain, drainPlan, expectAllVisible } from '../../../tools/balance/drain.js'
 import { readLayout } from '../../../tools/balance/read-layout.js'

@@ -1,9 +1,9 @@
 import { ascending, unique } from '../../../base/lists.js'
-import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import type { Risk } from '../../../kafka-client/admin/stop-risks.js'
 import { risksOfStopping } from '../../../kafka-client/admin/stop-survey.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
+import { nodesText } from '../../../runtime/text.js'
 import type { Session } from '../session.js'
 
 const POLL_MS = 500

@@ -1,7 +1,6 @@
 /** `ottla cluster add-voter` and `remove-voter`. */
 
 import { ascending } from '../../../base/lists.js'
-import { nodesText } from '../../../base/nodes-text.js'
 import { poll } from '../../../base/retry.js'
 import { endpointText, readControllerRole, registeredControllers } from '../../../kafka-client/admin/controllers.js'
 import { currentQuorum, votersOf, type WatchedMember, type WatchedQuorum } from '../../../kafka-client/admin/quorum.js'
@@ -15,6 +14,7 @@ import {
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RaftEndpoint } from '../../../metadata/voters.js'
+import { nodesText } from '../../../runtime/text.js'
 import type { Session } from '../session.js'
 
 const POLL_MS = 200

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { usage } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
-import { printable } from '../../../runtime/printable.js'
+import { printable } from '../../../runtime/text.js'
 import { type FieldPath, fieldText, parseFieldPath } from '../../../serde/fields.js'
 import { CsvWriter } from '../../../serde/files/csv-writer.js'
 import { recordToJson } from '../../../serde/files/json-writer.js'

@@ -6,8 +6,8 @@
  *                     +--+-----------------------<--- any trigger ------------+------------------------------------+
  */
 import { ErrorCode } from '#protocol/errors.js'
-import { named } from '../../../runtime/named.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { named } from '../../../runtime/text.js'
 import { append, type GroupTurn, log, reportRebalance } from '../group-turn.js'
 import { groupRecord } from '../records.js'
 import { type ClassicGroup, NO_BYTES } from './group.js'

@@ -1,7 +1,7 @@
 /** SyncGroup, Heartbeat and LeaveGroup for classic groups. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../../runtime/machine.js'
-import { named } from '../../../runtime/named.js'
+import { named } from '../../../runtime/text.js'
 import { batchBytes } from '../../shard-machine.js'
 import type { HeartbeatCommand, LeaveCommand, LeaveResponse, SyncCommand, SyncResponse } from '../group-commands.js'
 import { classicGroupOf } from '../group-table.js'

@@ -1,7 +1,7 @@
 /** Translates the subscriptions and assignments inside JoinGroup and SyncGroup, which name topics instead of ids. */
 import { messageCodec } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import type { Decoded, Fields, Message } from '#protocol/schema.js'
 import { keptBytes } from '../../kept-bytes.js'
 import { prefixedBytes, readerOf } from '../../record-codec.js'

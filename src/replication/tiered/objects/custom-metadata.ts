@@ -1,4 +1,4 @@
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'

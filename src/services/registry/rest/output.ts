@@ -1,5 +1,5 @@
 /** The bodies of responses. */
-import { printable } from '../../../runtime/printable.js'
+import { printable } from '../../../runtime/text.js'
 import type { Call } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'
 import { errors } from '../operations/errors.js'

@@ -2,8 +2,8 @@ import { batchHeaderBytes } from '#protocol/records/batch.js'
 import { buildBatch, varintBytes } from '#protocol/records/build.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
 import { partitionOfKey } from '../../../kafka-client/partitions.js'
-import { counted } from '../../../runtime/counted.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { counted } from '../../../runtime/text.js'
 import type { InputRecord, TopicRecords } from './record-input.js'
 
 const BATCH_BYTES_MAX = 262144

@@ -8,7 +8,7 @@ import { listed } from '../../../base/place.js'
 import { GROUP_TOPIC } from '../../../controller/internal-topics.js'
 import { compileTopicPattern } from '../../../coordinator/group/consumer/topic-pattern.js'
 import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
-import { counted } from '../../../runtime/counted.js'
+import { counted } from '../../../runtime/text.js'
 import type { Operation } from './operation.js'
 
 const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION]

@@ -12,7 +12,7 @@ import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
 import { createNodeClock } from '../../../runtime/node/clock.js'
 import { keepProcessAlive } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
-import { printable } from '../../../runtime/printable.js'
+import { printable } from '../../../runtime/text.js'
 import type { WaitOptions } from './data-types.js'
 
 /** The pauses are short, because a test waits for each of them. */

@@ -1,5 +1,5 @@
 import { closestName } from '../../../config/closest-name.js'
-import { printable } from '../../../runtime/printable.js'
+import { printable } from '../../../runtime/text.js'
 import { CLIENT_APIS } from '../../../services/trace/client-apis.js'
 import type { RequestFilter } from '../../../services/trace/client-request.js'
 

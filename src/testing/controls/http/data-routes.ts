@@ -1,4 +1,4 @@
-import { printable } from '../../../runtime/printable.js'
+import { printable } from '../../../runtime/text.js'
 import { type HttpResponse, json, type Route } from '../../../services/http/route.js'
 import { RECORDS_FIELDS } from '../data/data-controls.js'
 import type { DataControls, RecordsOptions, RecordToProduce, TopicRecord } from '../data/data-types.js'

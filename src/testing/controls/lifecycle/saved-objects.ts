@@ -1,6 +1,5 @@
 import { parentOf } from '#storage/directory/durable-directory.js'
-import type { Disk } from '#storage/disk.js'
-import { isMissing } from '#storage/disk-error.js'
+import { type Disk, isMissing } from '#storage/disk.js'
 import { folderCallsEnded } from '../../../runtime/node/folder-calls.js'
 import { expectSnapshotSize } from './saved-files.js'
 

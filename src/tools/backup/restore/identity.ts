@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto'
 import { mapConcurrently } from '../../../base/concurrency.js'
-import { uuidOfHash } from '../../../base/hashed-uuid.js'
+import { uuidOfHash } from '../../../base/hashes.js'
 import { unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { tieringSettingsOf } from '../../../config/tiering-settings.js'

@@ -1,22 +1,26 @@
 import { createHash } from 'node:crypto'
-import { uuidOfHash } from '../../../base/hashed-uuid.js'
+import { uuidOfHash } from '../../../base/hashes.js'
 import { sortedBy, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { usage } from '../../../kafka-client/failure.js'
 import { scramRecord } from '../../../metadata/format/add-scram.js'
 import { ResourceType } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
-import { counted } from '../../../runtime/counted.js'
 import type { Random } from '../../../runtime/ports.js'
-import type { BackupManifest, SavedTopic } from '../format/manifest.js'
-import { mayRedeliver } from '../format/manifest.js'
+import { counted } from '../../../runtime/text.js'
+import { type BackupManifest, mayRedeliver, type SavedTopic } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
 import { buildGroupTopics } from './group-topics.js'
 import { controllerAddresses, seededRandom } from './identity.js'
 import { accessRecords, clusterRecords, configRecords, topicRecords, unusedProducerId } from './metadata.js'
 import { placed } from './placement.js'
-import type { RestoredBroker, RestoredPartition, RestorePlan, UnplacedTopic } from './plan-types.js'
-import { Changes } from './plan-types.js'
+import {
+  Changes,
+  type RestoredBroker,
+  type RestoredPartition,
+  type RestorePlan,
+  type UnplacedTopic,
+} from './plan-types.js'
 import type { Source } from './source.js'
 import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from './topic-options.js'
 

@@ -10,8 +10,7 @@
  * `__share_group_state` has the ranges. If it cannot be read, the lag tells how many records are finished, but not
  * which, so it settles only the cases of all and none. Otherwise the stored start offset stays, and skips no record.
  */
-import { ErrorCode } from '#protocol/errors.js'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { sum, unique } from '../../../base/lists.js'
@@ -27,8 +26,7 @@ import { Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/fa
 import { LATEST, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
-import type { SavedGroup, SavedOffset } from '../format/manifest.js'
-import { mayRedeliver } from '../format/manifest.js'
+import { mayRedeliver, type SavedGroup, type SavedOffset } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
 import type { BackupReport } from './report.js'
 

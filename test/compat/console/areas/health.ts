@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { startBroker, startCluster } from '#src/index.js'
-import { pause } from '#src/runtime/node/pause.js'
+import { pause } from '#src/runtime/node/real-time.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { ConsoleSuite } from '../suite.js'
 

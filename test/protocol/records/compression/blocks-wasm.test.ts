@@ -5,7 +5,7 @@ import { compressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import type { BlockFormat } from '#protocol/records/compression/blocks-wasm.js'
 import { compress, decompress } from '#protocol/records/compression/compression.js'
-import { inflateBlockInWasm, takeScratch } from '#protocol/records/scratch.js'
+import { inflateBlockInWasm, takeScratch } from '#protocol/records/compression/scratch.js'
 import { mixedBytes, outcomesOf } from '../../../support/compressed-samples.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 

@@ -10,8 +10,8 @@ import {
   loadCompression,
 } from '#protocol/records/compression/compression.js'
 import { enableKeptDecoders, hasKeptDecoder, inflateKept } from '#protocol/records/compression/kept-decoders.js'
+import { isScratch } from '#protocol/records/compression/scratch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { isScratch } from '#protocol/records/scratch.js'
 import {
   compressedSamples,
   mixedBytes,

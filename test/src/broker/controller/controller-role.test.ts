@@ -5,7 +5,7 @@ import { processHeartbeat } from '#src/controller/nodes/broker-heartbeat.js'
 import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import type { LeaderAndEpoch } from '#src/metadata/metadata-log.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../../support/random.js'
 import {

@@ -5,9 +5,9 @@ import { formatNewNode } from '#src/cli/node/first-format.js'
 import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
 import { openNode, type ProcessNode } from '#src/cli/node/process-node.js'
 import { startCluster } from '#src/index.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import type { Clock, Timer } from '#src/runtime/ports.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 
 const ports = { ...embeddedPorts(true), logger: silentLogger }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ProtocolError } from '#protocol/protocol-error.js'
+import { ProtocolError } from '#protocol/errors.js'
 import { batchBytes } from '#src/coordinator/shard-machine.js'
 import { decodeShareRecord, snapshotRecord, storedBytes, updateRecord } from '#src/coordinator/share/records.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
 import { settingsOf } from '#src/cli/client-settings.js'
 import { startCluster } from '#src/index.js'
-import { silentLogger } from '#src/runtime/silent-logger.js'
+import { silentLogger } from '#src/runtime/logger.js'
 import type {
   BrokerListing,
   MoveListing,

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { constants, gzipSync } from 'node:zlib'
 import { type CompressionType, compress, loadCompression } from '#protocol/records/compression/compression.js'
+import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { decompressInPieces } from '#protocol/records/pieces.js'
-import { heapTest, liveMemory } from '../../support/heap.js'
-import { SeededRandom } from '../../support/random.js'
+import { heapTest, liveMemory } from '../../../support/heap.js'
+import { SeededRandom } from '../../../support/random.js'
 
 await loadCompression('zstd')
 

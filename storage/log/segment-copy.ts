@@ -1,11 +1,11 @@
 /** Reads closed segments with their indexes, epochs and producer state, so that tiered storage can copy them. */
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import { formatEpochCheckpoint } from '../directory/checkpoint.js'
-import { LogError } from '../log/log-error.js'
-import type { LogState } from '../log/log-state.js'
-import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from '../log/tiering-types.js'
 import { snapshotAt } from '../producers/producer-loader.js'
-import type { Segment } from './segment.js'
+import type { Segment } from '../segment/segment.js'
+import { LogError } from './log-error.js'
+import type { LogState } from './log-state.js'
+import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from './tiering-types.js'
 
 /** The largest unit of the page cache. The kernel evicts a unit only if the given range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024

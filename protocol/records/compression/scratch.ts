@@ -1,5 +1,5 @@
-import { type BlockFormat, makeBlockDecoders, slackBytes } from './compression/blocks-wasm.js'
-import type { WasmExports } from './wasm.js'
+import type { WasmExports } from '../wasm.js'
+import { type BlockFormat, makeBlockDecoders, slackBytes } from './blocks-wasm.js'
 
 /*
  * The memory that is reused for compression and decompression. It belongs to the WebAssembly decoders, so that they

@@ -1,10 +1,10 @@
 import { Decompress as ZstdPieces } from 'fzstd'
-import { continueCrc32 } from './checksum/crc32.js'
-import type { CompressionType } from './compression/compression.js'
-import { Inflater } from './compression/inflate.js'
-import { lz4Pieces } from './compression/lz4.js'
-import { snappyPieces } from './compression/snappy.js'
-import { InvalidRecordError } from './error.js'
+import { continueCrc32 } from '../checksum/crc32.js'
+import { InvalidRecordError } from '../error.js'
+import type { CompressionType } from './compression.js'
+import { Inflater } from './inflate.js'
+import { lz4Pieces } from './lz4.js'
+import { snappyPieces } from './snappy.js'
 
 /*
  * Decompresses in pieces, for batches that are too large to be in memory at once. It is slower than `decompress`, but

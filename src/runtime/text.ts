@@ -1,0 +1,31 @@
+/** Helpers that format text for messages and logs. */
+
+/** Control characters, line separators, and the characters that change the direction of text. */
+const UNPRINTABLE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
+const SHORT_FORMS: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
+
+/** Escapes control characters as JSON does, so that a user's text stays on one line and cannot steer a terminal. */
+export function printable(text: string): string {
+  return text.replace(
+    UNPRINTABLE,
+    character => SHORT_FORMS[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
+
+/** Formats node ids as 'node 1' or 'nodes 1, 2 and 3'. */
+export function nodesText(ids: readonly number[]): string {
+  return ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** The maximum number of items of a list in one log line. */
+const NAMED_MAX = 10
+
+/** Shortens a list for a log line. A long list is cut, and ends with 'and N more'. */
+export function named(items: readonly string[]): readonly string[] {
+  if (items.length <= NAMED_MAX) return items
+  return [...items.slice(0, NAMED_MAX), `and ${items.length - NAMED_MAX} more`]
+}
