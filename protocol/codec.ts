@@ -82,8 +82,8 @@ function compileStruct(fields: Fields, version: number, flexible: boolean, path:
   const absent: CompiledField[] = []
   for (const [name, { spec }] of Object.entries(fields)) {
     const value = compileValue(spec, version, flexible, `${path}.${name}`)
-    const makeDefault = defaultOf(spec, version)
-    const compiled = { name, tag: spec.tag, makeDefault, isDefault: isDefaultOf(spec, makeDefault), ...value }
+    const makeDefault = compileDefault(spec, version)
+    const compiled = { name, tag: spec.tag, makeDefault, isDefault: compileIsDefault(spec, makeDefault), ...value }
     if (!inRange(spec.versions, version)) absent.push(compiled)
     else if (flexible && inRange(spec.taggedVersions, version)) tagged.push(compiled)
     else plain.push(compiled)
@@ -324,7 +324,7 @@ function nullableStruct(struct: ValueCodec, nullMarker: 0 | -1): ValueCodec {
 const NO_BYTES = Buffer.alloc(0)
 
 /** Creates the value of a field that is not on the wire. Arrays and structs are new objects each time. */
-function defaultOf(spec: FieldSpec, version: number): () => unknown {
+function compileDefault(spec: FieldSpec, version: number): () => unknown {
   if (spec.defaultValue !== undefined) {
     const value = spec.defaultValue
     return () => value
@@ -345,7 +345,7 @@ function defaultOf(spec: FieldSpec, version: number): () => unknown {
       return () => []
     case 'struct': {
       const entries = Object.entries(spec.fields!).map(
-        ([name, field]) => [name, defaultOf(field.spec, version)] as const,
+        ([name, field]) => [name, compileDefault(field.spec, version)] as const,
       )
       return () => {
         const value: Struct = {}
@@ -358,7 +358,7 @@ function defaultOf(spec: FieldSpec, version: number): () => unknown {
   }
 }
 
-function isDefaultOf(spec: FieldSpec, makeDefault: () => unknown): (value: unknown) => boolean {
+function compileIsDefault(spec: FieldSpec, makeDefault: () => unknown): (value: unknown) => boolean {
   if (spec.defaultValue !== undefined) {
     const expected = spec.defaultValue
     return value => value === expected
@@ -370,7 +370,7 @@ function isDefaultOf(spec: FieldSpec, makeDefault: () => unknown): (value: unkno
       return value => value !== null && (value as ArrayLike<unknown>).length === 0
     case 'struct': {
       const entries = Object.entries(spec.fields!).map(
-        ([name, field]) => [name, isDefaultOf(field.spec, defaultOf(field.spec, 0))] as const,
+        ([name, field]) => [name, compileIsDefault(field.spec, compileDefault(field.spec, 0))] as const,
       )
       return value =>
         value !== null &&

@@ -4,9 +4,9 @@ import { ProtocolError } from './errors.js'
 export const ELEMENTS_MAX = 2_000_000
 
 /** The longest string in a message, in bytes of UTF-8. */
-const STRING_BYTES_MAX = 32767
+const STRING_BYTES_MAX = 32_767
 
-const TWO_32 = 4294967296
+const TWO_32 = 4_294_967_296
 
 /**
  * Whether a string in a buffer can be encoded again. Each byte that is not valid UTF-8 becomes U+FFFD, which takes

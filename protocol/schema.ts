@@ -6,7 +6,7 @@
  * default are optional), and `Optional` says whether the field itself may be omitted when encoding.
  */
 
-export type Kind =
+export type FieldKind =
   | 'bool'
   | 'int8'
   | 'int16'
@@ -33,7 +33,7 @@ export interface VersionRange {
 
 /** The properties of a field for the codec compiler. Ranges are versions of the message. */
 export interface FieldSpec {
-  readonly kind: Kind
+  readonly kind: FieldKind
   readonly versions: VersionRange
   readonly nullableVersions: VersionRange
   /** The versions in which the field is a tagged field with the number `tag`. */
@@ -144,7 +144,7 @@ function field<Out, In, Optional extends boolean>(spec: FieldSpec): Field<Out, I
   return new DeclaredField(spec)
 }
 
-function plain(kind: Kind, element: FieldSpec | null, fields: Fields | null): FieldSpec {
+function plain(kind: FieldKind, element: FieldSpec | null, fields: Fields | null): FieldSpec {
   return {
     kind,
     versions: ALL_VERSIONS,

@@ -1,7 +1,7 @@
-const TWO_32 = 4294967296
+const TWO_32 = 4_294_967_296
 
 /** Byte fields of at least this size are referenced, not copied. */
-export const REFERENCE_BYTES_MIN = 16384
+export const REFERENCE_BYTES_MIN = 16 * 1024
 
 /** The largest message, without referenced buffers. A larger one could exhaust the memory of the process. */
 const OWN_BYTES_MAX = 2 ** 29

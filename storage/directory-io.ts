@@ -1,5 +1,5 @@
 import type { Disk } from './disk.js'
-import { type FileCalls, runJobNow, type Steps } from './file-job.js'
+import { type FileCalls, type FileSteps, runJobNow } from './file-job.js'
 
 /**
  * Where the I/O of a log directory runs (`log.dir.io.mode`):
@@ -70,9 +70,9 @@ export interface DirectoryIo {
    * Runs a job as one operation on a folder: after the earlier ones, and before the later ones. The job may read the
    * files of the folder at `path`. If it fails, no later operation happens.
    */
-  runInOrder(folder: string, job: (calls: FileCalls, path: string) => Steps<void>): void
+  runInOrder(folder: string, job: (calls: FileCalls, path: string) => FileSteps<void>): void
   /** Runs a job outside the write queue. It delays no other operation, and its failure does not stop the queue. */
-  runInBackground<T>(job: (calls: FileCalls) => Steps<T>): Promise<T>
+  runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T>
 
   /**
    * Runs synchronous code in which a read throws ColdRead instead of waiting for the device. The code must be safe to

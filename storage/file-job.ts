@@ -12,7 +12,7 @@ import type { Disk, DiskThreads, File, OpenOptions } from './disk.js'
 
 type Result<T> = T | Promise<T>
 
-export type Steps<T> = Generator<unknown, T, unknown>
+export type FileSteps<T> = Generator<unknown, T, unknown>
 
 /** The operations that a job can use. Their results are values on the event loop, and promises on threads. */
 export interface FileCalls {
@@ -30,7 +30,7 @@ export interface FileCalls {
   removeDirectory(path: string): Result<void>
 }
 
-export function* done<T>(result: Result<T>): Steps<T> {
+export function* done<T>(result: Result<T>): FileSteps<T> {
   return (yield result) as T
 }
 
@@ -41,7 +41,7 @@ export function linkFile(disk: Pick<Disk, 'link'>, from: string, to: string): vo
 }
 
 /** Runs a job to its end, and blocks meanwhile. */
-export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => Steps<T>): T {
+export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => FileSteps<T>): T {
   const steps = job({
     open: (path, options) => disk.open(path, options),
     read: (file, target, position) => file.readInto(target, 0, target.length, position),
@@ -63,7 +63,7 @@ export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => Steps<T>): T
 /** Runs a job off the event loop. When `failure` returns an error, the job makes no further call and rejects. */
 export async function runJobOnThreads<T>(
   { system, threads }: { readonly system: Disk; readonly threads: DiskThreads },
-  job: (calls: FileCalls) => Steps<T>,
+  job: (calls: FileCalls) => FileSteps<T>,
   failure: () => Error | null,
 ): Promise<T> {
   const steps = job({

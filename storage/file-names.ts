@@ -20,14 +20,14 @@ export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 
 /** The longest name of a folder that common file systems allow, in bytes. */
-const nameBytesMax = 255
+const NAME_BYTES_MAX = 255
 
-export type FolderState = 'delete' | 'stray' | 'future'
+export type FolderMark = 'delete' | 'stray' | 'future'
 
 export interface PartitionFolder {
   readonly topic: string
   readonly partition: number
-  readonly state: FolderState | null
+  readonly state: FolderMark | null
 }
 
 export function offsetName(offset: number): string {
@@ -54,16 +54,16 @@ export function folderName(topic: string, partition: number): string {
  * Builds the folder name `<topic>-<partition>.<32 hexadecimal digits>-<state>`. A long topic name is shortened, except
  * for a future replica, whose topic is read from the folder name after a restart.
  */
-export function markedFolderName(topic: string, partition: number, unique: string, state: FolderState): string {
+export function markedFolderName(topic: string, partition: number, unique: string, state: FolderMark): string {
   const suffix = `-${partition}.${unique}-${state}`
-  return `${topic.slice(0, state === 'future' ? topic.length : nameBytesMax - suffix.length)}${suffix}`
+  return `${topic.slice(0, state === 'future' ? topic.length : NAME_BYTES_MAX - suffix.length)}${suffix}`
 }
 
 /** Parses the name of a folder; null if it is not a partition. The partition number follows the last dash. */
 export function parseFolderName(name: string): PartitionFolder | null {
   const marked = /^(.+)\.([0-9a-f]{32})-(delete|stray|future)$/.exec(name)
   const plain = marked === null ? name : marked[1]!
-  const state = marked === null ? null : (marked[3] as FolderState)
+  const state = marked === null ? null : (marked[3] as FolderMark)
   const match = /^(.+)-(\d{1,10})$/.exec(plain)
   if (match === null || !/^[A-Za-z0-9._-]{1,249}$/.test(match[1]!)) return null
   const partition = Number(match[2])

@@ -14,28 +14,28 @@ import { InvalidRecordError } from './error.js'
  */
 
 /** The bytes that `batchLength` does not include: baseOffset and batchLength. */
-export const logOverheadBytes = 12
+export const LOG_OVERHEAD_BYTES = 12
 /** Bytes up to and including the magic, which are needed to recognize the format. */
-export const headerUpToMagicBytes = 17
+export const HEADER_UP_TO_MAGIC_BYTES = 17
 /** The size of the header of a v2 batch, which is also the size of a batch without records. */
-export const batchHeaderBytes = 61
+export const BATCH_HEADER_BYTES = 61
 /** The smallest `batchLength` of any format: a message with magic 0 without key and value. */
-const batchLengthMin = 14
+const BATCH_LENGTH_MIN = 14
 /** The first byte that the checksum of a v2 batch covers. */
-const attributesAt = 21
+const ATTRIBUTES_AT = 21
 
-export const currentMagic = 2
-export const noTimestamp = -1
-export const noProducerId = -1
-export const noProducerEpoch = -1
-export const noSequence = -1
-export const noPartitionLeaderEpoch = -1
+export const CURRENT_MAGIC = 2
+export const NO_TIMESTAMP = -1
+export const NO_PRODUCER_ID = -1
+export const NO_PRODUCER_EPOCH = -1
+export const NO_SEQUENCE = -1
+export const NO_PARTITION_LEADER_EPOCH = -1
 
-const compressionMask = 0x07
-const timestampTypeFlag = 0x08
-const transactionalFlag = 0x10
-const controlFlag = 0x20
-const deleteHorizonFlag = 0x40
+const COMPRESSION_MASK = 0x07
+const TIMESTAMP_TYPE_FLAG = 0x08
+const TRANSACTIONAL_FLAG = 0x10
+const CONTROL_FLAG = 0x20
+const DELETE_HORIZON_FLAG = 0x40
 
 /**
  * CreateTime: records have the timestamps of their producers. LogAppendTime: all records of a batch have the time of
@@ -85,7 +85,7 @@ export function batchLength(buffer: Uint8Array, position: number): number {
 
 /** The total size of the batch in bytes. For any magic. */
 export function sizeInBytes(buffer: Uint8Array, position: number): number {
-  return readInt32(buffer, position + 8) + logOverheadBytes
+  return readInt32(buffer, position + 8) + LOG_OVERHEAD_BYTES
 }
 
 export function partitionLeaderEpoch(buffer: Uint8Array, position: number): number {
@@ -104,7 +104,7 @@ export function storedCrc(buffer: Uint8Array, position: number): number {
 
 /** The checksum calculated from the bytes of the batch, unsigned. */
 export function computedCrc(buffer: Uint8Array, position: number): number {
-  return crc32c(buffer, position + attributesAt, position + sizeInBytes(buffer, position))
+  return crc32c(buffer, position + ATTRIBUTES_AT, position + sizeInBytes(buffer, position))
 }
 
 export function attributes(buffer: Uint8Array, position: number): number {
@@ -113,29 +113,29 @@ export function attributes(buffer: Uint8Array, position: number): number {
 
 /** The compression code: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd. 5 to 7 are undefined. */
 export function compressionCode(buffer: Uint8Array, position: number): number {
-  return buffer[position + 22]! & compressionMask
+  return buffer[position + 22]! & COMPRESSION_MASK
 }
 
 export function timestampType(buffer: Uint8Array, position: number): TimestampType {
-  return buffer[position + 22]! & timestampTypeFlag ? 'LogAppendTime' : 'CreateTime'
+  return buffer[position + 22]! & TIMESTAMP_TYPE_FLAG ? 'LogAppendTime' : 'CreateTime'
 }
 
 export function isLogAppendTime(buffer: Uint8Array, position: number): boolean {
-  return (buffer[position + 22]! & timestampTypeFlag) !== 0
+  return (buffer[position + 22]! & TIMESTAMP_TYPE_FLAG) !== 0
 }
 
 export function isTransactional(buffer: Uint8Array, position: number): boolean {
-  return (buffer[position + 22]! & transactionalFlag) !== 0
+  return (buffer[position + 22]! & TRANSACTIONAL_FLAG) !== 0
 }
 
 /** Whether the batch contains control records (of transactions or the raft quorum) instead of records of clients. */
 export function isControl(buffer: Uint8Array, position: number): boolean {
-  return (buffer[position + 22]! & controlFlag) !== 0
+  return (buffer[position + 22]! & CONTROL_FLAG) !== 0
 }
 
 /** Whether `baseTimestamp` is the time from which on tombstones and markers of this batch may be removed (KIP-534). */
 export function hasDeleteHorizon(buffer: Uint8Array, position: number): boolean {
-  return (buffer[position + 22]! & deleteHorizonFlag) !== 0
+  return (buffer[position + 22]! & DELETE_HORIZON_FLAG) !== 0
 }
 
 export function lastOffsetDelta(buffer: Uint8Array, position: number): number {
@@ -185,7 +185,7 @@ export function incrementSequence(sequence: number, increment: number): number {
 /** The sequence of the last record, -1 if the batch has no sequence. */
 export function lastSequence(buffer: Uint8Array, position: number): number {
   const first = readInt32(buffer, position + 53)
-  return first === noSequence ? noSequence : incrementSequence(first, readInt32(buffer, position + 23))
+  return first === NO_SEQUENCE ? NO_SEQUENCE : incrementSequence(first, readInt32(buffer, position + 23))
 }
 
 export function recordsCount(buffer: Uint8Array, position: number): number {
@@ -205,7 +205,7 @@ export function stampCrc(buffer: Uint8Array, position: number): void {
 
 /** Sets the timestamp type, and clears the bits of the attributes that the format does not define. */
 function stampTimestampType(buffer: Uint8Array, position: number, flag: number): void {
-  const kept = compressionMask | transactionalFlag | controlFlag | deleteHorizonFlag
+  const kept = COMPRESSION_MASK | TRANSACTIONAL_FLAG | CONTROL_FLAG | DELETE_HORIZON_FLAG
   buffer[position + 21] = 0
   buffer[position + 22] = (buffer[position + 22]! & kept) | flag
 }
@@ -213,7 +213,7 @@ function stampTimestampType(buffer: Uint8Array, position: number, flag: number):
 /** Sets LogAppendTime and the time of the append. The records keep their deltas. Updates the checksum. */
 export function stampLogAppendTime(buffer: Uint8Array, position: number, timeMs: number): void {
   if (isLogAppendTime(buffer, position) && maxTimestamp(buffer, position) === timeMs) return
-  stampTimestampType(buffer, position, timestampTypeFlag)
+  stampTimestampType(buffer, position, TIMESTAMP_TYPE_FLAG)
   writeInt64(buffer, position + 35, timeMs)
   stampCrc(buffer, position)
 }
@@ -236,10 +236,10 @@ export function attributesOf(options: {
 }): number {
   return (
     options.compressionCode |
-    (options.timestampType === 'LogAppendTime' ? timestampTypeFlag : 0) |
-    (options.isTransactional ? transactionalFlag : 0) |
-    (options.isControl ? controlFlag : 0) |
-    (options.hasDeleteHorizon ? deleteHorizonFlag : 0)
+    (options.timestampType === 'LogAppendTime' ? TIMESTAMP_TYPE_FLAG : 0) |
+    (options.isTransactional ? TRANSACTIONAL_FLAG : 0) |
+    (options.isControl ? CONTROL_FLAG : 0) |
+    (options.hasDeleteHorizon ? DELETE_HORIZON_FLAG : 0)
   )
 }
 
@@ -260,24 +260,24 @@ export function batchSizeAt(buffer: Uint8Array, position: number, end: number): 
 /** Like `batchSizeAt`, but does not check that the size is large enough for a complete header. */
 export function batchExtentAt(buffer: Uint8Array, position: number, end: number): number {
   const left = end - position
-  if (left < logOverheadBytes) return 0
+  if (left < LOG_OVERHEAD_BYTES) return 0
   const length = readInt32(buffer, position + 8)
-  if (length < batchLengthMin) {
-    const text = `Record size ${length} is less than the minimum record overhead (${batchLengthMin})`
+  if (length < BATCH_LENGTH_MIN) {
+    const text = `Record size ${length} is less than the minimum record overhead (${BATCH_LENGTH_MIN})`
     throw new InvalidRecordError('CORRUPT_MESSAGE', text)
   }
-  if (left < headerUpToMagicBytes) return 0
+  if (left < HEADER_UP_TO_MAGIC_BYTES) return 0
   const version = magic(buffer, position)
-  if (version < 0 || version > currentMagic) {
+  if (version < 0 || version > CURRENT_MAGIC) {
     throw new InvalidRecordError('CORRUPT_MESSAGE', `Invalid magic found in record: ${version}`)
   }
-  const size = length + logOverheadBytes
+  const size = length + LOG_OVERHEAD_BYTES
   return left < size ? 0 : size
 }
 
 /** The smallest valid size of a batch or message with this magic. */
 function headerBytesMin(version: number): number {
-  if (version === currentMagic) return batchHeaderBytes
+  if (version === CURRENT_MAGIC) return BATCH_HEADER_BYTES
   return version === 1 ? 34 : 26
 }
 

@@ -125,9 +125,9 @@ interface Layout {
 function layOut(options: BatchOptions): Layout {
   const { records } = options
   const baseOffset = options.baseOffset ?? 0
-  const baseTimestamp = options.deleteHorizonMs ?? records[0]?.timestamp ?? batch.noTimestamp
+  const baseTimestamp = options.deleteHorizonMs ?? records[0]?.timestamp ?? batch.NO_TIMESTAMP
   let lastOffset = baseOffset - 1
-  let maxTimestamp = batch.noTimestamp
+  let maxTimestamp = batch.NO_TIMESTAMP
   let bytes = 0
   const bodies = records.map(record => {
     const offset = record.offset ?? lastOffset + 1
@@ -158,9 +158,9 @@ function writeHeader(
   if (lastOffsetDelta > 0x7fff_ffff)
     throw new Error(`offsets ${layout.baseOffset} to ${layout.lastOffset} do not fit in one batch`)
   batch.writeInt64(buffer, 0, layout.baseOffset)
-  batch.writeInt32(buffer, 8, buffer.length - batch.logOverheadBytes)
-  batch.writeInt32(buffer, 12, options.partitionLeaderEpoch ?? batch.noPartitionLeaderEpoch)
-  buffer[16] = batch.currentMagic
+  batch.writeInt32(buffer, 8, buffer.length - batch.LOG_OVERHEAD_BYTES)
+  batch.writeInt32(buffer, 12, options.partitionLeaderEpoch ?? batch.NO_PARTITION_LEADER_EPOCH)
+  buffer[16] = batch.CURRENT_MAGIC
   const attributes = batch.attributesOf({
     compressionCode: compressionCodeOf(options.compression ?? 'none'),
     timestampType: (options.logAppendTimeMs ?? null) === null ? 'CreateTime' : 'LogAppendTime',
@@ -172,9 +172,9 @@ function writeHeader(
   batch.writeInt32(buffer, 23, lastOffsetDelta)
   batch.writeInt64(buffer, 27, layout.baseTimestamp)
   batch.writeInt64(buffer, 35, layout.maxTimestamp)
-  batch.writeInt64(buffer, 43, options.producerId ?? batch.noProducerId)
-  batch.writeInt16(buffer, 51, options.producerEpoch ?? batch.noProducerEpoch)
-  batch.writeInt32(buffer, 53, options.baseSequence ?? batch.noSequence)
+  batch.writeInt64(buffer, 43, options.producerId ?? batch.NO_PRODUCER_ID)
+  batch.writeInt16(buffer, 51, options.producerEpoch ?? batch.NO_PRODUCER_EPOCH)
+  batch.writeInt32(buffer, 53, options.baseSequence ?? batch.NO_SEQUENCE)
   batch.writeInt32(buffer, 57, count)
   batch.stampCrc(buffer, 0)
 }
@@ -182,10 +182,10 @@ function writeHeader(
 /** Compresses the records after the header. */
 function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint8Array): Buffer {
   const type = options.compression ?? 'none'
-  if (type === 'none' || buffer.length === batch.batchHeaderBytes) return buffer
-  const records = compressed ?? compress(type, buffer.subarray(batch.batchHeaderBytes), options.compressionLevel)
-  const result = Buffer.allocUnsafe(batch.batchHeaderBytes + records.length)
-  result.set(records, batch.batchHeaderBytes)
+  if (type === 'none' || buffer.length === batch.BATCH_HEADER_BYTES) return buffer
+  const records = compressed ?? compress(type, buffer.subarray(batch.BATCH_HEADER_BYTES), options.compressionLevel)
+  const result = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + records.length)
+  result.set(records, batch.BATCH_HEADER_BYTES)
   return result
 }
 
@@ -197,8 +197,8 @@ function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint
 export function buildBatch(options: BatchOptions): Buffer {
   const { records } = options
   const layout = layOut(options)
-  const buffer = Buffer.allocUnsafe(batch.batchHeaderBytes + layout.bytes)
-  let at = batch.batchHeaderBytes
+  const buffer = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + layout.bytes)
+  let at = batch.BATCH_HEADER_BYTES
   let offset = layout.baseOffset - 1
   for (const [index, record] of records.entries()) {
     offset = record.offset ?? offset + 1
@@ -233,8 +233,8 @@ export interface CopiedBatchOptions extends BatchHeaderOptions {
 
 /** Begins a new batch. `bytesExpected` is the initial capacity for records, which grows if necessary. */
 export function copyRecords(bytesExpected: number): RecordCopier {
-  let buffer = Buffer.allocUnsafe(batch.batchHeaderBytes + bytesExpected + 64)
-  let at = batch.batchHeaderBytes
+  let buffer = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + bytesExpected + 64)
+  let at = batch.BATCH_HEADER_BYTES
   let count = 0
   return {
     append(cursor, timestampDelta, offsetDelta) {
@@ -255,7 +255,7 @@ export function copyRecords(bytesExpected: number): RecordCopier {
       return count
     },
     get records() {
-      return buffer.subarray(batch.batchHeaderBytes, at)
+      return buffer.subarray(batch.BATCH_HEADER_BYTES, at)
     },
     finish(options, compressed) {
       const result = deflated(buffer.subarray(0, at), options, compressed)

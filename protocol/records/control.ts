@@ -1,7 +1,7 @@
 import {
-  batchHeaderBytes,
+  BATCH_HEADER_BYTES,
   isControl,
-  noPartitionLeaderEpoch,
+  NO_PARTITION_LEADER_EPOCH,
   readInt16,
   readInt32,
   stampCrc,
@@ -29,13 +29,13 @@ export const controlRecordTypes = [
 ] as const
 export type ControlRecordType = (typeof controlRecordTypes)[number]
 
-const keyVersion = 0
-const keyBytes = 4
+const KEY_VERSION = 0
+const KEY_BYTES = 4
 
 /** The key of a control record: version i16, type i16. */
 export function controlKey(type: ControlRecordType): Buffer {
-  const key = Buffer.alloc(keyBytes)
-  writeInt16(key, 0, keyVersion)
+  const key = Buffer.alloc(KEY_BYTES)
+  writeInt16(key, 0, KEY_VERSION)
   writeInt16(key, 2, controlRecordTypes.indexOf(type))
   return key
 }
@@ -46,11 +46,11 @@ export function controlKey(type: ControlRecordType): Buffer {
  */
 export function controlTypeOf(key: Uint8Array | null): ControlRecordType | 'UNKNOWN' {
   const bytes = key === null ? 0 : key.length
-  if (key === null || bytes < keyBytes) {
+  if (key === null || bytes < KEY_BYTES) {
     const text = 'Invalid value size found for control record key. '
     throw new InvalidRecordError(
       'INVALID_RECORD',
-      `${text}Must have at least ${keyBytes} bytes, but found only ${bytes}`,
+      `${text}Must have at least ${KEY_BYTES} bytes, but found only ${bytes}`,
     )
   }
   const version = readInt16(key, 0)
@@ -61,20 +61,20 @@ export function controlTypeOf(key: Uint8Array | null): ControlRecordType | 'UNKN
   return controlRecordTypes[readInt16(key, 2)] ?? 'UNKNOWN'
 }
 
-const markerValueVersion = 0
-const markerValueBytes = 6
+const MARKER_VALUE_VERSION = 0
+const MARKER_VALUE_BYTES = 6
 
 /** The value of an ABORT or COMMIT record: version i16, epoch of the transaction coordinator i32. */
 export function endTransactionMarkerValue(coordinatorEpoch: number): Buffer {
-  const value = Buffer.alloc(markerValueBytes)
-  writeInt16(value, 0, markerValueVersion)
+  const value = Buffer.alloc(MARKER_VALUE_BYTES)
+  writeInt16(value, 0, MARKER_VALUE_VERSION)
   writeInt32(value, 2, coordinatorEpoch)
   return value
 }
 
 /** The epoch of the coordinator that wrote a marker. Throws INVALID_RECORD for an invalid value. */
 export function coordinatorEpochOf(value: Uint8Array | null): number {
-  if (value === null || value.length < markerValueBytes) {
+  if (value === null || value.length < MARKER_VALUE_BYTES) {
     throw new InvalidRecordError('INVALID_RECORD', 'Found an end transaction marker with a value that is too short')
   }
   const version = readInt16(value, 0)
@@ -102,7 +102,7 @@ export function buildControlBatch(
 }
 
 /** Position of the coordinator epoch in the batch of a marker. */
-const coordinatorEpochAt = 73
+const COORDINATOR_EPOCH_AT = 73
 const markerTemplates = new Map<'ABORT' | 'COMMIT', Buffer>()
 
 /** Returns a cached marker batch. The caller copies it, and fills in the producer, epochs and timestamps. */
@@ -127,12 +127,12 @@ export function buildEndTransactionMarker(options: {
 }): Buffer {
   const marker = Buffer.from(markerTemplate(options.type))
   writeInt64(marker, 0, options.baseOffset ?? 0)
-  writeInt32(marker, 12, options.partitionLeaderEpoch ?? noPartitionLeaderEpoch)
+  writeInt32(marker, 12, options.partitionLeaderEpoch ?? NO_PARTITION_LEADER_EPOCH)
   writeInt64(marker, 27, options.timestamp)
   writeInt64(marker, 35, options.timestamp)
   writeInt64(marker, 43, options.producerId)
   writeInt16(marker, 51, options.producerEpoch)
-  writeInt32(marker, coordinatorEpochAt, options.coordinatorEpoch)
+  writeInt32(marker, COORDINATOR_EPOCH_AT, options.coordinatorEpoch)
   stampCrc(marker, 0)
   return marker
 }
@@ -146,11 +146,11 @@ export interface ControlMarker {
 /** Reads the first record of the control batch at `position`; null if the batch is empty or not a control batch. */
 export function readControlMarker(buffer: Uint8Array, position: number): ControlMarker | null {
   if (!isControl(buffer, position) || readInt32(buffer, position + 57) < 1) return null
-  const cursor = recordCursor(buffer, position, position + batchHeaderBytes)
-  openRecords(cursor, buffer, position, markerBatchBytesMax, false)
+  const cursor = recordCursor(buffer, position, position + BATCH_HEADER_BYTES)
+  openRecords(cursor, buffer, position, MARKER_BATCH_BYTES_MAX, false)
   readRecord(cursor)
   return { type: controlTypeOf(recordKey(cursor)), value: recordValue(cursor) }
 }
 
 /** The limit for decompressing a control batch. Valid control batches are never compressed. */
-const markerBatchBytesMax = 1024 * 1024
+const MARKER_BATCH_BYTES_MAX = 1024 * 1024

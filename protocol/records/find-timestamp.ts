@@ -1,5 +1,5 @@
 import * as batch from './batch.js'
-import { compressionTypeOf, inflatedBytesMaxDefault } from './compression/compression.js'
+import { compressionTypeOf, DEFAULT_INFLATED_BYTES_MAX } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, LargeBatchError } from './error.js'
 import { readLegacyRecords } from './legacy.js'
@@ -33,7 +33,7 @@ export function* findTimestamp(
   query: TimestampQuery,
   inflatedBytesMax: number,
 ): Generator<void, FoundRecord | null, void> {
-  if (batch.magic(bytes, 0) !== batch.currentMagic) return findInLegacy(bytes, query, inflatedBytesMax)
+  if (batch.magic(bytes, 0) !== batch.CURRENT_MAGIC) return findInLegacy(bytes, query, inflatedBytesMax)
   const type = compressionTypeOf(batch.compressionCode(bytes, 0))
   const appendTime = batch.isLogAppendTime(bytes, 0) ? batch.maxTimestamp(bytes, 0) : null
   const count = batch.recordsCount(bytes, 0)
@@ -45,7 +45,7 @@ export function* findTimestamp(
     const offset = batch.baseOffset(bytes, 0) + offsetDelta
     if (found === null && matches(query, timestamp, offset)) found = { timestamp, offset }
   })
-  for (const piece of decompressInPieces(type, bytes.subarray(batch.batchHeaderBytes))) {
+  for (const piece of decompressInPieces(type, bytes.subarray(batch.BATCH_HEADER_BYTES))) {
     if (scanner.bytesRead + piece.length > inflatedBytesMax) throw new LargeBatchError(inflatedBytesMax)
     scanner.read(piece)
     if (found !== null) return found
@@ -56,7 +56,7 @@ export function* findTimestamp(
 }
 
 function findInLegacy(bytes: Uint8Array, query: TimestampQuery, inflatedBytesMax: number): FoundRecord | null {
-  const bytesMax = Math.min(inflatedBytesMax, inflatedBytesMaxDefault)
+  const bytesMax = Math.min(inflatedBytesMax, DEFAULT_INFLATED_BYTES_MAX)
   try {
     for (const { timestamp, offset } of readLegacyRecords(bytes, 0, bytesMax)) {
       if (matches(query, timestamp, offset)) return { timestamp, offset }

@@ -1,9 +1,9 @@
 import {
   type CompressionType,
   compress,
+  DEFAULT_INFLATED_BYTES_MAX,
   decompress,
-  inflatedAtOnceBytesMax,
-  inflatedBytesMaxDefault,
+  INFLATED_AT_ONCE_BYTES_MAX,
 } from './compression/compression.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError, type RecordError } from './error.js'
 import { type FoundRecord, findTimestamp, type TimestampQuery } from './find-timestamp.js'
@@ -21,7 +21,7 @@ import {
  * plain data, so that they can go to another thread. A job runs the same functions as the event loop does for a small
  * batch, so it gives the same bytes and errors.
  *
- * A job is first tried with the memory of `inflatedAtOnceBytesMax`, which also limits its time. If that is not enough,
+ * A job is first tried with the memory of `INFLATED_AT_ONCE_BYTES_MAX`, which also limits its time. If that is not enough,
  * it is repeated as a huge job, which has no such limit and must not hold up the others.
  */
 
@@ -80,11 +80,11 @@ export function* jobSteps(job: BatchJob, isHuge: boolean): Generator<void, JobOu
   try {
     if (job.kind === 'check') return { is: 'done', result: yield* check(job, isHuge) }
     if (job.kind === 'find') {
-      const bytesMax = isHuge ? Infinity : inflatedAtOnceBytesMax
+      const bytesMax = isHuge ? Infinity : INFLATED_AT_ONCE_BYTES_MAX
       return { is: 'done', result: yield* findTimestamp(job.bytes, job.query, bytesMax) }
     }
     if (job.kind === 'inflate') return { is: 'done', result: inflate(job, isHuge) }
-    if (!isHuge && job.bytes.length > inflatedAtOnceBytesMax) return { is: 'huge' }
+    if (!isHuge && job.bytes.length > INFLATED_AT_ONCE_BYTES_MAX) return { is: 'huge' }
     return { is: 'done', result: compress(job.type, job.bytes) }
   } catch (error) {
     if (error instanceof LargeBatchError) return { is: 'huge' }
@@ -108,7 +108,7 @@ function* check({ bytes, context, ...job }: CheckJob, isHuge: boolean): Generato
 }
 
 function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: boolean): Uint8Array {
-  const bytesMax = isHuge ? inflatedBytesMaxDefault : inflatedAtOnceBytesMax
+  const bytesMax = isHuge ? DEFAULT_INFLATED_BYTES_MAX : INFLATED_AT_ONCE_BYTES_MAX
   try {
     return decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)
   } catch (error) {

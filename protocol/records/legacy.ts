@@ -1,4 +1,4 @@
-import { batchPositions, magic, noTimestamp, readInt32, readInt64, sizeInBytes } from './batch.js'
+import { batchPositions, magic, NO_TIMESTAMP, readInt32, readInt64, sizeInBytes } from './batch.js'
 import { crc32 } from './checksum/crc32.js'
 import { type CompressionType, compressionTypeOf, decompress } from './compression/compression.js'
 import { InvalidRecordError } from './error.js'
@@ -13,10 +13,10 @@ import { InvalidRecordError } from './error.js'
  * magic 1 their offsets count from 0, and the wrapper has the offset of the last one: {wrapper 58: 0..8} is {50..58}.
  * Some clients wrote magic 1 with absolute offsets and a wrapper at 0.
  */
-const bodyAt = 12
-const crcBytes = 4
-const timestampTypeFlag = 0x08
-const compressionMask = 0x07
+const BODY_AT = 12
+const CRC_BYTES = 4
+const TIMESTAMP_TYPE_FLAG = 0x08
+const COMPRESSION_MASK = 0x07
 
 /** One message, which may come from a wrapper. Key and value are views of the source. */
 export interface LegacyRecord {
@@ -35,28 +35,28 @@ function invalid(message: string): InvalidRecordError {
 
 /** The stored checksum, unsigned. */
 function legacyStoredCrc(buffer: Uint8Array, position: number): number {
-  return readInt32(buffer, position + bodyAt) >>> 0
+  return readInt32(buffer, position + BODY_AT) >>> 0
 }
 
 /** Whether the stored checksum is correct. For a wrapper, this does not check its inner messages. */
 export function legacyHasValidCrc(buffer: Uint8Array, position: number): boolean {
   const end = position + sizeInBytes(buffer, position)
-  return legacyStoredCrc(buffer, position) === crc32(buffer, position + bodyAt + crcBytes, end)
+  return legacyStoredCrc(buffer, position) === crc32(buffer, position + BODY_AT + CRC_BYTES, end)
 }
 
 /** The compression of a wrapper; 'none' for an ordinary message. Magic 0 and 1 do not support zstd. */
 export function legacyCompressionType(buffer: Uint8Array, position: number): CompressionType {
-  return compressionTypeOf(buffer[position + 17]! & compressionMask)
+  return compressionTypeOf(buffer[position + 17]! & COMPRESSION_MASK)
 }
 
 export function legacyTimestampType(buffer: Uint8Array, position: number): LegacyTimestampType {
   if (magic(buffer, position) === 0) return 'NoTimestampType'
-  return buffer[position + 17]! & timestampTypeFlag ? 'LogAppendTime' : 'CreateTime'
+  return buffer[position + 17]! & TIMESTAMP_TYPE_FLAG ? 'LogAppendTime' : 'CreateTime'
 }
 
 /** The timestamp of a message, or the greatest one in a wrapper, in ms. -1 for magic 0. */
 export function legacyMaxTimestamp(buffer: Uint8Array, position: number): number {
-  return magic(buffer, position) === 0 ? noTimestamp : readInt64(buffer, position + 18)
+  return magic(buffer, position) === 0 ? NO_TIMESTAMP : readInt64(buffer, position + 18)
 }
 
 /** The offset of a message, or the last one of a wrapper. */
@@ -144,7 +144,7 @@ function checkInner(plain: Uint8Array, wrapperVersion: number, wrapperOffset: nu
     if (version !== wrapperVersion) {
       throw invalid(`Compressed message magic ${version} does not match wrapper magic ${wrapperVersion}`)
     }
-    if ((plain[position + 17]! & compressionMask) !== 0) throw invalid('Inner messages must not be compressed')
+    if ((plain[position + 17]! & COMPRESSION_MASK) !== 0) throw invalid('Inner messages must not be compressed')
     last = readInt64(plain, position)
   }
   if (end === 0) throw invalid('Found invalid compressed record set with no inner records')

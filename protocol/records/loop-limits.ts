@@ -9,7 +9,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 
 /** The most records in a batch that is checked on the event loop. */
-export const recordsOnLoopMax = 100_000
+export const RECORDS_ON_LOOP_MAX = 100_000
 
 /**
  * The largest input (`compressed`) and output (`inflated`) for decompression on the event loop. The input is limited
@@ -24,13 +24,13 @@ const inflating = {
 } as const
 
 /** For zstd data of at least this size, the output size is first estimated from the block headers. */
-const zstdMeasuredBytesMin = 128 * KIB
+const ZSTD_MEASURED_BYTES_MIN = 128 * KIB
 
 /** The size up to which the event loop decompresses `buffer[start, end)`; 0 if it does not try. */
 export function inflatedOnLoopBytesMax(type: CompressionType, buffer: Uint8Array, start: number, end: number): number {
   const { compressed, inflated } = inflating[type]
   if (end - start > compressed) return 0
-  if (type !== 'zstd' || end - start < zstdMeasuredBytesMin) return inflated
+  if (type !== 'zstd' || end - start < ZSTD_MEASURED_BYTES_MIN) return inflated
   return zstdInflatedBytesMax(buffer.subarray(start, end)) > inflated ? 0 : inflated
 }
 
@@ -44,4 +44,4 @@ export function deflatedOnLoopBytesMax(type: CompressionType, level: number | un
 }
 
 /** The most bytes that a timestamp search inflates on the event loop. It is low, as its decoders are slow. */
-export const searchedOnLoopBytesMax = 256 * KIB
+export const SEARCHED_ON_LOOP_BYTES_MAX = 256 * KIB

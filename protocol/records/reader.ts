@@ -2,9 +2,9 @@ import * as batch from './batch.js'
 import {
   type CompressionType,
   compressionTypeOf,
+  DEFAULT_INFLATED_BYTES_MAX,
   decompress,
   decompressTransient,
-  inflatedBytesMaxDefault,
 } from './compression/compression.js'
 import { InvalidRecordError } from './error.js'
 import {
@@ -53,7 +53,7 @@ export function openRecords(
   inflatedBytesMax: number,
   isTransient: boolean,
 ): void {
-  const start = position + batch.batchHeaderBytes
+  const start = position + batch.BATCH_HEADER_BYTES
   const end = position + batch.sizeInBytes(buffer, position)
   const code = batch.compressionCode(buffer, position)
   if (code === 0) {
@@ -80,11 +80,11 @@ export function expectEnd(cursor: RecordCursor): void {
 export function* readRecords(
   buffer: Uint8Array,
   position: number,
-  inflatedBytesMax: number = inflatedBytesMaxDefault,
+  inflatedBytesMax: number = DEFAULT_INFLATED_BYTES_MAX,
 ): Generator<StoredRecord, void, void> {
-  if (batch.magic(buffer, position) < batch.currentMagic) {
+  if (batch.magic(buffer, position) < batch.CURRENT_MAGIC) {
     for (const record of readLegacyRecords(buffer, position, inflatedBytesMax)) {
-      yield { ...record, sequence: batch.noSequence, headers: noHeaders }
+      yield { ...record, sequence: batch.NO_SEQUENCE, headers: noHeaders }
     }
     return
   }
@@ -106,7 +106,7 @@ export function* readRecords(
     yield {
       offset: firstOffset + cursor.offsetDelta,
       timestamp: logAppendTime ?? baseTimestamp + cursor.timestampDelta,
-      sequence: baseSequence < 0 ? batch.noSequence : batch.incrementSequence(baseSequence, cursor.offsetDelta),
+      sequence: baseSequence < 0 ? batch.NO_SEQUENCE : batch.incrementSequence(baseSequence, cursor.offsetDelta),
       key: recordKey(cursor),
       value: recordValue(cursor),
       headers: cursor.headersCount === 0 ? noHeaders : recordHeaders(cursor),
@@ -145,13 +145,13 @@ export interface BatchDescription {
 export function describeBatch(
   buffer: Uint8Array,
   position: number,
-  inflatedBytesMax: number = inflatedBytesMaxDefault,
+  inflatedBytesMax: number = DEFAULT_INFLATED_BYTES_MAX,
 ): BatchDescription {
-  if (batch.magic(buffer, position) < batch.currentMagic) return describeLegacy(buffer, position, inflatedBytesMax)
+  if (batch.magic(buffer, position) < batch.CURRENT_MAGIC) return describeLegacy(buffer, position, inflatedBytesMax)
   return {
     position,
     sizeInBytes: batch.sizeInBytes(buffer, position),
-    magic: batch.currentMagic,
+    magic: batch.CURRENT_MAGIC,
     crc: batch.storedCrc(buffer, position),
     isValid: batch.hasValidCrc(buffer, position),
     compressionType: compressionTypeOf(batch.compressionCode(buffer, position)),
@@ -183,11 +183,11 @@ function describeLegacy(buffer: Uint8Array, position: number, inflatedBytesMax: 
     baseOffset: legacyBaseOffset(buffer, position, inflatedBytesMax),
     lastOffset: legacyLastOffset(buffer, position),
     maxTimestamp: legacyMaxTimestamp(buffer, position),
-    partitionLeaderEpoch: batch.noPartitionLeaderEpoch,
-    producerId: batch.noProducerId,
-    producerEpoch: batch.noProducerEpoch,
-    baseSequence: batch.noSequence,
-    lastSequence: batch.noSequence,
+    partitionLeaderEpoch: batch.NO_PARTITION_LEADER_EPOCH,
+    producerId: batch.NO_PRODUCER_ID,
+    producerEpoch: batch.NO_PRODUCER_EPOCH,
+    baseSequence: batch.NO_SEQUENCE,
+    lastSequence: batch.NO_SEQUENCE,
     isTransactional: false,
     isControl: false,
     deleteHorizonMs: null,

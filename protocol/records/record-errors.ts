@@ -24,9 +24,9 @@ interface CheckedRecord {
 }
 
 /** How many records of a batch are named in the response; the others are only counted. */
-const recordErrorsMax = 10_000
+const RECORD_ERRORS_MAX = 10_000
 /** How many invalid records are named in the error message. */
-const shownErrorsMax = 3
+const SHOWN_ERRORS_MAX = 3
 
 /** Converts a number to a Java long. Long.MAX_VALUE needs a special case, because no double equals it. */
 function long(value: number): bigint {
@@ -34,7 +34,7 @@ function long(value: number): bigint {
 }
 
 /** The bounds of acceptable timestamps as Kafka prints them. Kafka calculates them with longs, which can overflow. */
-function boundsOf(policy: RecordPolicy, nowMs: number): string {
+function formatBounds(policy: RecordPolicy, nowMs: number): string {
   const from = BigInt.asIntN(64, long(nowMs) - long(policy.timestampBeforeMaxMs))
   const to = BigInt.asIntN(64, long(nowMs) + long(policy.timestampAfterMaxMs))
   return `[${from}, ${to}]`
@@ -62,7 +62,7 @@ export class RecordErrors {
 
   /** Checks one record, which must be well formed. */
   check(record: CheckedRecord, batchIndex: number): void {
-    const isNamed = this.#errors.length < recordErrorsMax
+    const isNamed = this.#errors.length < RECORD_ERRORS_MAX
     const message = this.#problemOf(record, isNamed)
     if (message === null) return
     this.#total++
@@ -77,7 +77,7 @@ export class RecordErrors {
       throw new InvalidRecordError('INVALID_TIMESTAMP', text, this.#errors)
     }
     const shown = this.#errors
-      .slice(0, shownErrorsMax)
+      .slice(0, SHOWN_ERRORS_MAX)
       .map(({ batchIndex, message }) => `RecordError(batchIndex=${batchIndex}, message='${message}')`)
     const text =
       `One or more records have been rejected due to ${this.#total} record errors in total, ` +
@@ -94,13 +94,13 @@ export class RecordErrors {
     }
     const timestamp = this.#logAppendTime ?? this.#baseTimestamp + record.timestampDelta
     const offset = this.#baseOffset + record.offsetDelta
-    if (timestampType === 'CreateTime' && timestamp !== batch.noTimestamp) {
+    if (timestampType === 'CreateTime' && timestamp !== batch.NO_TIMESTAMP) {
       if (timestamp >= nowMs - timestampBeforeMaxMs && timestamp <= nowMs + timestampAfterMaxMs) return null
       this.#hasTimestampError = true
       if (!isNamed) return ''
       return (
         `Timestamp ${timestamp} of message with offset ${offset} is out of range. ` +
-        `The timestamp should be within ${boundsOf(this.#policy, nowMs)}`
+        `The timestamp should be within ${formatBounds(this.#policy, nowMs)}`
       )
     }
     if (this.#logAppendTime === null) return null

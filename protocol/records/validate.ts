@@ -4,11 +4,11 @@ import {
   type CompressionType,
   compressionTypeOf,
   compressionTypes,
-  inflatedBytesMaxDefault,
+  DEFAULT_INFLATED_BYTES_MAX,
 } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from './error.js'
-import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, recordsOnLoopMax } from './loop-limits.js'
+import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, RECORDS_ON_LOOP_MAX } from './loop-limits.js'
 import { expectEnd, openRecords } from './reader.js'
 import { type RecordCursor, readRecord, recordCursor } from './record.js'
 import { RecordErrors, refuseRecords } from './record-errors.js'
@@ -96,9 +96,9 @@ export function newValidatedBatch(): ValidatedBatch {
     position: 0,
     sizeInBytes: 0,
     recordsCount: 0,
-    maxTimestamp: batch.noTimestamp,
+    maxTimestamp: batch.NO_TIMESTAMP,
     offsetDeltaOfMaxTimestamp: 0,
-    logAppendTimeMs: batch.noTimestamp,
+    logAppendTimeMs: batch.NO_TIMESTAMP,
     isRewritten: false,
   }
 }
@@ -108,7 +108,7 @@ function fail(kind: InvalidRecordKind, message: string): InvalidRecordError {
 }
 
 /** The first version of Produce that allows zstd (KIP-110). */
-const zstdProduceVersionMin = 7
+const ZSTD_PRODUCE_VERSION_MIN = 7
 
 /**
  * Checks that `buffer[start, end)`, the records of a partition in a Produce request of `version`, is exactly one v2
@@ -119,10 +119,10 @@ export function checkProduceRecords(buffer: Uint8Array, start: number, end: numb
   const size = batch.batchSizeAt(buffer, start, end)
   const refuse = (what: string) => fail('INVALID_RECORD', `Produce requests with version ${version} ${what}`)
   if (size === 0) throw refuse('must have at least one record batch per partition')
-  if (batch.magic(buffer, start) !== batch.currentMagic) {
+  if (batch.magic(buffer, start) !== batch.CURRENT_MAGIC) {
     throw refuse('are only allowed to contain record batches with magic version 2')
   }
-  if (version < zstdProduceVersionMin && compressionTypes[batch.compressionCode(buffer, start)] === 'zstd') {
+  if (version < ZSTD_PRODUCE_VERSION_MIN && compressionTypes[batch.compressionCode(buffer, start)] === 'zstd') {
     const text = `Produce requests with version ${version} are not allowed to use ZStandard compression`
     throw fail('UNSUPPORTED_COMPRESSION_TYPE', text)
   }
@@ -240,15 +240,15 @@ function walk(cursor: RecordCursor, count: number): void {
 const cursor = recordCursor(noBytes, 0, 0)
 
 /** A damaged batch above this size is diagnosed on a thread, because finding its first error can take long. */
-const damagedOnLoopBytesMax = 4096
+const DAMAGED_ON_LOOP_BYTES_MAX = 4096
 
 /** The size up to which the batch may be decompressed now. Throws LargeBatchError if it is known to take too long. */
-function inflatedBytesMaxOf(buffer: Uint8Array, position: number, policy: AppendPolicy): number {
+function chooseInflateLimit(buffer: Uint8Array, position: number, policy: AppendPolicy): number {
   if (policy.isOnLoop !== true) return policy.inflatedBytesMax
   const source = compressionTypes[batch.compressionCode(buffer, position)]!
   const { compression } = policy
-  const bytes = batch.sizeInBytes(buffer, position) - batch.batchHeaderBytes
-  const start = position + batch.batchHeaderBytes
+  const bytes = batch.sizeInBytes(buffer, position) - batch.BATCH_HEADER_BYTES
+  const start = position + batch.BATCH_HEADER_BYTES
   let bytesMax = bytes
   if (source !== 'none') {
     bytesMax = Math.min(policy.inflatedBytesMax, inflatedOnLoopBytesMax(source, buffer, start, start + bytes))
@@ -256,7 +256,8 @@ function inflatedBytesMaxOf(buffer: Uint8Array, position: number, policy: Append
   if (compression !== 'producer' && compression !== source) {
     bytesMax = Math.min(bytesMax, deflatedOnLoopBytesMax(compression, policy.compressionLevel))
   }
-  if (bytes > bytesMax || batch.recordsCount(buffer, position) > recordsOnLoopMax) throw new LargeBatchError(bytesMax)
+  if (bytes > bytesMax || batch.recordsCount(buffer, position) > RECORDS_ON_LOOP_MAX)
+    throw new LargeBatchError(bytesMax)
   return bytesMax
 }
 
@@ -266,7 +267,7 @@ function inflatedBytesMaxOf(buffer: Uint8Array, position: number, policy: Append
  * UNKNOWN_SERVER_ERROR. zstd detects damage before it returns any data of a frame.
  */
 function open(buffer: Uint8Array, position: number, policy: AppendPolicy, context: AppendContext): void {
-  const bytesMax = inflatedBytesMaxOf(buffer, position, policy)
+  const bytesMax = chooseInflateLimit(buffer, position, policy)
   try {
     openRecords(cursor, buffer, position, bytesMax, true)
   } catch (error) {
@@ -274,7 +275,7 @@ function open(buffer: Uint8Array, position: number, policy: AppendPolicy, contex
     if (error.kind === 'MESSAGE_TOO_LARGE') throw new LargeBatchError(bytesMax)
     if (error.kind !== 'CORRUPT_MESSAGE') throw error
     if (compressionTypeOf(batch.compressionCode(buffer, position)) !== 'zstd') {
-      const isLong = policy.isOnLoop === true && batch.sizeInBytes(buffer, position) > damagedOnLoopBytesMax
+      const isLong = policy.isOnLoop === true && batch.sizeInBytes(buffer, position) > DAMAGED_ON_LOOP_BYTES_MAX
       if (isLong) throw new LargeBatchError(bytesMax)
       const check = checkInPieces(buffer, position, policy, context)
       while (check.next().done !== true);
@@ -316,7 +317,7 @@ export function* checkInPieces(
     }
     offsetsCountFromZero &&= record.offsetDelta === index
   })
-  const records = buffer.subarray(position + batch.batchHeaderBytes, position + batch.sizeInBytes(buffer, position))
+  const records = buffer.subarray(position + batch.BATCH_HEADER_BYTES, position + batch.sizeInBytes(buffer, position))
   try {
     for (const piece of decompressInPieces(compressionTypeOf(batch.compressionCode(buffer, position)), records)) {
       scanner.read(piece)
@@ -330,7 +331,7 @@ export function* checkInPieces(
   errors.throwIfAny()
   const maxTimestamp = hasLogAppendTime
     ? batch.maxTimestamp(buffer, position)
-    : Math.max(batch.noTimestamp, batch.baseTimestamp(buffer, position) + greatest)
+    : Math.max(batch.NO_TIMESTAMP, batch.baseTimestamp(buffer, position) + greatest)
   const offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : indexOfMax
   const inflatedBytes = scanner.bytesRead
   return { inflatedBytes, maxTimestamp, offsetDeltaOfMaxTimestamp, offsetsCountFromZero, rewritten: null }
@@ -381,13 +382,14 @@ function walkRecords(
   const isTimely =
     policy.timestampType === 'LogAppendTime' ||
     (context.nowMs - least <= policy.timestampBeforeMaxMs && greatest - context.nowMs <= policy.timestampAfterMaxMs)
-  const mayHaveWrongType = hasLogAppendTime && (policy.timestampType === 'LogAppendTime' || least === batch.noTimestamp)
+  const mayHaveWrongType =
+    hasLogAppendTime && (policy.timestampType === 'LogAppendTime' || least === batch.NO_TIMESTAMP)
   if (!isTimely || mayHaveWrongType || (policy.isCompacted && walked.nullKeys > 0)) {
     open(buffer, position, policy, context)
     refuseRecords(cursor, buffer, position, policy, context)
   }
   into.recordsCount = count
-  into.maxTimestamp = count === 0 ? batch.noTimestamp : Math.max(batch.noTimestamp, greatest)
+  into.maxTimestamp = count === 0 ? batch.NO_TIMESTAMP : Math.max(batch.NO_TIMESTAMP, greatest)
   into.offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : walked.indexOfMax
 }
 
@@ -418,12 +420,12 @@ export function validateBatch(
     into.offsetDeltaOfMaxTimestamp = checked.offsetDeltaOfMaxTimestamp
     walked.offsetsCountFromZero = checked.offsetsCountFromZero
   }
-  into.logAppendTimeMs = policy.timestampType === 'LogAppendTime' ? context.nowMs : batch.noTimestamp
+  into.logAppendTimeMs = policy.timestampType === 'LogAppendTime' ? context.nowMs : batch.NO_TIMESTAMP
   const source = compressionTypes[batch.compressionCode(buffer, position)]!
   const target =
     policy.compression === 'producer' || isUncompressedControl(buffer, position) ? source : policy.compression
   if (source !== target || !walked.offsetsCountFromZero) {
-    const bytes = checked === null || target !== 'none' ? 0 : batch.batchHeaderBytes + checked.inflatedBytes
+    const bytes = checked === null || target !== 'none' ? 0 : batch.BATCH_HEADER_BYTES + checked.inflatedBytes
     if (bytes > policy.messageBytesMax) throw tooLargeWhenRewritten(bytes, policy, context)
     rewrite(buffer, position, source, target, policy, context, into)
     return
@@ -464,15 +466,15 @@ function rewrite(
     throw fail('UNKNOWN_SERVER_ERROR', 'The offsets of a compressed batch do not count from 0')
   }
   checkProducer(buffer, position)
-  openRecords(cursor, buffer, position, inflatedBytesMaxDefault, false)
+  openRecords(cursor, buffer, position, DEFAULT_INFLATED_BYTES_MAX, false)
   const copier = copyRecords(cursor.end - cursor.position)
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const baseTimestamp = batch.baseTimestamp(buffer, position)
   let firstDelta = 0
   for (let index = 0; index < into.recordsCount; index++) {
     readRecord(cursor)
-    const timestamp = hasLogAppendTime ? batch.noTimestamp : baseTimestamp + cursor.timestampDelta
-    if (timestamp < batch.noTimestamp) throw fail('UNKNOWN_SERVER_ERROR', `Invalid negative timestamp ${timestamp}`)
+    const timestamp = hasLogAppendTime ? batch.NO_TIMESTAMP : baseTimestamp + cursor.timestampDelta
+    if (timestamp < batch.NO_TIMESTAMP) throw fail('UNKNOWN_SERVER_ERROR', `Invalid negative timestamp ${timestamp}`)
     if (index === 0) firstDelta = cursor.timestampDelta
     copier.append(cursor, hasLogAppendTime ? 0 : cursor.timestampDelta - firstDelta, index)
   }

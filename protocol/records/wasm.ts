@@ -9,7 +9,7 @@
 /** A sequence of instructions. */
 export type Code = readonly number[]
 /** An operand: either instructions that push one value, or a constant. */
-export type Value = Code | number
+export type Operand = Code | number
 
 function unsigned(value: number): number[] {
   const bytes = []
@@ -25,28 +25,28 @@ function signed(value: number): number[] {
   return bytes
 }
 
-const push = (value: Value): Code => (typeof value === 'number' ? [0x41, ...signed(value)] : value)
+const push = (value: Operand): Code => (typeof value === 'number' ? [0x41, ...signed(value)] : value)
 
-function binary(...opcode: number[]): (left: Value, right: Value) => Code {
+function binary(...opcode: number[]): (left: Operand, right: Operand) => Code {
   return (left, right) => [...push(left), ...push(right), ...opcode]
 }
 
-function loadOf(...opcode: number[]): (address: Value, offset?: number) => Code {
+function loadOf(...opcode: number[]): (address: Operand, offset?: number) => Code {
   return (address, offset = 0) => [...push(address), ...opcode, 0x00, ...unsigned(offset)]
 }
 
-const getLocal = 0x20
-const setLocal = 0x21
-const noResult = 0x40
-const end = 0x0b
-const set = (local: Code, value: Value): Code => [...push(value), setLocal, local[1]!]
+const GET_LOCAL = 0x20
+const SET_LOCAL = 0x21
+const NO_RESULT = 0x40
+const END = 0x0b
+const set = (local: Code, value: Operand): Code => [...push(value), SET_LOCAL, local[1]!]
 
 /** The instructions. Comparisons are signed and give 0 or 1. */
 export const op = {
   /** The parameter or local variable with this index. Parameters come first. */
-  local: (index: number): Code => [getLocal, index],
+  local: (index: number): Code => [GET_LOCAL, index],
   set,
-  advance: (local: Code, by: Value): Code => set(local, op.add(local, by)),
+  advance: (local: Code, by: Operand): Code => set(local, op.add(local, by)),
   add: binary(0x6a),
   subtract: binary(0x6b),
   and: binary(0x71),
@@ -59,27 +59,27 @@ export const op = {
   atLeast: binary(0x4e),
   atLeastUnsigned: binary(0x4f),
   /** Chooses a value without a branch. Both values are evaluated. */
-  select: (condition: Code, yes: Value, no: Value): Code => [...push(yes), ...push(no), ...condition, 0x1b],
+  select: (condition: Code, yes: Operand, no: Operand): Code => [...push(yes), ...push(no), ...condition, 0x1b],
   /** Loads are little-endian and read at `address + offset`. The offset cannot be negative. */
   load8: loadOf(0x2d),
   load16: loadOf(0x2f),
   load32: loadOf(0x28),
   loadVector: loadOf(0xfd, 0x00),
-  storeVector: (address: Value, offset: number, vector: Code): Code => [
+  storeVector: (address: Operand, offset: number, vector: Code): Code => [
     ...[...push(address), ...vector],
     ...[0xfd, 0x0b, 0x00, ...unsigned(offset)],
   ],
   xorVectors: binary(0xfd, 0x51),
   zeroVector: [0xfd, 0x0c, ...new Array<number>(16).fill(0)] as Code,
   sequence: (...body: Code[]): Code => body.flat(),
-  when: (condition: Code, ...body: Code[]): Code => [...condition, 0x04, noResult, ...body.flat(), end],
-  either: (condition: Code, yes: Code, no: Code): Code => [...condition, 0x04, noResult, ...yes, 0x05, ...no, end],
+  when: (condition: Code, ...body: Code[]): Code => [...condition, 0x04, NO_RESULT, ...body.flat(), END],
+  either: (condition: Code, yes: Code, no: Code): Code => [...condition, 0x04, NO_RESULT, ...yes, 0x05, ...no, END],
   /** Emits a do-while loop: runs `body`, and repeats it while `condition` holds. */
-  repeat: (body: readonly Code[], condition: Value): Code => [
-    ...[0x03, noResult, ...body.flat()],
-    ...[...push(condition), 0x0d, 0x00, end],
+  repeat: (body: readonly Code[], condition: Operand): Code => [
+    ...[0x03, NO_RESULT, ...body.flat()],
+    ...[...push(condition), 0x0d, 0x00, END],
   ],
-  return: (value: Value): Code => [...push(value), 0x0f],
+  return: (value: Operand): Code => [...push(value), 0x0f],
 }
 
 /** A function of a module. */
@@ -92,12 +92,12 @@ export interface WasmFunction {
   readonly body: Code
 }
 
-const pageBytes = 64 * 1024
-const i32 = 0x7f
+const PAGE_BYTES = 64 * 1024
+const I32 = 0x7f
 const sized = (bytes: Code): Code => [...unsigned(bytes.length), ...bytes]
 const list = (items: readonly Code[]): Code => [...unsigned(items.length), ...items.flat()]
 const section = (id: number, items: readonly Code[]): Code => [id, ...sized(list(items))]
-const numbers = (count: number): Code => sized(new Array<number>(count).fill(i32))
+const numbers = (count: number): Code => sized(new Array<number>(count).fill(I32))
 const nameOf = (text: string): Code => sized([...Buffer.from(text)])
 
 function moduleBytes(functions: Readonly<Record<string, WasmFunction>>, memoryBytes: number): Uint8Array {
@@ -105,12 +105,12 @@ function moduleBytes(functions: Readonly<Record<string, WasmFunction>>, memoryBy
   const types = all.map(({ parameters, hasResult }) => [0x60, ...numbers(parameters), ...numbers(hasResult ? 1 : 0)])
   const typeIndexes = all.map((_, index) => [index])
   const exported = Object.keys(functions).map((name, index) => [...nameOf(name), 0x00, index])
-  const bodies = all.map(({ locals = 0, body }) => sized([...list([[locals, i32]]), ...body, end]))
+  const bodies = all.map(({ locals = 0, body }) => sized([...list([[locals, I32]]), ...body, END]))
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00],
     ...section(1, types),
     ...section(3, typeIndexes),
-    ...section(5, [[0x00, ...unsigned(Math.ceil(memoryBytes / pageBytes))]]),
+    ...section(5, [[0x00, ...unsigned(Math.ceil(memoryBytes / PAGE_BYTES))]]),
     ...section(7, [[...nameOf('memory'), 0x02, 0], ...exported]),
     ...section(10, bodies),
   ])

@@ -1,7 +1,7 @@
-export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
+export function groupBy<T, K>(items: Iterable<T>, getKey: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>()
   for (const item of items) {
-    const key = keyOf(item)
+    const key = getKey(item)
     const group = groups.get(key)
     if (group === undefined) groups.set(key, [item])
     else group.push(item)
@@ -10,8 +10,8 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
 }
 
 /** Returns a sorted copy. The sort is stable and does not depend on the locale. */
-export function sortedBy<T>(items: Iterable<T>, keyOf: (item: T) => string | number): T[] {
-  return [...items].sort((one, other) => Number(keyOf(one) > keyOf(other)) - Number(keyOf(one) < keyOf(other)))
+export function sortedBy<T>(items: Iterable<T>, getKey: (item: T) => string | number): T[] {
+  return [...items].sort((one, other) => Number(getKey(one) > getKey(other)) - Number(getKey(one) < getKey(other)))
 }
 
 export function unique<T>(items: Iterable<T>): T[] {

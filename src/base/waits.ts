@@ -1,4 +1,4 @@
-import { atPatiently } from '../runtime/pause.js'
+import { atAfterPendingInput } from '../runtime/pause.js'
 import type { Clock, Millis, Timer } from '../runtime/ports.js'
 
 export const LATE = Symbol('late')
@@ -6,7 +6,7 @@ export const LATE = Symbol('late')
 /** Resolves with the result of `work`, or with LATE after `ms`. A timeout does not cancel the work. */
 export function within<T>(clock: Clock, ms: Millis, work: Promise<T>): Promise<T | typeof LATE> {
   return new Promise((resolve, reject) => {
-    const timer = atPatiently(clock, clock.now() + ms, () => resolve(LATE))
+    const timer = atAfterPendingInput(clock, clock.now() + ms, () => resolve(LATE))
     work.then(resolve, reject).finally(() => timer.cancel())
   })
 }
@@ -15,7 +15,7 @@ export function within<T>(clock: Clock, ms: Millis, work: Promise<T>): Promise<T
 export function watched<T>(clock: Clock, everyMs: Millis, work: Promise<T>, check: () => void): Promise<T> {
   return new Promise((resolve, reject) => {
     const schedule = (): Timer =>
-      atPatiently(clock, clock.now() + everyMs, () => {
+      atAfterPendingInput(clock, clock.now() + everyMs, () => {
         try {
           check()
           timer = schedule()

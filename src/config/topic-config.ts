@@ -1,4 +1,4 @@
-import type { CompressionType, LogConfig } from '#storage/log/log-config.js'
+import type { LogConfig, TopicCompressionType } from '#storage/log/log-config.js'
 import type { LogTiering } from '#storage/log/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
@@ -132,7 +132,7 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     flushMessages: values['flush.messages'],
     flushMs: values['flush.ms'],
     maxMessageBytes: values['max.message.bytes'],
-    compressionType: values['compression.type'] as CompressionType,
+    compressionType: values['compression.type'] as TopicCompressionType,
     compressionGzipLevel: values['compression.gzip.level'],
     compressionLz4Level: values['compression.lz4.level'],
     compressionZstdLevel: values['compression.zstd.level'],

@@ -1,11 +1,11 @@
 import {
   batchSizeAt,
+  CURRENT_MAGIC,
   compressionCode,
-  currentMagic,
   isControl,
   lastOffset,
   magic,
-  noProducerId,
+  NO_PRODUCER_ID,
   producerId,
 } from '#protocol/records/batch.js'
 import { compressionTypeOf, isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
@@ -73,10 +73,10 @@ async function replayChunk<Rec extends ShardRecord>(
     for (;;) {
       const size = batchSizeAt(chunk, position, chunk.length)
       if (size === 0 || load.isAbandoned()) return offset
-      const isLegacy = magic(chunk, position) < currentMagic
+      const isLegacy = magic(chunk, position) < CURRENT_MAGIC
       const last = isLegacy ? legacyLastOffset(chunk, position) : lastOffset(chunk, position)
       if (last >= offset) {
-        if (isLegacy) replayRecords(load, chunk, position, noProducerId, summary)
+        if (isLegacy) replayRecords(load, chunk, position, NO_PRODUCER_ID, summary)
         else await replayBatch(load, chunk, position, summary)
         offset = last + 1
       }

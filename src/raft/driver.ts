@@ -15,7 +15,7 @@ import type { MetadataRecord } from '../metadata/record.js'
 import { readLinkScope, writeLinkReport } from '../metadata/voter-links.js'
 import type { VoterSet } from '../metadata/voters.js'
 import type { Ticket } from '../runtime/machine.js'
-import { atPatiently, pauseUntil } from '../runtime/pause.js'
+import { atAfterPendingInput, pauseUntil } from '../runtime/pause.js'
 import type { Clock, Logger, Millis, Random, Timer } from '../runtime/ports.js'
 import { VoterAddresses } from './addresses/voter-addresses.js'
 import { HistoryGuard } from './history/history-guard.js'
@@ -428,7 +428,7 @@ export class RaftDriver implements MetadataLog {
     this.#timer = null
     this.#timerDeadline = deadline
     if (deadline === Infinity) return
-    this.#timer = atPatiently(this.#options.clock, deadline, () => {
+    this.#timer = atAfterPendingInput(this.#options.clock, deadline, () => {
       this.#timer = null
       this.#post({ type: 'tick' })
     })

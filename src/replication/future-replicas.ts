@@ -4,7 +4,7 @@ import { LogError } from '#storage/log/log-error.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
@@ -316,7 +316,7 @@ export class FutureReplicas {
     const { log: from } = partition
     const { log: to } = future
     const offset = to.logEndOffset
-    const read = readRecordsOf(from, offset, CHUNK_BYTES, from.logEndOffset)
+    const read = readRecordsUnblocked(from, offset, CHUNK_BYTES, from.logEndOffset)
     if (!(read instanceof Promise)) {
       this.#append(from, to, read)
       return

@@ -6,7 +6,7 @@ const CLASSES = LARGEST_LOG2 - SMALLEST_LOG2 + 1
 
 /** Limits the number and the total bytes of the unused buffers of one size. */
 const KEPT_MAX = 32
-const KEPT_BYTES_MAX = 16 * 1048576
+const KEPT_BYTES_MAX = 16 * 1024 * 1024
 
 /**
  * Reuses buffers. The operating system provides a new buffer of 128 KiB or more page by page, which takes longer than

@@ -11,7 +11,7 @@ export interface Attempt {
 }
 
 /** If a lookup takes longer than this, the last known addresses of the name are used. */
-const PATIENCE_MS: Millis = 100
+const LOOKUP_WAIT_MS: Millis = 100
 /** A failed lookup is repeated after this time, as long as an attempt is connecting to the last known addresses. */
 const REPEAT_MS: Millis = 500
 const NAMES_MAX = 1024
@@ -54,7 +54,7 @@ export class HostAddresses {
     if (known === null) return result
     return new Promise((resolve, reject) => {
       let isLate = false
-      const timer = this.#clock.at(startedAt + PATIENCE_MS, () => {
+      const timer = this.#clock.at(startedAt + LOOKUP_WAIT_MS, () => {
         isLate = true
         resolve(known)
       })

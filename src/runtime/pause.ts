@@ -20,7 +20,7 @@ export async function pauseUntil(clock: Clock, deadline: Millis, sooner?: Promis
  * deadline, the message may have arrived but not been read. So it handles waiting input first, which may cancel the
  * timer.
  */
-export function atPatiently(clock: Clock, deadline: Millis, wake: () => void): Timer {
+export function atAfterPendingInput(clock: Clock, deadline: Millis, wake: () => void): Timer {
   let isCancelled = false
   const wait = (turns: number): void => {
     if (isCancelled) return

@@ -69,9 +69,9 @@ export function loadAvailable(share: SharePartition, config: DeliveryConfig): Re
  * log only seems to have a gap before it.
  */
 function isOldFormat(log: PartitionLog, location: ReadLocation): boolean {
-  const header = Buffer.alloc(batch.headerUpToMagicBytes)
+  const header = Buffer.alloc(batch.HEADER_UP_TO_MAGIC_BYTES)
   log.readInto({ ...location, length: header.length }, header, 0)
-  return batch.magic(header, 0) !== batch.currentMagic
+  return batch.magic(header, 0) !== batch.CURRENT_MAGIC
 }
 
 /** Shortens a location to the batches that the member can get. Clients allow 50 MB, but ask for 500 records. */
@@ -91,7 +91,7 @@ export function batchesOf(buffer: Buffer, length: number, fetchOffset: number): 
     const end = start + batch.batchSizeAt(buffer, start, length)
     if (end === start) return batches
     const nextOffset = start === 0 ? fetchOffset : batches.at(-1)!.lastOffset + 1
-    const firstOffset = batch.magic(buffer, start) === batch.currentMagic ? baseOffsetAt(buffer, start) : nextOffset
+    const firstOffset = batch.magic(buffer, start) === batch.CURRENT_MAGIC ? baseOffsetAt(buffer, start) : nextOffset
     batches.push({ firstOffset, lastOffset: lastOffsetAt(buffer, start), isAborted: false, start, end })
     start = end
   }
@@ -105,7 +105,7 @@ export function markAborted(
 ): void {
   const transactional = batches.filter(
     ({ start }) =>
-      batch.magic(buffer, start) === batch.currentMagic &&
+      batch.magic(buffer, start) === batch.CURRENT_MAGIC &&
       batch.isTransactional(buffer, start) &&
       !batch.isControl(buffer, start),
   )

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { metaPropertiesName } from '#storage/directory/meta-properties.js'
-import { ConfigError, OperationError, startErrorOf } from '../base/errors.js'
+import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { clusterProfile } from '../config/profiles.js'
@@ -235,7 +235,7 @@ export class Cluster {
       return node
     } catch (error) {
       await this.#takeBack(node)
-      throw startErrorOf(error)
+      throw toStartError(error)
     }
   }
 

@@ -1,4 +1,4 @@
-import { OperationError, startErrorOf } from '../base/errors.js'
+import { OperationError, toStartError } from '../base/errors.js'
 import type { Broker } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { readyLine } from '../broker/ready-line.js'
@@ -109,7 +109,7 @@ export class EmbeddedNode implements ClusterNode {
     } catch (error) {
       // If another call has aborted this start, the node may already be starting again.
       if (this.#starting === own) await this.stop().catch(() => {})
-      throw startErrorOf(error)
+      throw toStartError(error)
     }
   }
 

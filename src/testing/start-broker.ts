@@ -1,4 +1,4 @@
-import { ConfigError, startErrorOf } from '../base/errors.js'
+import { ConfigError, toStartError } from '../base/errors.js'
 import { readyLine } from '../broker/ready-line.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { embeddedProfile } from '../config/profiles.js'
@@ -128,7 +128,7 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     return embedded(own, security, servers.urls, end)
   } catch (error) {
     await end()
-    throw startErrorOf(error)
+    throw toStartError(error)
   }
 }
 

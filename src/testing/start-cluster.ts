@@ -1,4 +1,4 @@
-import { startErrorOf } from '../base/errors.js'
+import { toStartError } from '../base/errors.js'
 import type { Logger } from '../runtime/logger.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { Cluster } from './cluster.js'
@@ -130,7 +130,7 @@ export async function startCluster<Schemas extends SchemaDefinitions = never>(
     } catch (error) {
       // Report why the start failed, not errors of closing.
       await cluster?.close().catch(() => {})
-      throw startErrorOf(error)
+      throw toStartError(error)
     }
   })
 }

@@ -26,7 +26,7 @@ export interface LogCleanerOptions {
 }
 
 /** The cleaner yields to the event loop after it has planned this many logs. */
-const plansPerSlice = 200
+const PLANS_PER_SLICE = 200
 
 /** The result of one round of compaction. */
 export interface CleaningReport {
@@ -79,7 +79,7 @@ export class LogCleaner {
     )
     let best: Choice | null = null
     for (const [index, log] of logs.entries()) {
-      if (index % plansPerSlice === plansPerSlice - 1) await pace?.(0)
+      if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const plan = await this.#plan(log, nowMs)
       if (plan === null || plan.cleanableBytes === 0) continue
       const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue

@@ -38,7 +38,7 @@ export class CompactionFilter {
 
   /** Filters the complete, valid batch at `position`. */
   filter(buffer: Buffer, position: number): Filtered | Promise<Filtered> {
-    if (batch.magic(buffer, position) !== batch.currentMagic) return this.#filterLegacy(buffer, position)
+    if (batch.magic(buffer, position) !== batch.CURRENT_MAGIC) return this.#filterLegacy(buffer, position)
     const { transactions, nowMs } = this.#options
     const isDiscardable = transactions.isDiscardable(buffer, position)
     const isControl = batch.isControl(buffer, position)
@@ -129,7 +129,7 @@ export class CompactionFilter {
     const oldBase = batch.baseTimestamp(buffer, position)
     const horizon = setsHorizon ? nowMs + deleteRetentionMs : batch.deleteHorizonMs(buffer, position)
     let baseTimestamp = horizon
-    let maxTimestamp: number = batch.noTimestamp
+    let maxTimestamp: number = batch.NO_TIMESTAMP
     for (let index = 0; index < count; index++) {
       readRecord(cursor)
       if (work.count(cursor.position - cursor.start)) await work.pause()
@@ -144,7 +144,7 @@ export class CompactionFilter {
       ...headerOf(buffer, position),
       compression,
       deleteHorizonMs: horizon,
-      baseTimestamp: baseTimestamp ?? batch.noTimestamp,
+      baseTimestamp: baseTimestamp ?? batch.NO_TIMESTAMP,
       maxTimestamp: appendTime ?? maxTimestamp,
       lastOffset: batch.lastOffset(buffer, position),
     }

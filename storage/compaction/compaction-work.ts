@@ -3,8 +3,8 @@ import {
   type CompressionType,
   compress,
   compressionTypeOf,
+  DEFAULT_INFLATED_BYTES_MAX,
   decompress,
-  inflatedBytesMaxDefault,
   isCompressionLoaded,
   loadCompression,
 } from '#protocol/records/compression/compression.js'
@@ -15,10 +15,10 @@ import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax } from '#protocol/record
 import { type RecordCursor, resetCursor } from '#protocol/records/record.js'
 
 /** Estimated CPU times, because the storage layer has no clock. Most of a record's cost is hashing its key. */
-const sliceCost = 5000
-const recordCost = 3
-const inflatedByteCost = 1 / 256
-const deflatedByteCost = 1 / 32
+const SLICE_MICROS = 5000
+const RECORD_MICROS = 3
+const INFLATED_BYTE_MICROS = 1 / 256
+const DEFLATED_BYTE_MICROS = 1 / 32
 
 /** Divides the CPU work of a compaction into slices, and hands large decompression and compression to jobs. */
 export class CompactionWork {
@@ -34,8 +34,8 @@ export class CompactionWork {
 
   /** Adds the cost of one record with `bytes` to hash or copy. Returns true if the caller must now `pause`. */
   count(bytes: number): boolean {
-    this.#cost += recordCost + bytes * inflatedByteCost
-    return this.#cost >= sliceCost
+    this.#cost += RECORD_MICROS + bytes * INFLATED_BYTE_MICROS
+    return this.#cost >= SLICE_MICROS
   }
 
   pause(): Promise<void> {
@@ -46,7 +46,7 @@ export class CompactionWork {
   /** Decompresses a batch if necessary, and points the cursor at its records. They stay valid during pauses. */
   async open(cursor: RecordCursor, buffer: Buffer, position: number): Promise<void> {
     const type = compressionTypeOf(batch.compressionCode(buffer, position))
-    const start = position + batch.batchHeaderBytes
+    const start = position + batch.BATCH_HEADER_BYTES
     const end = position + batch.sizeInBytes(buffer, position)
     if (type === 'none') return resetCursor(cursor, buffer, start, end)
     const plain = await this.#inflate(type, buffer.subarray(start, end), false)
@@ -58,18 +58,18 @@ export class CompactionWork {
     const wrapped = legacyWrapped(buffer, position)
     const type = legacyCompressionType(buffer, position)
     const plain = wrapped === null ? undefined : await this.#inflate(type, wrapped, batch.magic(buffer, position) === 0)
-    return readLegacyRecords(buffer, position, inflatedBytesMaxDefault, plain)
+    return readLegacyRecords(buffer, position, DEFAULT_INFLATED_BYTES_MAX, plain)
   }
 
   async #inflate(type: CompressionType, bytes: Uint8Array, ignoreLz4HeaderChecksum: boolean): Promise<Uint8Array> {
     if (!isCompressionLoaded(type)) await loadCompression(type)
     const runJob = this.#runJob
     const bytesMax =
-      runJob === undefined ? inflatedBytesMaxDefault : inflatedOnLoopBytesMax(type, bytes, 0, bytes.length)
+      runJob === undefined ? DEFAULT_INFLATED_BYTES_MAX : inflatedOnLoopBytesMax(type, bytes, 0, bytes.length)
     try {
       if (bytesMax > 0) {
         const plain = decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)
-        this.#cost += plain.length * inflatedByteCost
+        this.#cost += plain.length * INFLATED_BYTE_MICROS
         return plain
       }
     } catch (error) {
@@ -83,7 +83,7 @@ export class CompactionWork {
 
   async deflate(type: CompressionType, bytes: Uint8Array): Promise<Uint8Array> {
     if (this.#runJob === undefined || bytes.length <= deflatedOnLoopBytesMax(type, undefined)) {
-      this.#cost += bytes.length * deflatedByteCost
+      this.#cost += bytes.length * DEFLATED_BYTE_MICROS
       return compress(type, bytes)
     }
     const deflated = await this.#runJob({ kind: 'deflate', type, bytes })

@@ -8,7 +8,7 @@ import { lastOffsetAt, maxTimestampAt } from '../segment/any-batch.js'
 import { Segment } from '../segment/segment.js'
 
 /** How many batches are gathered for one write. */
-const piecesMax = 512
+const PIECES_MAX = 512
 
 /**
  * Writes the segment that replaces others after compaction. The file names show the progress, so that the next start
@@ -52,7 +52,7 @@ export class CompactionWriter {
     segment.noteBatch(position, sizeInBytes(piece, 0), lastOffset, maxTimestampAt(piece, 0), interval)
     this.#pieces.push(piece)
     this.#bytes += piece.length
-    if (this.#pieces.length === piecesMax) this.write()
+    if (this.#pieces.length === PIECES_MAX) this.write()
   }
 
   addAborted(transaction: AbortedTransaction): void {

@@ -6,7 +6,7 @@ import { recordTooLarge } from '#protocol/records/scanner.js'
 import { isDiskError } from '../disk.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../log/log-types.js'
-import { completeSizeAt, headerBytesMax, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import { completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { Segment } from '../segment/segment.js'
 import { CompactionFilter } from './compaction-filter.js'
 import { CompactionTransactions } from './compaction-transactions.js'
@@ -15,10 +15,10 @@ import { CompactionWriter } from './compaction-writer.js'
 import type { OffsetMap } from './offset-map.js'
 
 /** The size of the read buffer. It grows if a single batch is larger. */
-const chunkBytes = 1_048_576
-const batchBytesMax = 0x1000_0000
+const CHUNK_BYTES = 1024 * 1024
+const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** Opening the indexes of a segment takes about as long as reading this many bytes. */
-const openingBytes = 16_384
+const OPENING_BYTES = 16 * 1024
 
 /** The work of one round of compaction. */
 export interface CompactionPlan {
@@ -121,7 +121,7 @@ class Compaction {
   readonly #options: CompactionOptions
   readonly #work: CompactionWork
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
-  #buffer = Buffer.allocUnsafeSlow(chunkBytes)
+  #buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   #bytesRead = 0
   #bytesWritten = 0
 
@@ -168,7 +168,7 @@ class Compaction {
     const { map } = this.#options
     const { firstDirtyOffset } = this.#plan
     const lastOffset = lastOffsetAt(buffer, at)
-    if (batch.magic(buffer, at) !== batch.currentMagic) {
+    if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC) {
       for (const { key, offset } of await work.legacyRecords(buffer, at)) {
         if (work.count(key?.length ?? 0) || map.mustGrow) await this.#pauseAndGrow()
         if (!this.#mapKey(key, offset)) return false
@@ -222,8 +222,8 @@ class Compaction {
     const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
     const sources: Source[] = []
     for (const segment of state.segments.filter(each => each.baseOffset < endOffset && each !== state.active)) {
-      sources.push(await this.#read([segment], () => sourceOf(segment)))
-      if (work.count(openingBytes)) await work.pause()
+      sources.push(await this.#read([segment], () => measureSource(segment)))
+      if (work.count(OPENING_BYTES)) await work.pause()
     }
     for (const group of groupSegments(state, sources, upperBoundOffset)) {
       await this.#whenRoom()
@@ -240,7 +240,7 @@ class Compaction {
         }
         await writer.finish(modifiedMs)
         // Open the old segments' files now: the swap needs their handles, and must not wait for the disk.
-        for (const segment of group) await this.#read([segment], () => [segment.file, sourceOf(segment)])
+        for (const segment of group) await this.#read([segment], () => [segment.file, measureSource(segment)])
         this.#expect(group)
       } catch (error) {
         // After a disk failure, the next start removes the new segment.
@@ -338,9 +338,9 @@ class Compaction {
       let at = 0
       while (position + at < end) {
         const left = end - position - at
-        if (length - at < Math.min(left, headerBytesMax) && at > 0) break
+        if (length - at < Math.min(left, HEADER_BYTES_MAX) && at > 0) break
         const size = completeSizeAt(this.#buffer, at, left)
-        if (size === 0 || size > batchBytesMax) throw uncleanable(segment, position + at)
+        if (size === 0 || size > BATCH_BYTES_MAX) throw uncleanable(segment, position + at)
         if (at + size > length) {
           // Read the batch again with the next chunk, in a larger buffer if necessary.
           if (at === 0) this.#buffer = Buffer.allocUnsafeSlow(size)
@@ -385,7 +385,7 @@ interface Source {
   readonly timeIndexBytes: number
 }
 
-function sourceOf(segment: Segment): Source {
+function measureSource(segment: Segment): Source {
   return { segment, indexBytes: segment.offsetIndex.count * 8, timeIndexBytes: segment.timeIndex.count * 12 }
 }
 

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto'
 
-const hashWords = 4
+const HASH_WORDS = 4
 /** Memory per key: its hash and its offset. */
-const slotBytes = hashWords * 4 + 8
-const slotsFirst = 1024
+const SLOT_BYTES = HASH_WORDS * 4 + 8
+const SLOTS_FIRST = 1024
 /** Marks an empty slot. Slots store offset + 1, so that newly allocated, zeroed memory is empty. */
-const empty = 0
+const EMPTY = 0
 /** How many slots one step of `grow` moves. */
-const slotsPerStep = 16_384
+const SLOTS_PER_STEP = 16_384
 
 /**
  * Stores the last offset of each key in limited memory. Keys are identified by 128 bits of a cryptographic hash. Memory
@@ -18,14 +18,14 @@ export class OffsetMap {
   latestOffset = -1
   readonly #slotsMax: number
   readonly #loadFactor: number
-  #hashes = new Uint32Array(slotsFirst * hashWords)
-  #offsets = new Float64Array(slotsFirst)
+  #hashes = new Uint32Array(SLOTS_FIRST * HASH_WORDS)
+  #offsets = new Float64Array(SLOTS_FIRST)
   #count = 0
   readonly #algorithm = hashAlgorithm()
 
   /** The map uses at most `bytesMax` of memory, and fills at most the share `loadFactor` of its slots. */
   constructor(bytesMax: number, loadFactor: number) {
-    this.#slotsMax = Math.max(slotsFirst, Math.floor(bytesMax / slotBytes))
+    this.#slotsMax = Math.max(SLOTS_FIRST, Math.floor(bytesMax / SLOT_BYTES))
     this.#loadFactor = loadFactor
   }
 
@@ -47,8 +47,8 @@ export class OffsetMap {
     if (this.mustGrow) for (const _ of this.grow());
     const hash = this.#hash(key)
     const slot = this.#slotOf(this.#hashes, this.#offsets, hash, 0)
-    if (this.#offsets[slot] === empty) {
-      this.#hashes.set(hash, slot * hashWords)
+    if (this.#offsets[slot] === EMPTY) {
+      this.#hashes.set(hash, slot * HASH_WORDS)
       this.#count++
     }
     this.#offsets[slot] = offset + 1
@@ -73,8 +73,8 @@ export class OffsetMap {
   #slotOf(hashes: Uint32Array, offsets: Float64Array, hash: Uint32Array, at: number): number {
     const slots = offsets.length
     for (let slot = hash[at]! % slots; ; slot = slot + 1 === slots ? 0 : slot + 1) {
-      if (offsets[slot] === empty) return slot
-      const own = slot * hashWords
+      if (offsets[slot] === EMPTY) return slot
+      const own = slot * HASH_WORDS
       if (
         hashes[own] === hash[at] &&
         hashes[own + 1] === hash[at + 1] &&
@@ -89,15 +89,15 @@ export class OffsetMap {
   /** Doubles the memory, in steps of a few milliseconds. No key may be put before the last step. */
   *grow(): Generator<void, void, void> {
     const slots = Math.min(this.#slotsMax, this.#offsets.length * 2)
-    const hashes = new Uint32Array(slots * hashWords)
+    const hashes = new Uint32Array(slots * HASH_WORDS)
     const offsets = new Float64Array(slots)
     for (let old = 0; old < this.#offsets.length; old++) {
-      if (old % slotsPerStep === slotsPerStep - 1) yield
+      if (old % SLOTS_PER_STEP === SLOTS_PER_STEP - 1) yield
       const offset = this.#offsets[old]!
-      if (offset === empty) continue
-      const slot = this.#slotOf(hashes, offsets, this.#hashes, old * hashWords)
-      for (let word = 0; word < hashWords; word++)
-        hashes[slot * hashWords + word] = this.#hashes[old * hashWords + word]!
+      if (offset === EMPTY) continue
+      const slot = this.#slotOf(hashes, offsets, this.#hashes, old * HASH_WORDS)
+      for (let word = 0; word < HASH_WORDS; word++)
+        hashes[slot * HASH_WORDS + word] = this.#hashes[old * HASH_WORDS + word]!
       offsets[slot] = offset
     }
     this.#hashes = hashes

@@ -14,13 +14,13 @@ export const logStartCheckpointName = 'log-start-offset-checkpoint'
 export const highWatermarkCheckpointName = 'replication-offset-checkpoint'
 export const cleanerCheckpointName = 'cleaner-offset-checkpoint'
 
-const version = 0
+const VERSION = 0
 
 /** Parses the lines after the version and the count. Throws an error that names the path and the invalid line. */
 function parseLines(path: string, text: string, columns: number): string[][] {
   const lines = text.split('\n')
-  if (lines[0]?.trim() !== String(version)) {
-    throw new Error(`${path}, line 1: expected version ${version}, found '${lines[0]?.slice(0, 40)}'`)
+  if (lines[0]?.trim() !== String(VERSION)) {
+    throw new Error(`${path}, line 1: expected version ${VERSION}, found '${lines[0]?.slice(0, 40)}'`)
   }
   const count = Number(lines[1])
   if (!/^\s*\d+\s*$/.test(lines[1] ?? ''))
@@ -42,7 +42,7 @@ function parseLines(path: string, text: string, columns: number): string[][] {
 }
 
 function formatLines(lines: readonly string[]): Buffer {
-  return Buffer.from(`${version}\n${lines.length}\n${lines.map(line => `${line}\n`).join('')}`)
+  return Buffer.from(`${VERSION}\n${lines.length}\n${lines.map(line => `${line}\n`).join('')}`)
 }
 
 /** Reads offsets by `topic-partition`. A missing file has none. If it is malformed, the Error names file and line. */

@@ -1,7 +1,7 @@
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
 import type { Disk, Lock } from '../disk.js'
 import {
-  type FolderState,
+  type FolderMark,
   folderName,
   markedFolderName,
   metadataTopic,
@@ -58,9 +58,9 @@ export interface LoadReport {
 export const lockName = '.lock'
 /** Kafka keeps the indexes of tiered storage in this folder. */
 const remoteIndexCacheName = 'remote-log-index-cache'
-const recentBytesDefault = 1024 * 1024 * 1024
+const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 /** How many logs are closed at the same time. */
-const closingMax = 16
+const CLOSING_MAX = 16
 
 /** Locks the directory and reads its metadata. Throws LogError with the file and the remedy in the message. */
 export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
@@ -137,7 +137,7 @@ export class LogDirectory {
       io: this.io,
       failure,
       path: options.path,
-      recentBytesMax: options.recentBytesMax ?? recentBytesDefault,
+      recentBytesMax: options.recentBytesMax ?? DEFAULT_RECENT_BYTES_MAX,
       onFailure: error => options.onFailure?.(this, error),
       onRestored: (path, why) => options.onRestored?.(path, why),
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
@@ -425,7 +425,7 @@ export class LogDirectory {
     const worker = async () => {
       for (const log of all) await log.close()
     }
-    await Promise.all(Array.from({ length: closingMax }, worker))
+    await Promise.all(Array.from({ length: CLOSING_MAX }, worker))
     await this.#environment.syncNames()
     await this.#whenWritten()
   }
@@ -522,7 +522,7 @@ export class LogDirectory {
     state.namesChanged()
   }
 
-  #retire(log: PartitionLog, folderState: FolderState, nowMs: number): string {
+  #retire(log: PartitionLog, folderState: FolderMark, nowMs: number): string {
     const name = folderName(log.topic, log.partition)
     const to = this.#freeName(log.topic, log.partition, folderState, nowMs)
     log.release()
@@ -546,7 +546,7 @@ export class LogDirectory {
     log.state.folderChanged()
   }
 
-  #freeName(topic: string, partition: number, folderState: FolderState, nowMs: number): string {
+  #freeName(topic: string, partition: number, folderState: FolderMark, nowMs: number): string {
     for (;;) {
       const time = Math.floor(nowMs).toString(16).padStart(16, '0')
       const unique = time + (this.#uniqueNames++).toString(16).padStart(16, '0')

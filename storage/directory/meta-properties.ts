@@ -20,7 +20,7 @@ export interface MetaProperties {
 export function readMetaProperties(disk: Disk, directoryPath: string): MetaProperties | null {
   const path = `${directoryPath}/${metaPropertiesName}`
   if (!disk.exists(path)) return null
-  const values = parseProperties(path, contentOf(disk, path))
+  const values = parseProperties(path, readText(disk, path))
   const version = values.get('version') ?? '0'
   if (version === restoringVersion) {
     const text = `${directoryPath} holds a restore that has not finished. Wait for \`ottla restore\`, or run it again.`
@@ -66,7 +66,7 @@ export function markRestoring(disk: Disk, directoryPath: string, clusterId: stri
 /** The cluster id of an unfinished restore; null if the directory holds none. */
 export function restoringClusterId(disk: Disk, directoryPath: string): string | null {
   const path = `${directoryPath}/${metaPropertiesName}`
-  const values = disk.exists(path) ? parseProperties(path, contentOf(disk, path)) : null
+  const values = disk.exists(path) ? parseProperties(path, readText(disk, path)) : null
   return values?.get('version') === restoringVersion ? (values.get('cluster.id') ?? null) : null
 }
 
@@ -92,7 +92,7 @@ export function expectOwner(
   }
 }
 
-function contentOf(disk: Disk, path: string): string {
+function readText(disk: Disk, path: string): string {
   try {
     return disk.readFile(path).toString('latin1')
   } catch (error) {

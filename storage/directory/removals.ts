@@ -22,8 +22,8 @@ interface Removal {
 }
 
 /** On Windows, a program that has a file open can prevent its removal. The removal is then tried again for an hour. */
-const retryMs = 60_000
-const retriesMax = 60
+const RETRY_MS = 60_000
+const RETRIES_MAX = 60
 
 /**
  * Removes files and folders of a log directory after a delay. Each path has at most one pending removal. If a path is
@@ -124,8 +124,8 @@ export class Removals {
         host.bytesRemoved += appendedBytes
       } catch (error) {
         const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
-        if (!isBusy || retries === retriesMax) throw host.fail('removing deleted files', error)
-        if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + retryMs, retries: retries + 1 })
+        if (!isBusy || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
+        if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
       }
     }
   }

@@ -15,11 +15,11 @@ import { RecentBatches } from './recent-batches.js'
 import type { Syncer } from './syncer.js'
 
 /** Staged appends are written at once when they reach one of these limits. */
-const gatheredPiecesMax = 1024
-const gatheredBytesMax = 64 * 1024 * 1024
+const GATHERED_PIECES_MAX = 1024
+const GATHERED_BYTES_MAX = 64 * 1024 * 1024
 
 /** Stands for the leader epoch before the first append. It differs from -1, the epoch of old message formats. */
-const noEpoch = -2
+const NO_EPOCH = -2
 
 /**
  * Appends batches in two steps. Staging assigns offsets and updates leader epochs, indexes and producer state. Writing
@@ -51,7 +51,7 @@ export class Appender {
   #aborted: EndedTransaction[] = []
   /** A copy of the leader epochs, for undoing a failed write. Null unless a staged batch has a new epoch. */
   #epochsBefore: EpochEntry[] | null = null
-  #epoch = noEpoch
+  #epoch = NO_EPOCH
   #isReady = false
   /** Whether the staged batches will go through the directory's write queue instead of being written inline. */
   #isQueued = false
@@ -71,13 +71,13 @@ export class Appender {
     if (environment.failure !== null) throw environment.offlineError()
     if (isClosed) throw new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${name} was closed`)
     if (end <= start) throw new Error(`Empty append to ${name}`)
-    if (this.#buffers.length >= gatheredPiecesMax || this.#bytes >= gatheredBytesMax) this.write()
+    if (this.#buffers.length >= GATHERED_PIECES_MAX || this.#bytes >= GATHERED_BYTES_MAX) this.write()
     if (!this.#isReady) this.#prepare()
     if (this.#bytes === 0) this.#stagedEnd = this.#state.logEndOffset
     try {
       return options.origin === 'replication'
         ? this.#stageReplicated(buffer, start, end, options)
-        : this.#stageLed(buffer, start, end, options)
+        : this.#stageAsLeader(buffer, start, end, options)
     } catch (error) {
       // A rejected append has changed nothing. Any other error may have left it half done, so undo all that is staged.
       if (error instanceof LogError && error.code !== 'KAFKA_STORAGE_ERROR') throw error
@@ -137,7 +137,7 @@ export class Appender {
   /** Call this after a truncation: the locations of recent batches and the producer state may be outdated. */
   forget(): void {
     this.recent.clear()
-    this.#epoch = noEpoch
+    this.#epoch = NO_EPOCH
     this.#isReady = false
   }
 
@@ -147,14 +147,14 @@ export class Appender {
     state.environment.guarded(`opening ${state.place.path}`, () => {
       state.producers.endOffset = state.logEndOffset
       // Reading the count loads the epochs.
-      if (state.epochs.count > 0) this.#epoch = noEpoch
+      if (state.epochs.count > 0) this.#epoch = NO_EPOCH
     })
     state.isTouched = true
     this.#isReady = true
     if (!state.isMetadataDurable) this.#syncer.syncRolled()
   }
 
-  #stageLed(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
+  #stageAsLeader(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
     const state = this.#state
     const { config } = state
     const { origin } = options
@@ -187,7 +187,7 @@ export class Appender {
       this.#note(buffer, at, start)
     }
     this.#add(buffer, start, end, offset, options.nowMs)
-    return this.#inform(baseOffset, bytes, count, maxTimestamp, options.nowMs)
+    return this.#fillInfo(baseOffset, bytes, count, maxTimestamp, options.nowMs)
   }
 
   #stageReplicated(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
@@ -207,14 +207,14 @@ export class Appender {
       count++
       at += size
     }
-    if (count === 0) return this.#inform(this.#stagedEnd, 0, 0, -1, options.nowMs)
+    if (count === 0) return this.#fillInfo(this.#stagedEnd, 0, 0, -1, options.nowMs)
     const firstOffset = baseOffsetAt(buffer, start)
     this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
     for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {
       this.#note(buffer, position, start)
     }
     this.#add(buffer, start, at, next, options.nowMs)
-    return this.#inform(firstOffset, at - start, count, maxTimestamp, options.nowMs)
+    return this.#fillInfo(firstOffset, at - start, count, maxTimestamp, options.nowMs)
   }
 
   /** Adds a batch with assigned offsets to epochs, indexes and producer state. `start` is where its append begins. */
@@ -229,7 +229,7 @@ export class Appender {
     const interval = state.config.indexIntervalBytes
     segment.noteBatch(position, batch.sizeInBytes(buffer, at), last, maxTimestampAt(buffer, at), interval)
     this.recent.add(first, last, position)
-    if (batch.magic(buffer, at) !== batch.currentMagic || !batch.hasProducerId(buffer, at)) return
+    if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || !batch.hasProducerId(buffer, at)) return
     const ended = state.producers.apply(buffer, at)
     if (ended?.isAborted === true) this.#aborted.push(ended)
   }
@@ -268,7 +268,7 @@ export class Appender {
       canHold &&
       !segment.offsetIndex.isFull(config.segmentIndexBytes) &&
       !segment.timeIndex.isFull(config.segmentIndexBytes) &&
-      (size === 0 || this.#waited(segment, timestamp, nowMs) <= segmentMsMax(config) - jitterOf(state, segment))
+      (size === 0 || this.#waited(segment, timestamp, nowMs) <= segmentMsMax(config) - computeJitterMs(state, segment))
     ) {
       return
     }
@@ -283,14 +283,14 @@ export class Appender {
 
   #duplicate(): AppendInfo {
     const { producers } = this.#state
-    const info = this.#inform(producers.duplicateBaseOffset, 0, 0, producers.duplicateTimestamp, 0)
+    const info = this.#fillInfo(producers.duplicateBaseOffset, 0, 0, producers.duplicateTimestamp, 0)
     info.lastOffset = producers.duplicateLastOffset
     info.logAppendTimeMs = producers.duplicateTimestamp
     info.isDuplicate = true
     return info
   }
 
-  #inform(baseOffset: number, bytes: number, batches: number, maxTimestamp: number, nowMs: number): AppendInfo {
+  #fillInfo(baseOffset: number, bytes: number, batches: number, maxTimestamp: number, nowMs: number): AppendInfo {
     const state = this.#state
     const info = this.#info
     info.baseOffset = baseOffset
@@ -340,7 +340,7 @@ function segmentMsMax({ cleanupPolicy, maxCompactionLagMs, segmentMs }: LogConfi
 }
 
 /** Derives a jitter below `segment.jitter.ms` from the segment's name, so that logs do not all roll at once. */
-function jitterOf(state: LogState, segment: Segment): number {
+function computeJitterMs(state: LogState, segment: Segment): number {
   const bound = Math.min(state.config.segmentJitterMs, segmentMsMax(state.config))
   if (bound <= 0) return 0
   let hash = 0x811c_9dc5

@@ -1,7 +1,7 @@
 /** One round of syncs of a log. It never rejects with a disk error. */
 type Round = () => Promise<void>
 
-const runningMax = 2
+const RUNNING_MAX = 2
 
 /**
  * Runs the syncs of a log directory for which nobody waits, two logs at a time. When a thousand logs roll at once, a
@@ -22,7 +22,7 @@ export class BackgroundSyncs {
   }
 
   #startNext(): void {
-    if (this.#running === runningMax) return
+    if (this.#running === RUNNING_MAX) return
     const [round] = this.#waiting
     if (round === undefined) return
     this.#waiting.delete(round)

@@ -1,6 +1,6 @@
 import type { LogTiering } from './tiering-types.js'
 
-export type CompressionType = 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
+export type TopicCompressionType = 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
 /**
  * The options of a topic that its logs use, with Kafka's names in camelCase. Times are in ms, sizes in bytes. Infinity
@@ -24,7 +24,7 @@ export interface LogConfig {
   readonly maxMessageBytes: number
   /** The maximum size of a record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
-  readonly compressionType: CompressionType
+  readonly compressionType: TopicCompressionType
   readonly compressionGzipLevel: number
   readonly compressionLz4Level: number
   readonly compressionZstdLevel: number

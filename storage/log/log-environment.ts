@@ -3,7 +3,7 @@ import { Removals } from '../directory/removals.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
 import { type Disk, isDiskError } from '../disk.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
-import { PageCache } from '../segment/index-page-cache.js'
+import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
 import { BackgroundSyncs } from './background-syncs.js'
 import { LogError } from './log-error.js'
@@ -28,18 +28,18 @@ export interface LogEnvironmentOptions {
 }
 
 /** How many index pages of 4 KiB are kept in memory per directory. */
-const indexPagesMax = 512
+const INDEX_PAGES_MAX = 512
 /** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
-const scratchBytes = 8192
+const SCRATCH_BYTES = 8192
 
 /** The resources that all logs of one directory share: the disk, buffers, and the failure state. */
 export class LogEnvironment {
   readonly io: DirectoryIo
   readonly disk: Disk
   readonly path: string
-  readonly pages = new PageCache(indexPagesMax)
+  readonly pages = new IndexPageCache(INDEX_PAGES_MAX)
   /** A shared buffer for synchronous reads. The next read overwrites it. */
-  readonly scratch = Buffer.allocUnsafeSlow(scratchBytes)
+  readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** Reads headers through `scratch`. Only one reader at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
   readonly recentBytesMax: number

@@ -16,7 +16,7 @@ import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
 import { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
-import { Recovery } from './recovery.js'
+import { LogRecovery } from './recovery.js'
 
 export interface LoadLogOptions {
   readonly environment: LogEnvironment
@@ -94,9 +94,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     snapshots: content.snapshots.sort((left, right) => left - right),
     isClean,
   })
-  const recovery = yield* settle(state, options, notes, missing)
+  const recovery = yield* findLogEnd(state, options, notes, missing)
   removeStraySnapshots(state)
-  for (const segment of state.segments) segment.rest()
+  for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery }
 }
 
@@ -110,7 +110,7 @@ function readEndOffset(active: Segment): number {
 }
 
 /** Finds the log end offset, by recovery if necessary. */
-function* settle(
+function* findLogEnd(
   state: LogState,
   options: LoadLogOptions,
   notes: string[],
@@ -118,7 +118,7 @@ function* settle(
 ): Generator<void, RecoveryReport | null, void> {
   let from = options.isClean ? Infinity : options.recoveryPoint
   for (const segment of state.segments) {
-    if (options.isClean && segment.hasAbortedIndex && !segment.aborted.isSound()) {
+    if (options.isClean && segment.hasAbortedIndex && !segment.aborted.isValid()) {
       notes.push(`${segment.pathOf(txnIndexSuffix)} is damaged`)
       from = Math.min(from, segment.baseOffset)
     }
@@ -134,7 +134,7 @@ function* settle(
   }
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
-    report = yield* new Recovery(state, from, notes, options.isWhole ?? false, options.nowMs).run()
+    report = yield* new LogRecovery(state, from, notes, options.isWhole ?? false, options.nowMs).run()
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint

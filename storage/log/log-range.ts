@@ -7,7 +7,7 @@ import { isOutdated, outdatedError } from './reader.js'
  * A located slice of a log that goes to a socket piece by piece, as fast as the peer reads. It holds neither memory nor
  * a descriptor. Each method throws LogError if the bytes have been truncated or deleted since they were located.
  */
-export class LogRange {
+export class LogFileRange {
   readonly length: number
   readonly #log: PartitionLog
   readonly #location: Readonly<ReadLocation>

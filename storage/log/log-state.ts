@@ -14,7 +14,7 @@ import type { LogEnvironment } from './log-environment.js'
 import { LogError } from './log-error.js'
 
 /** How much of a segment is read at a time to find its leader epochs. */
-const replayBytes = 65_536
+const REPLAY_BYTES = 64 * 1024
 
 export interface LogStateOptions {
   readonly environment: LogEnvironment
@@ -242,7 +242,7 @@ export class LogState {
   /** Rebuilds the epochs from the local batches. `PartitionLog.prependEpochs` adds the remote epochs later. */
   #epochsFromBatches(): EpochHistory {
     const history = new EpochHistory()
-    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(replayBytes))
+    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REPLAY_BYTES))
     for (const segment of this.segments) {
       cursor.start(segment.file, 0, segment.size)
       while (cursor.next()) this.#addEpoch(history, cursor)
@@ -359,7 +359,7 @@ export class LogState {
   }
 
   /** Marks the log's names and small files as unsynced, because the process that wrote them was killed. */
-  distrust(): void {
+  markUnsynced(): void {
     this.namesChanged()
     this.folderChanged()
     this.isMetadataDurable = this.topicId === null

@@ -19,9 +19,9 @@ import type {
   TimestampOffset,
 } from './log-types.js'
 import { Preparer } from './preparer.js'
-import { outOfRange, Reader } from './reader.js'
+import { LogReader, outOfRange } from './reader.js'
 import { deleteOldSegments, moveStart } from './retention.js'
-import { closedSegments, copyOf, localBeginningOf } from './segment-copy.js'
+import { closedSegments, copyOf, readLocalBeginning } from './segment-copy.js'
 import { Syncer } from './syncer.js'
 import type { ClosedSegment, LocalBeginning, SegmentCopy } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
@@ -38,14 +38,14 @@ export class PartitionLog {
   readonly state: LogState
   readonly #appender: Appender
   readonly #syncer: Syncer
-  readonly #reader: Reader
+  readonly #reader: LogReader
   readonly #preparer: Preparer
 
   constructor(state: LogState) {
     this.state = state
     this.#syncer = new Syncer(state)
     this.#appender = new Appender(state, this.#syncer)
-    this.#reader = new Reader(state, this.#appender)
+    this.#reader = new LogReader(state, this.#appender)
     this.#preparer = new Preparer(state)
   }
 
@@ -343,7 +343,7 @@ export class PartitionLog {
 
   /** Reads the epochs and producers at the first local segment, so that a copy can start there. May reject. */
   localBeginning(): Promise<LocalBeginning> {
-    return localBeginningOf(this.state)
+    return readLocalBeginning(this.state)
   }
 
   /** Removes all records and restarts the log at `beginning.offset`. Earlier records are in the object store. */

@@ -15,7 +15,7 @@ export class Preparer {
   #cuts = 0
   #running: Promise<void> | null = null
   /** The offset for which `prepareTruncation` has just loaded data; -1 if there is none. */
-  #cutOffset = -1
+  #truncationOffset = -1
 
   constructor(state: LogState) {
     this.#state = state
@@ -43,17 +43,17 @@ export class Preparer {
   prepareTruncation(offset: number): Promise<void> | null {
     const state = this.#state
     // Load only once per truncation, even if some of the data has left the cache again.
-    if (this.#cutOffset === offset) {
-      this.#cutOffset = -1
+    if (this.#truncationOffset === offset) {
+      this.#truncationOffset = -1
       return null
     }
     const loading = this.#load(() => {
       void state.epochs
-      if (offset < state.logEndOffset) state.segments[state.segmentIndexOf(offset)]?.loadCut(offset)
+      if (offset < state.logEndOffset) state.segments[state.segmentIndexOf(offset)]?.loadForTruncation(offset)
     })
     if (loading === null) return null
     return loading.then(() => {
-      this.#cutOffset = offset
+      this.#truncationOffset = offset
     })
   }
 

@@ -1,6 +1,6 @@
 import { ColdRead } from '../directory-io.js'
 import { isMissing } from '../disk.js'
-import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '../segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import { LogError } from './log-error.js'
@@ -28,7 +28,7 @@ interface KnownBatch extends Readonly<FoundBatch> {
 }
 
 /** Finds and reads slices of a log. */
-export class Reader {
+export class LogReader {
   readonly #state: LogState
   readonly #appender: Appender
   readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
@@ -98,7 +98,7 @@ export class Reader {
 
   /** Caches the position and offsets of a batch, so that locating it needs no disk read. */
   rememberBatch(segment: Segment, position: number, bytes: Buffer): void {
-    const size = bytes.length < headerBytesMax ? 0 : completeSizeAt(bytes, 0, segment.size - position)
+    const size = bytes.length < HEADER_BYTES_MAX ? 0 : completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
     const { truncations } = segment
     const baseOffset = baseOffsetAt(bytes, 0)

@@ -1,6 +1,6 @@
 /** How far behind a consumer may be without an index lookup, in batches. */
-const capacity = 16
-const columns = 3
+const CAPACITY = 16
+const COLUMNS = 3
 const noRows = new Float64Array(0)
 
 /** Remembers the positions of the newest batches, which most fetches ask for. The first append allocates it. */
@@ -11,13 +11,13 @@ export class RecentBatches {
   #newest = 0
 
   add(baseOffset: number, lastOffset: number, position: number): void {
-    if (this.#rows === noRows) this.#rows = new Float64Array(capacity * columns)
-    const slot = (this.#newest + 1) % capacity
+    if (this.#rows === noRows) this.#rows = new Float64Array(CAPACITY * COLUMNS)
+    const slot = (this.#newest + 1) % CAPACITY
     this.#newest = slot
-    this.#rows[slot * columns] = baseOffset
-    this.#rows[slot * columns + 1] = lastOffset
-    this.#rows[slot * columns + 2] = position
-    if (this.#count < capacity) this.#count++
+    this.#rows[slot * COLUMNS] = baseOffset
+    this.#rows[slot * COLUMNS + 1] = lastOffset
+    this.#rows[slot * COLUMNS + 2] = position
+    if (this.#count < CAPACITY) this.#count++
   }
 
   clear(): void {
@@ -28,9 +28,9 @@ export class RecentBatches {
   slotOf(offset: number): number {
     let found = -1
     for (let back = 0; back < this.#count; back++) {
-      const slot = (this.#newest - back + capacity) % capacity
+      const slot = (this.#newest - back + CAPACITY) % CAPACITY
       // This batch ends before `offset`, so the next newer batch is the result.
-      if (this.#rows[slot * columns + 1]! < offset) return found
+      if (this.#rows[slot * COLUMNS + 1]! < offset) return found
       found = slot
     }
     // For the oldest batch, check that it starts at or before `offset`.
@@ -38,15 +38,15 @@ export class RecentBatches {
   }
 
   baseOffsetAt(slot: number): number {
-    return this.#rows[slot * columns]!
+    return this.#rows[slot * COLUMNS]!
   }
 
   positionAt(slot: number): number {
-    return this.#rows[slot * columns + 2]!
+    return this.#rows[slot * COLUMNS + 2]!
   }
 
   /** The end position of a batch. `segmentEnd` is the end of the segment. */
   endOf(slot: number, segmentEnd: number): number {
-    return slot === this.#newest ? segmentEnd : this.positionAt((slot + 1) % capacity)
+    return slot === this.#newest ? segmentEnd : this.positionAt((slot + 1) % CAPACITY)
   }
 }

@@ -1,11 +1,11 @@
-import { currentMagic, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { indexSuffix, logSuffix, timeIndexSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import {
   baseOffsetAt,
   completeSizeAt,
-  headerBytesMax,
+  HEADER_BYTES_MAX,
   isIntactAt,
   lastOffsetAt,
   leaderEpochAt,
@@ -19,13 +19,13 @@ import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
-const chunkBytes = 1_048_576
+const CHUNK_BYTES = 1024 * 1024
 /** A batch whose header claims more bytes than this counts as damaged. */
-const batchBytesMax = 0x1000_0000
+const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** After damage, this many bytes are searched for an intact batch. */
-const searchedBytesMax = 0x0400_0000
+const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
 /** How many bytes are checked before other work may run. */
-const yieldBytes = 4 * chunkBytes
+const YIELD_BYTES = 4 * CHUNK_BYTES
 
 interface Damage {
   readonly position: number
@@ -43,7 +43,7 @@ interface Damage {
  *
  * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches.
  */
-export class Recovery {
+export class LogRecovery {
   readonly #state: LogState
   readonly #recoveryPoint: number
   readonly #notes: string[]
@@ -57,7 +57,7 @@ export class Recovery {
   #producers: ProducerState | null = null
   #scannedSegments = 0
   #scannedBytes = 0
-  #bytesUntilYield = yieldBytes
+  #bytesUntilYield = YIELD_BYTES
 
   /** `isWhole`: all records were synced, so damage in the middle of the log is an error instead of a torn write. */
   constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
@@ -73,12 +73,12 @@ export class Recovery {
     // Include the segment that ends at the recovery point: its indexes may not be on the device.
     const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
     state.forgetProducers()
-    state.distrust()
+    state.markUnsynced()
     yield* this.#indexFlushedSegments(first)
     let truncated: RecoveryReport['truncated'] = null
     for (let index = first; index < state.segments.length; index++) {
       const segment = state.segments[index]!
-      segment.distrust()
+      segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
       const damage = gap ?? (yield* this.#scan(segment, index === first))
       if (damage !== null) {
@@ -150,7 +150,7 @@ export class Recovery {
     }
     this.#scannedSegments++
     if (this.#buffer.length === 0)
-      this.#buffer = Buffer.allocUnsafeSlow(Math.min(chunkBytes, Math.max(4096, segment.size)))
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, Math.max(4096, segment.size)))
     while (position < segment.size) {
       const length = this.#read(segment, position)
       const step = this.#checkChunk(segment, position, length)
@@ -159,7 +159,7 @@ export class Recovery {
       this.#scannedBytes += step
       this.#bytesUntilYield -= step
       if (this.#bytesUntilYield > 0) continue
-      this.#bytesUntilYield = yieldBytes
+      this.#bytesUntilYield = YIELD_BYTES
       yield
     }
     return null
@@ -167,8 +167,8 @@ export class Recovery {
 
   #read(segment: Segment, position: number): number {
     const left = segment.size - position
-    if (this.#buffer.length < Math.min(chunkBytes, left))
-      this.#buffer = Buffer.allocUnsafeSlow(Math.min(chunkBytes, left))
+    if (this.#buffer.length < Math.min(CHUNK_BYTES, left))
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, left))
     return segment.file.readInto(this.#buffer, 0, Math.min(this.#buffer.length, left), position)
   }
 
@@ -179,12 +179,12 @@ export class Recovery {
     for (;;) {
       const left = segment.size - position - at
       if (left === 0) return at
-      if (length - at < Math.min(left, headerBytesMax)) {
+      if (length - at < Math.min(left, HEADER_BYTES_MAX)) {
         if (at > 0) return at
         return { position, reason: `the file ends after ${length} of ${left} bytes` }
       }
       const size = completeSizeAt(buffer, at, left)
-      if (size === 0 || size > batchBytesMax)
+      if (size === 0 || size > BATCH_BYTES_MAX)
         return { position: position + at, reason: this.#describeDamage(at, length, left) }
       if (at + size > length) {
         if (at > 0) return at
@@ -198,7 +198,7 @@ export class Recovery {
   }
 
   #describeDamage(at: number, length: number, left: number): string {
-    const end = Math.min(length, at + headerBytesMax)
+    const end = Math.min(length, at + HEADER_BYTES_MAX)
     for (let index = at; index < end; index++) {
       if (this.#buffer[index] !== 0) return `no complete batch in the last ${left} bytes`
     }
@@ -251,13 +251,13 @@ export class Recovery {
   /** Returns the position of a batch that is certainly on the device. Checking starts there. */
   #trustedPosition(segment: Segment): number {
     const index = segment.offsetIndex
-    index.file.truncate(index.countSound(this.#recoveryPoint, segment.size))
+    index.file.truncate(index.countValid(this.#recoveryPoint, segment.size))
     for (let slot = index.count - 1; slot >= 0; slot--) {
       const position = index.positionAt(slot)
       const indexedOffset = index.offsetAt(slot)
-      const header = segment.file.read(position, headerBytesMax)
-      const isSound = completeSizeAt(header, 0, segment.size - position) > 0
-      if (!isSound || lastOffsetAt(header, 0) !== indexedOffset) continue
+      const header = segment.file.read(position, HEADER_BYTES_MAX)
+      const isValid = completeSizeAt(header, 0, segment.size - position) > 0
+      if (!isValid || lastOffsetAt(header, 0) !== indexedOffset) continue
       // Remove this entry too, because checking its batch adds it again.
       index.file.truncate(slot)
       this.#trustTimes(segment, indexedOffset)
@@ -271,7 +271,7 @@ export class Recovery {
   #trustTimes(segment: Segment, endOffset: number): void {
     const times = segment.timeIndex
     const { cursor } = this.#state.environment
-    times.file.truncate(times.countSound(endOffset))
+    times.file.truncate(times.countValid(endOffset))
     for (let last = times.count - 1; last >= 0; last--) {
       const offset = times.offsetAt(last)
       const timestamp = times.timestampAt(last)
@@ -305,17 +305,17 @@ export class Recovery {
   }
 
   #baseOffsetAtFile(segment: Segment, position: number): number {
-    return baseOffsetAt(segment.file.read(position, headerBytesMax), 0)
+    return baseOffsetAt(segment.file.read(position, HEADER_BYTES_MAX), 0)
   }
 
   /** Whether no intact batch and no other segment follows the damage in segment `index`. */
   #isEnd(index: number, position: number): boolean {
     const { segments, logEndOffset } = this.#state
     const segment = segments[index]!
-    const rest = segment.file.read(position, Math.min(segment.size - position, searchedBytesMax))
+    const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
     let isEnd = index === segments.length - 1
-    for (let at = 1; isEnd && at + headerBytesMax <= rest.length; at++) {
-      if (magic(rest, at) !== currentMagic || completeSizeAt(rest, at, rest.length - at) === 0) continue
+    for (let at = 1; isEnd && at + HEADER_BYTES_MAX <= rest.length; at++) {
+      if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
       isEnd = baseOffsetAt(rest, at) < logEndOffset || !isIntactAt(rest, at)
     }
     return isEnd
@@ -327,7 +327,7 @@ export class Recovery {
     const { size, file } = state.segments[index]!
     // A segment that Kafka has preallocated (`log.preallocate`) ends with up to a gigabyte of zeros.
     const isSearched =
-      size - position <= searchedBytesMax || file.read(size - chunkBytes, chunkBytes).every(byte => byte === 0)
+      size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
     if (!wasSynced && isSearched && this.#isEnd(index, position)) return
     const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }

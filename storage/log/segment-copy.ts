@@ -33,7 +33,7 @@ export async function repairSnapshots(state: LogState): Promise<void> {
   const segments = [...state.segments]
   for (const [index, { baseOffset }] of segments.slice(1).entries()) {
     if (baseOffset - 1 > state.highestRemoteOffset) return
-    if (!state.intactSnapshots.has(baseOffset)) await new Source(state, segments[index]!).snapshotAt(baseOffset)
+    if (!state.intactSnapshots.has(baseOffset)) await new GuardedSegment(state, segments[index]!).snapshotAt(baseOffset)
   }
 }
 
@@ -44,7 +44,7 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
   if (segment?.baseOffset !== baseOffset || next === undefined) {
     throw new LogError('OFFSET_OUT_OF_RANGE', `${state.name} has no closed segment at offset ${baseOffset}`)
   }
-  const source = new Source(state, segment)
+  const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
   const files = await readIndexFiles(source, nextOffset)
   const producerSnapshot = await source.snapshotAt(nextOffset)
@@ -70,7 +70,7 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
 }
 
 /** Whether the segment is on the device and has left the page cache. */
-async function isColdSegment(source: Source): Promise<boolean> {
+async function isColdSegment(source: GuardedSegment): Promise<boolean> {
   const { segment } = source
   if (segment.size === 0 || segment.syncedSize < segment.size) return false
   // `isCached` needs an open file. Open it by reading the last byte, which starts no read-ahead.
@@ -79,9 +79,9 @@ async function isColdSegment(source: Source): Promise<boolean> {
 }
 
 /** Reads the leader epochs and the producer state at the start of the first local segment. */
-export async function localBeginningOf(state: LogState): Promise<LocalBeginning> {
+export async function readLocalBeginning(state: LogState): Promise<LocalBeginning> {
   const segment = state.segments[0]!
-  const source = new Source(state, segment)
+  const source = new GuardedSegment(state, segment)
   const offset = segment.baseOffset
   const producerSnapshot = await source.snapshotAt(offset)
   const epochs = await source.lookUp(() => state.epochs.entries())
@@ -91,7 +91,7 @@ export async function localBeginningOf(state: LogState): Promise<LocalBeginning>
 type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
 
 /** Reads the index files. Damaged indexes are rebuilt first, because uploaded indexes are never repaired. */
-async function readIndexFiles(source: Source, nextOffset: number): Promise<IndexFiles> {
+async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
     const abortedBytes = await source.lookUp(() => {
@@ -108,14 +108,14 @@ async function readIndexFiles(source: Source, nextOffset: number): Promise<Index
     return { offsetIndex, timeIndex, transactionIndex }
   }
   const files = await read()
-  if (areSound(files, nextOffset - segment.baseOffset, segment.size)) return files
+  if (areValid(files, nextOffset - segment.baseOffset, segment.size)) return files
   await source.run(() => segment.rebuildOffLoop())
   await source.lookUp(() => segment.seal())
   return read()
 }
 
 /** Whether the entries ascend and lie within a segment of this many offsets and bytes. */
-function areSound({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size: number): boolean {
+function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size: number): boolean {
   const ascends = (bytes: Buffer, step: number, first: number, read: typeof readInt32, limit: number): boolean => {
     let last = -1
     for (let at = first; at < bytes.length; at += step) {
@@ -138,7 +138,7 @@ function areSound({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
 }
 
 /** Guards the reads of one segment. Each read rejects with LogError if the segment has changed meanwhile. */
-class Source {
+class GuardedSegment {
   readonly segment: Segment
   readonly #state: LogState
   readonly #size: number

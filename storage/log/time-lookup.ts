@@ -1,7 +1,7 @@
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/records/find-timestamp.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { searchedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
+import { SEARCHED_ON_LOOP_BYTES_MAX } from '#protocol/records/loop-limits.js'
 import { isMissing } from '../disk.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
@@ -10,7 +10,7 @@ import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
 
-const attemptsMax = 3
+const ATTEMPTS_MAX = 3
 
 /** Finds the first record whose timestamp is at least `timestamp`; null if there is none below `maxOffset`. */
 export function offsetForTime(
@@ -97,7 +97,7 @@ export async function findInBatch(
   runJob?: RunBatchJob,
 ): Promise<FoundRecord | null> {
   try {
-    const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : searchedOnLoopBytesMax)
+    const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : SEARCHED_ON_LOOP_BYTES_MAX)
     for (;;) {
       const step = steps.next()
       if (step.done === true) return step.value
@@ -115,7 +115,7 @@ async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promis
     for (let attempt = 1; ; attempt++) {
       const segments = [...state.segments]
       const found = await run().catch(error => (isMissing(error) ? null : Promise.reject(error)))
-      if (attempt === attemptsMax || state.isClosed || !segments.some(({ isRemoved }) => isRemoved)) return found
+      if (attempt === ATTEMPTS_MAX || state.isClosed || !segments.some(({ isRemoved }) => isRemoved)) return found
     }
   } catch (error) {
     if (error instanceof InvalidRecordError) {

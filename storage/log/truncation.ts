@@ -65,7 +65,7 @@ export function truncateTo(
       state.writeEpochs()
     }
   })
-  settle(state, appender)
+  finishTruncation(state, appender)
   // Sync the truncated segment in the background now. Otherwise the next roll has to wait for it.
   if (state.active.isTruncationUnsynced) syncer.syncRolled()
 }
@@ -112,7 +112,7 @@ export function truncateFullyAndStartAt(
     // Sync the folder: a log without segments would start at offset 0.
     state.environment.disk.syncDirectory(state.place.path)
   })
-  settle(state, appender)
+  finishTruncation(state, appender)
 }
 
 /**
@@ -138,7 +138,7 @@ function removeSegmentsAbove(state: LogState, offset: number): void {
   if (removed.length > 0 || hasSnapshots) state.environment.disk.syncDirectory(state.place.path)
 }
 
-function settle(state: LogState, appender: Appender): void {
+function finishTruncation(state: LogState, appender: Appender): void {
   state.isTouched = true
   state.forgetProducers()
   appender.forget()

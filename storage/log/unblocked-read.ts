@@ -38,7 +38,7 @@ export function readInSteps<T>(log: PartitionLog, read: () => T): Promise<T> {
  * Reads at least one batch without blocking. Returns a promise if the records are not cached. The log may be truncated
  * while that promise is pending, and the caller must check for that.
  */
-export function readRecordsOf(
+export function readRecordsUnblocked(
   log: PartitionLog,
   offset: number,
   maxBytes: number,

@@ -1,8 +1,8 @@
-import { noSequence } from '#protocol/records/batch.js'
+import { NO_SEQUENCE } from '#protocol/records/batch.js'
 
 /** How many batches of a producer are kept to recognize duplicates: as many as it may have in flight. */
-const batchesMax = 5
-const columns = 4
+const BATCHES_MAX = 5
+const COLUMNS = 4
 
 /** One producer of a log: its epoch, last batches and open transaction. */
 export class ProducerEntry {
@@ -14,7 +14,7 @@ export class ProducerEntry {
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1
   /** A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. */
-  readonly #batches = new Float64Array(batchesMax * columns)
+  readonly #batches = new Float64Array(BATCHES_MAX * COLUMNS)
   #count = 0
   #newest = 0
 
@@ -24,22 +24,22 @@ export class ProducerEntry {
 
   /** The last sequence of its last batch; -1 if no batch of this epoch is known. */
   get lastSequence(): number {
-    return this.#count === 0 ? noSequence : this.#batches[this.#newest * columns]!
+    return this.#count === 0 ? NO_SEQUENCE : this.#batches[this.#newest * COLUMNS]!
   }
 
   get lastOffset(): number {
-    return this.#count === 0 ? -1 : this.#batches[this.#newest * columns + 1]!
+    return this.#count === 0 ? -1 : this.#batches[this.#newest * COLUMNS + 1]!
   }
 
   get lastOffsetDelta(): number {
-    return this.#count === 0 ? 0 : this.#batches[this.#newest * columns + 2]!
+    return this.#count === 0 ? 0 : this.#batches[this.#newest * COLUMNS + 2]!
   }
 
   addBatch(epoch: number, lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: number): void {
     this.#setEpoch(epoch)
-    this.#newest = (this.#newest + 1) % batchesMax
-    if (this.#count < batchesMax) this.#count++
-    const row = this.#newest * columns
+    this.#newest = (this.#newest + 1) % BATCHES_MAX
+    if (this.#count < BATCHES_MAX) this.#count++
+    const row = this.#newest * COLUMNS
     this.#batches[row] = lastSequence
     this.#batches[row + 1] = lastOffset
     this.#batches[row + 2] = offsetDelta
@@ -65,23 +65,23 @@ export class ProducerEntry {
   /** The row of the batch with exactly these sequences, -1 if it is unknown. */
   slotOf(firstSequence: number, lastSequence: number): number {
     for (let back = 0; back < this.#count; back++) {
-      const slot = (this.#newest - back + batchesMax) % batchesMax
-      const last = this.#batches[slot * columns]!
-      if (last === lastSequence && firstOf(last, this.#batches[slot * columns + 2]!) === firstSequence) return slot
+      const slot = (this.#newest - back + BATCHES_MAX) % BATCHES_MAX
+      const last = this.#batches[slot * COLUMNS]!
+      if (last === lastSequence && firstOf(last, this.#batches[slot * COLUMNS + 2]!) === firstSequence) return slot
     }
     return -1
   }
 
   lastOffsetAt(slot: number): number {
-    return this.#batches[slot * columns + 1]!
+    return this.#batches[slot * COLUMNS + 1]!
   }
 
   offsetDeltaAt(slot: number): number {
-    return this.#batches[slot * columns + 2]!
+    return this.#batches[slot * COLUMNS + 2]!
   }
 
   timestampAt(slot: number): number {
-    return this.#batches[slot * columns + 3]!
+    return this.#batches[slot * COLUMNS + 3]!
   }
 
   /** Sets the producer epoch. A new epoch restarts the sequences, so the remembered batches are dropped. */
@@ -94,6 +94,6 @@ export class ProducerEntry {
 
 /** Computes the first sequence of a batch from its last one. Sequences wrap around after 2^31 - 1. */
 function firstOf(lastSequence: number, offsetDelta: number): number {
-  if (lastSequence === noSequence) return noSequence
+  if (lastSequence === NO_SEQUENCE) return NO_SEQUENCE
   return lastSequence >= offsetDelta ? lastSequence - offsetDelta : lastSequence - offsetDelta + 0x8000_0000
 }

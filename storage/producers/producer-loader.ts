@@ -4,17 +4,17 @@ import { metadataTopic } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
 import { lastOffsetAt } from '../segment/any-batch.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
-import { type ScannedBatch, scanHeaders, wholeBatchBytesMax } from '../segment/header-scan.js'
+import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { ProducerState } from './producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
-const chunkBytes = 65_536
+const CHUNK_BYTES = 64 * 1024
 /** At least this many bytes before a snapshot are searched for the last batches of its producers. */
-const recalledBytesMin = 262_144
+const RECALLED_BYTES_MIN = 256 * 1024
 /** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
-const inlineReplayBytesMax = 262_144
+const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 
 /**
  * Loads the state of a log's producers at `endOffset`: from the newest snapshot that is not above it, and from the
@@ -48,7 +48,7 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
   const from = state.endOffset
   for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
     const visit = (batch: ScannedBatch): boolean => {
-      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
       return true
     }
     if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return null
@@ -91,12 +91,12 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
       position: segment.baseOffset < state.endOffset ? segment.offsetIndex.lookup(state.endOffset) : 0,
     }))
   const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
-  if (bytes > inlineReplayBytesMax && log.environment.io.mustNotWait) {
+  if (bytes > INLINE_REPLAY_BYTES_MAX && log.environment.io.mustNotWait) {
     const { cuts } = log
     const isOver = () => log.isClosed || log.areProducersLoaded || log.cuts !== cuts || log.logEndOffset !== endOffset
     throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
   }
-  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(chunkBytes))
+  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   const from = state.endOffset
   for (const { segment, position } of parts) {
     cursor.start(segment.file, position, segment.size)
@@ -118,7 +118,7 @@ async function replayOffLoop(
   for (const { segment, position } of parts) {
     const visit = (batch: ScannedBatch): boolean => {
       if (lastOffsetAt(batch.buffer, batch.at) >= log.logEndOffset) return false
-      apply(state, from, segment, batch, batch.size <= wholeBatchBytesMax)
+      apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
       return true
     }
     if ((await scanHeaders(segment, position, visit, isOver)) === -1) return
@@ -148,10 +148,10 @@ function recallBatches(log: LogState, state: ProducerState): void {
   const { offsetIndex } = segment
   const endPosition = offsetIndex.lookup(end)
   let position = endPosition
-  for (let back = 64; endPosition - position < recalledBytesMin && position > 0; back *= 4) {
+  for (let back = 64; endPosition - position < RECALLED_BYTES_MIN && position > 0; back *= 4) {
     position = back < end - segment.baseOffset ? offsetIndex.lookup(end - back) : 0
   }
-  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(chunkBytes))
+  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
   cursor.start(segment.file, position, segment.size)
   while (cursor.next()) {
     const { buffer, at } = cursor

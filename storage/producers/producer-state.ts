@@ -6,10 +6,10 @@ import { ProducerEntry } from './producer-entry.js'
 import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
 
 /** How many producers a log remembers. Beyond that, it forgets the oldest one without an open transaction. */
-const producersMax = 200_000
+const PRODUCERS_MAX = 200_000
 
 /** How many ended transactions a log remembers. */
-const decidedMax = 8192
+const DECIDED_MAX = 8192
 
 /** A transaction that a marker has ended. */
 interface DecidedTransaction {
@@ -150,7 +150,7 @@ export class ProducerState {
     this.#open.delete(firstOffset)
     this.#decided.push({ firstOffset, markerOffset })
     // Drop the older half of the list. The high watermark has long passed these markers.
-    if (this.#decided.length > decidedMax) this.#decided.splice(0, decidedMax / 2)
+    if (this.#decided.length > DECIDED_MAX) this.#decided.splice(0, DECIDED_MAX / 2)
     const [nextOpen] = this.#open.keys()
     return {
       isAborted: marker.type === 'ABORT',
@@ -218,7 +218,7 @@ export class ProducerState {
   }
 
   #add(producerId: number): ProducerEntry {
-    if (this.#entries.size >= producersMax) this.#forgetOne()
+    if (this.#entries.size >= PRODUCERS_MAX) this.#forgetOne()
     const entry = new ProducerEntry(producerId)
     this.#entries.set(producerId, entry)
     return entry
@@ -302,7 +302,7 @@ function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, o
  * If the log does not know the producer, any sequence is accepted.
  */
 function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: number): void {
-  if (entry.epoch === batch.noProducerEpoch) return
+  if (entry.epoch === batch.NO_PRODUCER_EPOCH) return
   if (epoch !== entry.epoch) {
     if (firstSequence === 0) return
     const text = `Invalid sequence number for new epoch ${epoch} of producer ${entry.producerId}: ${firstSequence}`

@@ -13,16 +13,16 @@ import { ProducerState } from './producer-state.js'
  * A snapshot has only the last batch of each producer. See producer-loader.ts for earlier ones.
  */
 
-const version = 1
-const headerBytes = 10
-const crcStart = 6
-const entryBytes = 46
+const VERSION = 1
+const HEADER_BYTES = 10
+const CRC_START = 6
+const ENTRY_BYTES = 46
 
 export function encodeSnapshot(state: ProducerState): Buffer {
-  const buffer = Buffer.alloc(headerBytes + state.count * entryBytes)
-  writeInt16(buffer, 0, version)
+  const buffer = Buffer.alloc(HEADER_BYTES + state.count * ENTRY_BYTES)
+  writeInt16(buffer, 0, VERSION)
   writeInt32(buffer, 6, state.count)
-  let at = headerBytes
+  let at = HEADER_BYTES
   for (const entry of state.entries()) {
     writeInt64(buffer, at, entry.producerId)
     writeInt16(buffer, at + 8, entry.epoch)
@@ -32,21 +32,21 @@ export function encodeSnapshot(state: ProducerState): Buffer {
     writeInt64(buffer, at + 26, entry.lastTimestamp)
     writeInt32(buffer, at + 34, entry.coordinatorEpoch)
     writeInt64(buffer, at + 38, entry.transactionStart)
-    at += entryBytes
+    at += ENTRY_BYTES
   }
-  writeInt32(buffer, 2, crc32c(buffer, crcStart, buffer.length) | 0)
+  writeInt32(buffer, 2, crc32c(buffer, CRC_START, buffer.length) | 0)
   return buffer
 }
 
 /** Reads the snapshot of `offset`; null if it is damaged. */
 export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | null {
-  if (buffer.length < headerBytes || readInt16(buffer, 0) !== version) return null
-  if (readInt32(buffer, 2) >>> 0 !== crc32c(buffer, crcStart, buffer.length)) return null
+  if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
+  if (readInt32(buffer, 2) >>> 0 !== crc32c(buffer, CRC_START, buffer.length)) return null
   const count = readInt32(buffer, 6)
-  if (count < 0 || headerBytes + count * entryBytes !== buffer.length) return null
+  if (count < 0 || HEADER_BYTES + count * ENTRY_BYTES !== buffer.length) return null
   const state = new ProducerState(offset)
   for (let index = 0; index < count; index++) {
-    const at = headerBytes + index * entryBytes
+    const at = HEADER_BYTES + index * ENTRY_BYTES
     const entry = new ProducerEntry(readInt64(buffer, at))
     const epoch = readInt16(buffer, at + 8)
     const lastOffset = readInt64(buffer, at + 14)

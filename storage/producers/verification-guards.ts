@@ -1,5 +1,5 @@
 /** How many guards a log keeps. Beyond that, it drops the oldest one, and its producer has to send the batch again. */
-const guardsMax = 20_000
+const GUARDS_MAX = 20_000
 
 /** Describes the first batch of a transaction in a partition, which the leader has to verify. */
 export interface VerificationRequest {
@@ -76,7 +76,7 @@ export class VerificationGuards {
     if (known !== undefined) {
       guard.include(known.producerEpoch, known.lowestSequence)
       this.#guards.delete(producerId)
-    } else if (this.#guards.size >= guardsMax) {
+    } else if (this.#guards.size >= GUARDS_MAX) {
       for (const oldest of this.#guards.keys()) {
         this.#guards.delete(oldest)
         break

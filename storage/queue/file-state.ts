@@ -4,7 +4,7 @@ import { deletedSuffix, logSuffix } from '../file-names.js'
 import type { QueueContext } from './queue-context.js'
 import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
-import type { Lane, Operation } from './write-queue.js'
+import type { FolderLane, QueuedOperation } from './write-queue.js'
 
 /** Appended bytes that are in the queue. A truncation lowers `length`, but the operation still writes all bytes. */
 interface Piece {
@@ -16,11 +16,11 @@ interface Piece {
 }
 
 /** One system call writes at most this many pieces. */
-const piecesMax = 512
+const PIECES_MAX = 512
 /** Only appends of at least this size use a pooled buffer. Smaller appends would waste most of it. */
-const borrowedBytesMin = 12 * 1024
+const BORROWED_BYTES_MIN = 12 * 1024
 /** A fast directory writes a backlog of up to this size on the event loop, to get back to inline appends. */
-const catchUpBytesMax = 4 * 1024 * 1024
+const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * A file of a queued directory, as its callers see it. All handles of the file share this.
@@ -35,15 +35,15 @@ export class FileState {
   name: string
   readonly stored: StoredFile
   readonly #context: QueueContext
-  readonly #lane: Lane
+  readonly #lane: FolderLane
   #pieces: Piece[] = []
   /** The last queued append. Further appends are merged into it until it starts. */
-  #append: (Operation & { readonly pieces: Piece[] }) | null = null
+  #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
   /** The number of queued operations on this file. */
   #changes = 0
   #isInlineReserved = false
 
-  constructor(context: QueueContext, lane: Lane, folder: StoredName, name: string, isStored: boolean) {
+  constructor(context: QueueContext, lane: FolderLane, folder: StoredName, name: string, isStored: boolean) {
     this.#context = context
     this.#lane = lane
     this.name = name
@@ -165,7 +165,7 @@ export class FileState {
     const heldBytes = (piece.borrowed ?? piece.bytes).length
     const last = this.#append
     const { queue } = this.#context
-    if (last !== null && last.pieces.length < piecesMax && queue.tryExtend(this.#lane, last, heldBytes)) {
+    if (last !== null && last.pieces.length < PIECES_MAX && queue.tryExtend(this.#lane, last, heldBytes)) {
       last.pieces.push(piece)
     } else {
       const pieces = [piece]
@@ -181,7 +181,7 @@ export class FileState {
   #copyOf(chunks: readonly Uint8Array[]): Piece {
     const position = this.size
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
-    const borrowed = length < borrowedBytesMin ? null : (this.#context.buffers?.take(length) ?? null)
+    const borrowed = length < BORROWED_BYTES_MIN ? null : (this.#context.buffers?.take(length) ?? null)
     const bytes = borrowed?.subarray(0, length) ?? Buffer.allocUnsafe(length)
     let at = 0
     for (const chunk of chunks) {
@@ -204,7 +204,7 @@ export class FileState {
       // Under steady load, new appends would arrive during each write on a thread, and the lane would never be empty
       // again. So a fast directory catches up on the event loop, after which appends are inline.
       const last = pieces[pieces.length - 1]!
-      const isSmall = last.position + last.bytes.length - file.size <= catchUpBytesMax
+      const isSmall = last.position + last.bytes.length - file.size <= CATCH_UP_BYTES_MAX
       if (!this.#context.isFast || !isSmall || this.#lane.length > 1) return threads.append(file, chunks)
       const startedAt = now()
       file.append(chunks)
@@ -283,17 +283,17 @@ export class FileState {
     this.stored.modifiedMs = timeMs
   }
 
-  #change(kind: Operation['kind'], run: () => Promise<void>): void {
+  #change(kind: QueuedOperation['kind'], run: () => Promise<void>): void {
     this.#add(this.#operation(kind, run), 0)
   }
 
-  #add(operation: Operation, bytes: number): void {
+  #add(operation: QueuedOperation, bytes: number): void {
     this.#context.queue.add(this.#lane, operation, bytes)
     this.#changes++
     this.stored.hold()
   }
 
-  #operation(kind: Operation['kind'], run: () => Promise<void>): Operation {
+  #operation(kind: QueuedOperation['kind'], run: () => Promise<void>): QueuedOperation {
     return {
       kind,
       run: async () => {

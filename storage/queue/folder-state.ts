@@ -2,7 +2,7 @@ import type { DirectoryEntry } from '../disk.js'
 import { FileState } from './file-state.js'
 import type { QueueContext } from './queue-context.js'
 import { StoredName } from './stored-name.js'
-import type { Lane } from './write-queue.js'
+import type { FolderLane } from './write-queue.js'
 
 /** The settings that all folders of one log directory share. */
 export interface FolderRules {
@@ -10,10 +10,10 @@ export interface FolderRules {
   /** Names that differ only in case are the same file. */
   readonly ignoresCase: boolean
   /** Creates the lane for a folder of this name. */
-  newLane(name: string): Lane
+  newLane(name: string): FolderLane
 }
 
-export type Entry = FileState | FolderState
+export type FolderEntry = FileState | FolderState
 
 /**
  * A folder of a queued directory, as its callers see it. It is listed once, while the directory is loaded, and from
@@ -26,10 +26,10 @@ export class FolderState {
   /** Hides the folder during its removal, because a change of it would fail and take the directory offline. */
   isBeingRemoved = false
   readonly stored: StoredName
-  readonly lane: Lane
+  readonly lane: FolderLane
   readonly #rules: FolderRules
   /** The entries by name. An unused file is only a string, to save memory with a million files. */
-  #entries: Map<string, Entry | string> | null
+  #entries: Map<string, FolderEntry | string> | null
 
   constructor(rules: FolderRules, parent: StoredName | null, name: string, isStored: boolean) {
     this.#rules = rules
@@ -40,18 +40,18 @@ export class FolderState {
   }
 
   has(name: string): boolean {
-    return this.#listed.has(this.#keyOf(name))
+    return this.#listed.has(this.#foldCase(name))
   }
 
-  get(name: string): Entry | undefined {
-    const entry = this.#listed.get(this.#keyOf(name))
+  get(name: string): FolderEntry | undefined {
+    const entry = this.#listed.get(this.#foldCase(name))
     if (typeof entry !== 'string') return entry
     return this.add(new FileState(this.#rules.context, this.lane, this.stored, entry, true))
   }
 
   /** The folder of this name; undefined if there is none. */
   folder(name: string): FolderState | undefined {
-    const entry = this.#listed.get(this.#keyOf(name))
+    const entry = this.#listed.get(this.#foldCase(name))
     if (typeof entry !== 'string') return entry instanceof FolderState ? entry : undefined
     // The entry may be a symbolic link to a folder. Try to list it, which throws if it is a file.
     const linked = new FolderState(this.#rules, this.stored, entry, true)
@@ -59,13 +59,13 @@ export class FolderState {
     return this.add(linked)
   }
 
-  add<T extends Entry>(entry: T): T {
-    this.#listed.set(this.#keyOf(entry.name), entry)
+  add<T extends FolderEntry>(entry: T): T {
+    this.#listed.set(this.#foldCase(entry.name), entry)
     return entry
   }
 
   delete(name: string): void {
-    this.#listed.delete(this.#keyOf(name))
+    this.#listed.delete(this.#foldCase(name))
   }
 
   list(): DirectoryEntry[] {
@@ -85,18 +85,18 @@ export class FolderState {
     }
   }
 
-  get #listed(): Map<string, Entry | string> {
+  get #listed(): Map<string, FolderEntry | string> {
     return (this.#entries ??= new Map(
       this.stored
         .useNow(path => this.#rules.context.system.list(path))
         .map(({ name, isDirectory }) => [
-          this.#keyOf(name),
+          this.#foldCase(name),
           isDirectory ? new FolderState(this.#rules, this.stored, name, true) : name,
         ]),
     ))
   }
 
-  #keyOf(name: string): string {
+  #foldCase(name: string): string {
     return this.#rules.ignoresCase ? name.toLowerCase() : name
   }
 }

@@ -1,13 +1,13 @@
 import { metaPropertiesName } from '../directory/meta-properties.js'
 import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
-import { type FileCalls, runJobOnThreads, type Steps } from '../file-job.js'
+import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
 import { Limiter } from './limiter.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { QueuedDisk } from './queued-disk.js'
 import { ReadCache } from './read-cache.js'
 import { ThreadShare, type ThreadShares } from './thread-share.js'
-import { Lane, WriteQueue } from './write-queue.js'
+import { FolderLane, WriteQueue } from './write-queue.js'
 
 export interface QueuedIoOptions {
   readonly mode: 'adaptive' | 'queued'
@@ -30,16 +30,16 @@ const dataThreads = { write: 4, read: 8, sync: 4 }
 const metadataThreads = { write: 1, read: 1, sync: 2 }
 
 /** An append on the event loop that takes this long marks the directory as slow. */
-const slowAppendMs = 50
+const SLOW_APPEND_MS = 50
 /** Appends are queued while a probe has been running for this long. */
-const lateProbeMs = 25
+const LATE_PROBE_MS = 25
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
-const readersMax = 32
-const metadataReadersMax = 4
+const READERS_MAX = 32
+const METADATA_READERS_MAX = 4
 /** After this many cache misses, `read` assumes that its data does not fit the cache, and blocks instead. */
-const loadsMax = 256
+const LOADS_MAX = 256
 /** The cache is emptied when it has had no new block for this long. */
-const cacheIdleMs = 10_000
+const CACHE_IDLE_MS = 10_000
 
 const done = Promise.resolve()
 
@@ -63,9 +63,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   /** The threads for the root folder: checkpoint files, and creating or renaming partition folders. */
   readonly #root: ThreadShares
   readonly #prober: ThreadShare
-  readonly #readers = new Limiter(readersMax)
+  readonly #readers = new Limiter(READERS_MAX)
   /** Readers of the metadata log do not wait behind those of partitions. */
-  readonly #metadataReaders = new Limiter(metadataReadersMax)
+  readonly #metadataReaders = new Limiter(METADATA_READERS_MAX)
   /** Background jobs may take long on a healthy device, so their times are not reported. */
   readonly #background = new Limiter(1)
   readonly #metadataPath: string
@@ -91,8 +91,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       context: this,
       ignoresCase: options.ignoresCase,
       newLane: name => {
-        if (name === options.metadataFolder) return new Lane(this.#metadata, true)
-        return new Lane(name === options.path ? this.#root : this.#data, false)
+        if (name === options.metadataFolder) return new FolderLane(this.#metadata, true)
+        return new FolderLane(name === options.path ? this.#root : this.#data, false)
       },
     })
     void this.disk.measureSpace()
@@ -139,7 +139,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
     // Queue appends as soon as a probe is late, before `isSlow` is set. A false alarm costs little.
     const { busySince } = this.#prober
-    return busySince === Infinity || this.now() - busySince < lateProbeMs
+    return busySince === Infinity || this.now() - busySince < LATE_PROBE_MS
   }
 
   get isFull(): boolean {
@@ -147,7 +147,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   onInlineAppend(startedAt: number, endedAt: number): void {
-    if (endedAt - startedAt < slowAppendMs) return
+    if (endedAt - startedAt < SLOW_APPEND_MS) return
     this.isSlow = true
     this.onTime?.('write', endedAt - startedAt)
   }
@@ -170,16 +170,16 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     return this.queue.whenRoom()
   }
 
-  runInOrder(folder: string, job: (calls: FileCalls, path: string) => Steps<void>): void {
+  runInOrder(folder: string, job: (calls: FileCalls, path: string) => FileSteps<void>): void {
     const { lane, stored } = this.disk.folderAt(folder)!
     this.queue.add(lane, { kind: 'sync', run: () => this.#runJob(calls => job(calls, stored.path)) })
   }
 
-  runInBackground<T>(job: (calls: FileCalls) => Steps<T>): Promise<T> {
+  runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T> {
     return this.#background.run(() => this.#runJob(job))
   }
 
-  #runJob<T>(job: (calls: FileCalls) => Steps<T>): Promise<T> {
+  #runJob<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T> {
     return runJobOnThreads(this, job, () => this.queue.failure)
   }
 
@@ -209,7 +209,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   #readCold<T>(read: () => T, { path }: ColdRead): Promise<T> {
     const isMetadata = path === this.#metadataPath || path.startsWith(`${this.#metadataPath}/`)
     return (isMetadata ? this.#metadataReaders : this.#readers).run(async () => {
-      for (let loads = 0; loads < loadsMax; loads++) {
+      for (let loads = 0; loads < LOADS_MAX; loads++) {
         try {
           return this.withoutWaiting(read)
         } catch (error) {
@@ -226,7 +226,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   probe(): Promise<void> {
-    if (this.now() - this.#readAt > cacheIdleMs) this.cache.clear()
+    if (this.now() - this.#readAt > CACHE_IDLE_MS) this.cache.clear()
     return (this.#probe ??= this.#prober
       .run(() => this.threads.probe(`${this.#path}/${metaPropertiesName}`))
       // Ignore errors, because the probe measures only speed. The next read or write reports a failure.

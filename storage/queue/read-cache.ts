@@ -6,7 +6,7 @@ export interface Block {
   readonly bytes: Buffer
 }
 
-const bytesMax = 4 * 1024 * 1024
+const BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * Holds what was loaded after a ColdRead, so that the next attempt finds it whatever the page cache does. The oldest
@@ -18,7 +18,7 @@ export class ReadCache {
 
   add(block: Block): void {
     for (const old of this.#blocks) {
-      if (this.#bytes + block.bytes.length <= bytesMax) break
+      if (this.#bytes + block.bytes.length <= BYTES_MAX) break
       this.#remove(old)
     }
     this.#blocks.add(block)

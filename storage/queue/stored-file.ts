@@ -3,17 +3,17 @@ import { type File, isMissing, type OpenOptions } from '../disk.js'
 import { missingError, type QueueContext } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
-import type { Lane } from './write-queue.js'
+import type { FolderLane } from './write-queue.js'
 
 /** A cold read loads at least this much. A scan doubles it with each load, up to the maximum. */
-const blockBytesMin = 16 * 1024
-const blockBytesMax = 1024 * 1024
-const pageBytes = 4096
+const BLOCK_BYTES_MIN = 16 * 1024
+const BLOCK_BYTES_MAX = 1024 * 1024
+const PAGE_BYTES = 4096
 /**
  * If the operating system cannot tell whether bytes are cached, they count as cached for one to four times this
  * duration after their write. That is safe, because Linux keeps written pages for at least 30 s.
  */
-const recentMs = 5000
+const RECENT_MS = 5000
 
 /** The part of a queued file that is already written. It owns the descriptor, and offers reads that do not block. */
 export class StoredFile {
@@ -28,7 +28,7 @@ export class StoredFile {
    */
   hasReader = false
   readonly #context: QueueContext
-  readonly #lane: Lane
+  readonly #lane: FolderLane
   #file: File | null = null
   #opening: Promise<File> | null = null
   /** The number of open handles and running operations. The descriptor is closed when it drops to 0. */
@@ -41,7 +41,7 @@ export class StoredFile {
   #recentFrom = 0
 
   /** `name` is null for a file that the queue has yet to create. */
-  constructor(context: QueueContext, lane: Lane, folder: StoredName, name: string | null) {
+  constructor(context: QueueContext, lane: FolderLane, folder: StoredName, name: string | null) {
     this.#context = context
     this.#lane = lane
     this.name = new StoredName(folder, name)
@@ -130,8 +130,8 @@ export class StoredFile {
 
   /** Notes that `bytes` were appended at `nowMs`. */
   grow(bytes: number, nowMs: number): void {
-    if (nowMs - this.#periodAt > recentMs) {
-      this.#recentFrom = nowMs - this.#periodAt < 2 * recentMs ? this.#periodFrom : this.size
+    if (nowMs - this.#periodAt > RECENT_MS) {
+      this.#recentFrom = nowMs - this.#periodAt < 2 * RECENT_MS ? this.#periodFrom : this.size
       this.#periodFrom = this.size
       this.#periodAt = nowMs
     }
@@ -208,7 +208,7 @@ export class StoredFile {
   }
 
   #isRecent(position: number): boolean {
-    return position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * recentMs
+    return position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * RECENT_MS
   }
 
   /** Reads bytes below `size` off the event loop. */
@@ -237,10 +237,10 @@ export class StoredFile {
 
   async #load(wantedAt: number, wanted: number): Promise<void> {
     const siblings = (this.#blocks ??= [])
-    const position = wantedAt - (wantedAt % pageBytes)
+    const position = wantedAt - (wantedAt % PAGE_BYTES)
     const last = siblings[siblings.length - 1]
     const isScan = last !== undefined && position > last.position && position < last.position + 2 * last.bytes.length
-    const ahead = isScan ? Math.min(blockBytesMax, 2 * last.bytes.length) : blockBytesMin
+    const ahead = isScan ? Math.min(BLOCK_BYTES_MAX, 2 * last.bytes.length) : BLOCK_BYTES_MIN
     const length = Math.min(Math.max(wantedAt + wanted - position, ahead), this.size - position)
     if (length <= 0) return
     const truncations = this.#truncations

@@ -1,14 +1,14 @@
 import type { ThreadShares } from './thread-share.js'
 
 /** One change of a file or folder. */
-export interface Operation {
+export interface QueuedOperation {
   /** Selects the ThreadShare that runs the operation. A 'wait' only waits for another lane, and needs no thread. */
   readonly kind: 'write' | 'sync' | 'wait'
   readonly run: () => Promise<unknown>
 }
 
 interface Entry {
-  readonly operation: Operation
+  readonly operation: QueuedOperation
   bytes: number
   isStarted: boolean
   ended: Outcome | null
@@ -22,13 +22,13 @@ interface Outcome {
 }
 
 /** The operations of one folder. They run one at a time, in their order. Only WriteQueue changes a lane. */
-export class Lane {
+export class FolderLane {
   readonly shares: ThreadShares
   /** Whether the lane is exempt from barriers. That is true only for the metadata log. */
   readonly isIndependent: boolean
   first: Entry | null = null
   last: Entry | null = null
-  /** The number of queued operations. `isLong` is set above `shortLaneMax`, and cleared when the lane is empty. */
+  /** The number of queued operations. `isLong` is set above `SHORT_LANE_MAX`, and cleared when the lane is empty. */
   length = 0
   isLong = false
   /** The last barrier for which the lane waits or has waited. */
@@ -41,10 +41,10 @@ export class Lane {
 }
 
 /** The queue is full at one of these limits, and has room again at half of both. */
-const bytesMax = 32 * 1024 * 1024
-const operationsMax = 16_384
+const BYTES_MAX = 32 * 1024 * 1024
+const OPERATIONS_MAX = 16_384
 /** A lane with up to this many operations has priority. That covers an append, but not a segment roll. */
-const shortLaneMax = 3
+const SHORT_LANE_MAX = 3
 
 const done = Promise.resolve()
 
@@ -66,7 +66,7 @@ export class WriteQueue {
   /** Why the queue has stopped; null while it works. */
   failure: Error | null = null
   readonly #onFailure: (error: Error) => void
-  readonly #busy = new Set<Lane>()
+  readonly #busy = new Set<FolderLane>()
   /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
@@ -89,12 +89,12 @@ export class WriteQueue {
   }
 
   /** Whether a new operation in this lane could start at once. */
-  isClear(lane: Lane): boolean {
+  isClear(lane: FolderLane): boolean {
     return lane.first === null && (this.#barrier === null || lane.isIndependent) && this.failure === null
   }
 
   /** Adds an operation that holds `bytes` of memory. Throws the failure of the queue. */
-  add(lane: Lane, operation: Operation, bytes = 0): void {
+  add(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
     if (this.failure !== null) throw this.failure
     if (this.#owesBarrier(lane)) {
       const barrier = this.#barrier!
@@ -105,7 +105,7 @@ export class WriteQueue {
   }
 
   /** Adds `bytes` to a queued operation. Returns false unless it is the last in its lane and has not started. */
-  tryExtend(lane: Lane, operation: Operation, bytes: number): boolean {
+  tryExtend(lane: FolderLane, operation: QueuedOperation, bytes: number): boolean {
     const { last } = lane
     if (last?.operation !== operation || last.isStarted || this.#owesBarrier(lane)) return false
     last.bytes += bytes
@@ -114,14 +114,14 @@ export class WriteQueue {
   }
 
   /** Makes later operations of `lane` wait until the operations now queued in `other` have completed. */
-  after(lane: Lane, other: Lane): void {
+  after(lane: FolderLane, other: FolderLane): void {
     if (other.first === null) return
     const written = this.whenWritten(other)
     this.add(lane, { kind: 'wait', run: () => written })
   }
 
   /** The operations that `add` puts on `lane` run after all earlier operations, and before all later ones. */
-  barrier(lane: Lane, add: () => void): void {
+  barrier(lane: FolderLane, add: () => void): void {
     const earlier = this.whenAllWritten()
     this.add(lane, { kind: 'wait', run: () => earlier })
     add()
@@ -135,7 +135,7 @@ export class WriteQueue {
   }
 
   /** Resolves when the operations that the lane has now have completed. */
-  whenWritten(lane: Lane): Promise<void> {
+  whenWritten(lane: FolderLane): Promise<void> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
   }
@@ -160,13 +160,13 @@ export class WriteQueue {
     this.#grow(-this.operations, -this.bytes)
   }
 
-  #owesBarrier(lane: Lane): boolean {
+  #owesBarrier(lane: FolderLane): boolean {
     return this.#barrier !== null && lane.barrier !== this.#barrier && !lane.isIndependent
   }
 
-  #push(lane: Lane, operation: Operation, bytes: number): void {
+  #push(lane: FolderLane, operation: QueuedOperation, bytes: number): void {
     const entry: Entry = { operation, bytes, isStarted: false, ended: null, next: null }
-    if (++lane.length > shortLaneMax) lane.isLong = true
+    if (++lane.length > SHORT_LANE_MAX) lane.isLong = true
     this.#grow(1, bytes)
     if (lane.last !== null) {
       lane.last.next = entry
@@ -179,7 +179,7 @@ export class WriteQueue {
     void this.#drain(lane)
   }
 
-  async #drain(lane: Lane): Promise<void> {
+  async #drain(lane: FolderLane): Promise<void> {
     try {
       // The caller finishes its own bookkeeping before the first operation starts.
       await done
@@ -195,7 +195,7 @@ export class WriteQueue {
     }
   }
 
-  #run({ shares, isLong }: Lane, entry: Entry): Promise<unknown> {
+  #run({ shares, isLong }: FolderLane, entry: Entry): Promise<unknown> {
     const { operation } = entry
     if (operation.kind === 'wait') return operation.run()
     const start = (): Promise<unknown> => {
@@ -210,7 +210,7 @@ export class WriteQueue {
     return shares.write.run(start, !isLong)
   }
 
-  #complete(lane: Lane, entry: Entry): void {
+  #complete(lane: FolderLane, entry: Entry): void {
     lane.first = entry.next
     lane.length--
     if (lane.first === null) {
@@ -225,7 +225,7 @@ export class WriteQueue {
   #grow(operations: number, bytes: number): void {
     this.operations += operations
     this.bytes += bytes
-    const fill = Math.max(this.operations / operationsMax, this.bytes / bytesMax)
+    const fill = Math.max(this.operations / OPERATIONS_MAX, this.bytes / BYTES_MAX)
     if (fill >= 1) this.#room ??= newOutcome()
     else if (fill <= 0.5 && this.#room !== null) {
       this.#room.resolve()

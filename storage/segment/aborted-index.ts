@@ -2,12 +2,12 @@ import { readInt16, readInt64, writeInt16, writeInt64 } from '#protocol/records/
 import type { File } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
 import type { AbortedTransaction } from '../log/log-types.js'
-import type { IndexHome } from './index-file.js'
+import type { IndexOwner } from './index-file.js'
 
-const entryBytes = 34
-const version = 0
+const ENTRY_BYTES = 34
+const VERSION = 0
 /** How many entries are read at a time. */
-const chunkEntries = 256
+const CHUNK_ENTRIES = 256
 
 /**
  * The aborted transactions whose marker is in a segment, in the order of the markers. The file is created with its
@@ -18,24 +18,24 @@ const chunkEntries = 256
  * ```
  */
 export class AbortedIndex {
-  readonly #home: IndexHome
+  readonly #home: IndexOwner
   readonly #baseOffset: number
   #file: File | null = null
   #isDirty = false
 
-  constructor(home: IndexHome, baseOffset: number) {
+  constructor(home: IndexOwner, baseOffset: number) {
     this.#home = home
     this.#baseOffset = baseOffset
   }
 
   append(transaction: AbortedTransaction): void {
-    const entry = Buffer.allocUnsafe(entryBytes)
-    writeInt16(entry, 0, version)
+    const entry = Buffer.allocUnsafe(ENTRY_BYTES)
+    writeInt16(entry, 0, VERSION)
     writeInt64(entry, 2, transaction.producerId)
     writeInt64(entry, 10, transaction.firstOffset)
     writeInt64(entry, 18, transaction.lastOffset)
     writeInt64(entry, 26, transaction.lastStableOffset)
-    this.#open().appendFrom(entry, 0, entryBytes)
+    this.#open().appendFrom(entry, 0, ENTRY_BYTES)
     this.#isDirty = true
   }
 
@@ -62,19 +62,19 @@ export class AbortedIndex {
       return true
     })
     const file = this.#open()
-    if (kept * entryBytes === file.size) return
-    file.truncate(kept * entryBytes)
+    if (kept * ENTRY_BYTES === file.size) return
+    file.truncate(kept * ENTRY_BYTES)
     this.#isDirty = true
   }
 
   /** Whether the file contains only valid entries. */
-  isSound(): boolean {
+  isValid(): boolean {
     let count = 0
     this.#forEach(() => {
       count++
       return true
     })
-    return count * entryBytes === this.#open().size
+    return count * ENTRY_BYTES === this.#open().size
   }
 
   /** The size of the file. */
@@ -86,7 +86,7 @@ export class AbortedIndex {
   async readAll(): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(this.size)
     const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)
-    return bytes.subarray(0, length - (length % entryBytes))
+    return bytes.subarray(0, length - (length % ENTRY_BYTES))
   }
 
   sync(): Promise<void> {
@@ -96,7 +96,7 @@ export class AbortedIndex {
   }
 
   /** Marks the file as unsynced. A process that was killed wrote it, so it may not be on the device. */
-  distrust(): void {
+  markUnsynced(): void {
     this.#isDirty = true
   }
 
@@ -118,9 +118,9 @@ export class AbortedIndex {
   #forEach(visit: (transaction: AbortedTransaction) => boolean): void {
     const file = this.#open()
     let last = this.#baseOffset - 1
-    for (let position = 0; position + entryBytes <= file.size; position += chunkEntries * entryBytes) {
-      const chunk = file.read(position, Math.min(chunkEntries * entryBytes, file.size - position))
-      for (let at = 0; at + entryBytes <= chunk.length; at += entryBytes) {
+    for (let position = 0; position + ENTRY_BYTES <= file.size; position += CHUNK_ENTRIES * ENTRY_BYTES) {
+      const chunk = file.read(position, Math.min(CHUNK_ENTRIES * ENTRY_BYTES, file.size - position))
+      for (let at = 0; at + ENTRY_BYTES <= chunk.length; at += ENTRY_BYTES) {
         const transaction = {
           producerId: readInt64(chunk, at + 2),
           firstOffset: readInt64(chunk, at + 10),
@@ -128,7 +128,7 @@ export class AbortedIndex {
           lastStableOffset: readInt64(chunk, at + 26),
         }
         const { firstOffset, lastOffset } = transaction
-        if (readInt16(chunk, at) !== version || lastOffset <= last || firstOffset >= lastOffset) return
+        if (readInt16(chunk, at) !== VERSION || lastOffset <= last || firstOffset >= lastOffset) return
         last = lastOffset
         if (!visit(transaction)) return
       }

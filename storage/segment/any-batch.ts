@@ -1,10 +1,10 @@
 import {
+  BATCH_HEADER_BYTES,
   baseOffset,
-  batchHeaderBytes,
-  currentMagic,
+  CURRENT_MAGIC,
   hasValidCrc,
+  LOG_OVERHEAD_BYTES,
   lastOffset,
-  logOverheadBytes,
   magic,
   maxTimestamp,
   partitionLeaderEpoch,
@@ -15,21 +15,21 @@ import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.
 /* Reads batches of any message format in segment files. All functions except `isIntactAt` need only the header. */
 
 /** How many bytes of a batch these functions read. Old messages may be shorter. */
-export const headerBytesMax = batchHeaderBytes
+export const HEADER_BYTES_MAX = BATCH_HEADER_BYTES
 
 /** The size of the smallest batch. */
-const sizeMin = logOverheadBytes + 14
+const BATCH_BYTES_MIN = LOG_OVERHEAD_BYTES + 14
 
 /**
  * The size of the batch whose header is at `position` of `buffer`; 0 if no complete batch can start there. `left`:
  * bytes from there to the end of the file.
  */
 export function completeSizeAt(buffer: Uint8Array, position: number, left: number): number {
-  if (left < sizeMin) return 0
+  if (left < BATCH_BYTES_MIN) return 0
   const size = sizeInBytes(buffer, position)
-  if (size < sizeMin || size > left) return 0
+  if (size < BATCH_BYTES_MIN || size > left) return 0
   const version = magic(buffer, position)
-  if (version === currentMagic) return size < batchHeaderBytes ? 0 : size
+  if (version === CURRENT_MAGIC) return size < BATCH_HEADER_BYTES ? 0 : size
   return version === 0 || version === 1 ? size : 0
 }
 
@@ -37,21 +37,21 @@ export function completeSizeAt(buffer: Uint8Array, position: number, left: numbe
 export const baseOffsetAt = baseOffset
 
 export function lastOffsetAt(buffer: Uint8Array, position: number): number {
-  return magic(buffer, position) === currentMagic ? lastOffset(buffer, position) : baseOffset(buffer, position)
+  return magic(buffer, position) === CURRENT_MAGIC ? lastOffset(buffer, position) : baseOffset(buffer, position)
 }
 
 export function maxTimestampAt(buffer: Uint8Array, position: number): number {
-  return magic(buffer, position) === currentMagic
+  return magic(buffer, position) === CURRENT_MAGIC
     ? maxTimestamp(buffer, position)
     : legacyMaxTimestamp(buffer, position)
 }
 
 /** Returns the leader epoch of a batch; -1 for old message formats. */
 export function leaderEpochAt(buffer: Uint8Array, position: number): number {
-  return magic(buffer, position) === currentMagic ? partitionLeaderEpoch(buffer, position) : -1
+  return magic(buffer, position) === CURRENT_MAGIC ? partitionLeaderEpoch(buffer, position) : -1
 }
 
 /** Whether the checksum is correct. The buffer must contain the whole batch. */
 export function isIntactAt(buffer: Uint8Array, position: number): boolean {
-  return magic(buffer, position) === currentMagic ? hasValidCrc(buffer, position) : legacyHasValidCrc(buffer, position)
+  return magic(buffer, position) === CURRENT_MAGIC ? hasValidCrc(buffer, position) : legacyHasValidCrc(buffer, position)
 }

@@ -1,5 +1,5 @@
 import type { File } from '../disk.js'
-import { completeSizeAt, headerBytesMax } from './any-batch.js'
+import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
 
 /**
  * Reads the batch headers of a segment file, some KiB at a time. It skips the records of large batches. The object is
@@ -50,7 +50,7 @@ export class HeaderCursor {
     this.position = position
     this.size = 0
     if (left <= 0) return false
-    const needed = Math.min(left, headerBytesMax)
+    const needed = Math.min(left, HEADER_BYTES_MAX)
     if (position < this.#chunkStart || position + needed > this.#chunkEnd) this.#read(position, left)
     this.at = position - this.#chunkStart
     const size = this.#chunkEnd - position < needed ? 0 : completeSizeAt(this.buffer, this.at, left)

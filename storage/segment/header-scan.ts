@@ -1,11 +1,11 @@
 import type { File } from '../disk.js'
-import { completeSizeAt, headerBytesMax } from './any-batch.js'
+import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
 
 /** The first read is small, because many scans end at once. Each further read doubles, up to the maximum. */
-const chunkBytesMin = 8192
-const chunkBytesMax = 131_072
+const CHUNK_BYTES_MIN = 8192
+const CHUNK_BYTES_MAX = 128 * 1024
 /** A batch of up to this size is always completely in the buffer. */
-export const wholeBatchBytesMax = 4096
+export const WHOLE_BATCH_BYTES_MAX = 4096
 
 /** The parts of a segment that a scan needs. */
 export interface ScannedSegment {
@@ -40,7 +40,7 @@ export async function scanHeaders(
   const batch = { buffer: Buffer.allocUnsafe(0), at: 0, position, size: 0 }
   while (!isStale() && batch.position < segment.size) {
     const end = segment.size
-    const wanted = Math.min(Math.max(chunkBytesMin, 2 * batch.buffer.length), chunkBytesMax, end - batch.position)
+    const wanted = Math.min(Math.max(CHUNK_BYTES_MIN, 2 * batch.buffer.length), CHUNK_BYTES_MAX, end - batch.position)
     if (batch.buffer.length < wanted) batch.buffer = Buffer.allocUnsafe(wanted)
     let length: number
     try {
@@ -53,10 +53,10 @@ export async function scanHeaders(
     if (length < wanted) break
     for (batch.at = 0; batch.at < length; batch.at += batch.size) {
       const left = end - batch.position
-      if (length - batch.at < Math.min(left, headerBytesMax)) break
+      if (length - batch.at < Math.min(left, HEADER_BYTES_MAX)) break
       batch.size = completeSizeAt(batch.buffer, batch.at, left)
       if (batch.size === 0) return batch.position
-      if (batch.size <= wholeBatchBytesMax && batch.at + batch.size > length) break
+      if (batch.size <= WHOLE_BATCH_BYTES_MAX && batch.at + batch.size > length) break
       if (!visit(batch)) return batch.position
       batch.position += batch.size
     }

@@ -1,18 +1,18 @@
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { Disk, File } from '../disk.js'
-import type { PageCache } from './index-page-cache.js'
+import type { IndexPageCache } from './index-page-cache.js'
 
 /** Tells an index where its file is. The segment implements this, because the path changes with each rename. */
-export interface IndexHome {
+export interface IndexOwner {
   readonly disk: Disk
-  readonly pages: PageCache
+  readonly pages: IndexPageCache
   /** The path of the segment's file with this suffix. */
   pathOf(suffix: string): string
 }
 
 /** How many entries are kept in memory before they are written. */
-const pendingMax = 512
-const pendingFirst = 8
+const PENDING_MAX = 512
+const PENDING_FIRST = 8
 
 /**
  * A file of entries of equal size. New entries are kept in memory and written in groups: after a crash, recovery
@@ -31,7 +31,7 @@ export class IndexFile {
   /** The range of entries on the page that was read last. Both are 0 if no page was read. */
   pageStart = 0
   pageEnd = 0
-  readonly #home: IndexHome
+  readonly #home: IndexOwner
   readonly #suffix: string
   readonly #pageEntries: number
   #file: File | null = null
@@ -42,7 +42,7 @@ export class IndexFile {
   /** Whether the file was written since the last sync. */
   #isDirty = false
 
-  constructor(home: IndexHome, suffix: string, entryBytes: number) {
+  constructor(home: IndexOwner, suffix: string, entryBytes: number) {
     this.#home = home
     this.#suffix = suffix
     this.entryBytes = entryBytes
@@ -103,7 +103,7 @@ export class IndexFile {
   /** Adds an entry. The caller writes its bytes to `buffer` at `at`. */
   push(): void {
     if (this.#stored < 0) this.#load()
-    if (this.#pendingCount === pendingMax) this.flush()
+    if (this.#pendingCount === PENDING_MAX) this.flush()
     if (this.#pendingCount * this.entryBytes === this.#pending.length) this.#grow()
     this.buffer = this.#pending
     this.at = this.#pendingCount * this.entryBytes
@@ -148,7 +148,7 @@ export class IndexFile {
   }
 
   /** Marks the file as unsynced. A process that was killed wrote it, so its content may be only in the page cache. */
-  distrust(): void {
+  markUnsynced(): void {
     this.#isDirty = true
   }
 
@@ -220,7 +220,7 @@ export class IndexFile {
 
   #grow(): void {
     const larger = Buffer.allocUnsafeSlow(
-      Math.min(pendingMax * this.entryBytes, Math.max(pendingFirst * this.entryBytes, this.#pending.length * 2)),
+      Math.min(PENDING_MAX * this.entryBytes, Math.max(PENDING_FIRST * this.entryBytes, this.#pending.length * 2)),
     )
     this.#pending.copy(larger)
     this.#pending = larger

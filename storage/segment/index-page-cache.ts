@@ -1,5 +1,5 @@
 /** The range of cache keys for each owner. No index file has this many pages. */
-const pagesPerOwner = 0x40_0000
+const PAGES_PER_OWNER = 0x40_0000
 
 /** Reads `target` from `position` of the file. */
 export type PageReader = (target: Buffer, position: number) => void
@@ -8,7 +8,7 @@ export type PageReader = (target: Buffer, position: number) => void
  * Caches the last read index pages of all logs in a directory. Sequential readers use the same page for hundreds of
  * batches, and idle logs need no memory.
  */
-export class PageCache {
+export class IndexPageCache {
   readonly #pagesMax: number
   readonly #pages = new Map<number, Buffer>()
   #nextOwner = 0
@@ -27,13 +27,13 @@ export class PageCache {
    * until the next call.
    */
   peek(owner: number, page: number, bytes: number): Buffer | null {
-    const cached = this.#pages.get(owner * pagesPerOwner + page)
+    const cached = this.#pages.get(owner * PAGES_PER_OWNER + page)
     return cached !== undefined && cached.length >= bytes ? cached : null
   }
 
   /** Reads and caches a page of `bytes` bytes at `position` of the file. Valid until the next call. */
   load(owner: number, page: number, position: number, bytes: number, read: PageReader): Buffer {
-    const key = owner * pagesPerOwner + page
+    const key = owner * PAGES_PER_OWNER + page
     this.#pages.delete(key)
     const fresh = this.#take(bytes)
     read(fresh, position)

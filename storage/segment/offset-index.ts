@@ -1,8 +1,8 @@
 import { writeInt32 } from '#protocol/records/batch.js'
 import { indexSuffix } from '../file-names.js'
-import { IndexFile, type IndexHome } from './index-file.js'
+import { IndexFile, type IndexOwner } from './index-file.js'
 
-const entryBytes = 8
+const ENTRY_BYTES = 8
 
 /**
  * The sparse index from offsets to positions in a segment file. An entry has the last offset of a batch, relative to
@@ -16,8 +16,8 @@ export class OffsetIndex {
   readonly file: IndexFile
   readonly #baseOffset: number
 
-  constructor(home: IndexHome, baseOffset: number) {
-    this.file = new IndexFile(home, indexSuffix, entryBytes)
+  constructor(home: IndexOwner, baseOffset: number) {
+    this.file = new IndexFile(home, indexSuffix, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 
@@ -27,7 +27,7 @@ export class OffsetIndex {
 
   /** Whether another entry would make the file larger than `bytesMax` (`segment.index.bytes`). */
   isFull(bytesMax: number): boolean {
-    return this.file.count >= Math.floor(bytesMax / entryBytes)
+    return this.file.count >= Math.floor(bytesMax / ENTRY_BYTES)
   }
 
   append(lastOffset: number, position: number): void {
@@ -89,7 +89,7 @@ export class OffsetIndex {
   }
 
   /** Counts the valid entries at the start of the index: offsets and positions must ascend and lie in the segment. */
-  countSound(endOffset: number, sizeInBytes: number): number {
+  countValid(endOffset: number, sizeInBytes: number): number {
     const file = this.file
     const relativeEnd = endOffset - this.#baseOffset
     let lastRelative = -1

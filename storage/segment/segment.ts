@@ -9,8 +9,8 @@ import { baseOffsetAt, lastOffsetAt, maxTimestampAt } from './any-batch.js'
 import { HeaderCursor } from './header-cursor.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import { IndexDraft } from './index-draft.js'
-import type { IndexHome } from './index-file.js'
-import type { PageCache } from './index-page-cache.js'
+import type { IndexOwner } from './index-file.js'
+import type { IndexPageCache } from './index-page-cache.js'
 import { OffsetIndex } from './offset-index.js'
 import { TimeIndex } from './time-index.js'
 
@@ -39,13 +39,13 @@ export interface FoundBatch {
 }
 
 /** Largest offset that an index can hold, counted from the base offset. */
-const relativeOffsetMax = 0x7fff_ffff
+const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 /** The index interval for rebuilding an index when the options of the topic are not known. */
-const defaultIndexIntervalBytes = 4096
+const DEFAULT_INDEX_INTERVAL_BYTES = 4096
 /** How many bytes are read at a time while an index is rebuilt. */
-const rebuildBytes = 65_536
+const REBUILD_BYTES = 64 * 1024
 /** Other work may run after this many bytes of a rebuild. */
-const rebuildStepBytes = 4 * 1024 * 1024
+const REBUILD_STEP_BYTES = 4 * 1024 * 1024
 
 /**
  * One segment: a log file and its indexes. Files are opened when they are needed, so an idle segment holds no
@@ -54,7 +54,7 @@ const rebuildStepBytes = 4 * 1024 * 1024
  * Names are reused: after a truncation or a compaction, another segment has the same base offset, and in the end the
  * same `.deleted` name. So a segment gives up its files before they are removed or replaced, and then opens none.
  */
-export class Segment implements IndexHome {
+export class Segment implements IndexOwner {
   readonly baseOffset: number
   size: number
   /** How many bytes of the log file are on the device. */
@@ -100,7 +100,7 @@ export class Segment implements IndexHome {
     return this.#environment.disk
   }
 
-  get pages(): PageCache {
+  get pages(): IndexPageCache {
     return this.#environment.pages
   }
 
@@ -140,10 +140,10 @@ export class Segment implements IndexHome {
   }
 
   /** Loads the data that a truncation to `offset` will read into the cache. */
-  loadCut(offset: number): void {
+  loadForTruncation(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.offsetIndex.slotOf(offset - 1)
-    if (this.#hasAbortedIndex) this.aborted.isSound()
+    if (this.#hasAbortedIndex) this.aborted.isValid()
     const kept = this.timeIndex.countBelow(offset)
     const cursor = this.#cursorAt(kept === 0 ? 0 : this.offsetIndex.lookup(this.timeIndex.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
@@ -151,7 +151,7 @@ export class Segment implements IndexHome {
 
   /** Whether the indexes can store `lastOffset` relative to the base offset. */
   canHold(lastOffset: number): boolean {
-    return lastOffset - this.baseOffset <= relativeOffsetMax
+    return lastOffset - this.baseOffset <= RELATIVE_OFFSET_MAX
   }
 
   /** Increases with each truncation and with `giveUpFiles`. A change invalidates all located slices. */
@@ -254,7 +254,7 @@ export class Segment implements IndexHome {
       void this.timeIndex.count
       throw new ColdRead(this.pathOf(indexSuffix), () => this.rebuildOffLoop())
     }
-    for (const _ of this.rebuildIndexes(defaultIndexIntervalBytes));
+    for (const _ of this.rebuildIndexes(DEFAULT_INDEX_INTERVAL_BYTES));
     return this.#cursorAt(this.offsetIndex.lookup(offset))
   }
 
@@ -266,13 +266,13 @@ export class Segment implements IndexHome {
     this.offsetIndex.file.truncate(0)
     this.timeIndex.file.truncate(0)
     this.setTimestamps(-1, this.baseOffset, 0)
-    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(rebuildBytes))
+    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REBUILD_BYTES))
     cursor.start(this.file, 0, this.size)
-    for (let yieldAt = rebuildStepBytes; cursor.next(); ) {
+    for (let yieldAt = REBUILD_STEP_BYTES; cursor.next(); ) {
       const { buffer, at } = cursor
       this.noteBatch(cursor.position, cursor.size, lastOffsetAt(buffer, at), maxTimestampAt(buffer, at), intervalBytes)
       if (cursor.position < yieldAt) continue
-      yieldAt = cursor.position + rebuildStepBytes
+      yieldAt = cursor.position + REBUILD_STEP_BYTES
       yield
     }
     return cursor.position
@@ -281,7 +281,7 @@ export class Segment implements IndexHome {
   /** Rebuilds the offset and time indexes off the event loop. Has no effect if a truncation intervenes. */
   rebuildOffLoop(): Promise<void> {
     const rebuild = async (): Promise<void> => {
-      const draft = new IndexDraft(this.baseOffset, defaultIndexIntervalBytes)
+      const draft = new IndexDraft(this.baseOffset, DEFAULT_INDEX_INTERVAL_BYTES)
       const { truncations } = this
       const add = (batch: ScannedBatch): boolean => {
         draft.add(batch)
@@ -382,13 +382,13 @@ export class Segment implements IndexHome {
   }
 
   /** A killed process wrote this segment. Assume that nothing of it is synced, including truncations. */
-  distrust(): void {
+  markUnsynced(): void {
     this.syncedSize = -1
     this.#isTruncationUnsynced = true
     if (this.size === 0) return
-    this.offsetIndex.file.distrust()
-    this.timeIndex.file.distrust()
-    if (this.#hasAbortedIndex) this.aborted.distrust()
+    this.offsetIndex.file.markUnsynced()
+    this.timeIndex.file.markUnsynced()
+    if (this.#hasAbortedIndex) this.aborted.markUnsynced()
   }
 
   /** Syncs the batches, and with `withIndexes` also the written index entries. */
@@ -456,7 +456,7 @@ export class Segment implements IndexHome {
   }
 
   /** Closes the log file, and the indexes unless they have entries that are not written yet. */
-  rest(): void {
+  closeIdleFiles(): void {
     this.#file?.close()
     this.#file = null
     if (this.#offsetIndex?.file.isAtRest === false || this.#timeIndex?.file.isAtRest === false) return

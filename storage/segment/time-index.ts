@@ -1,8 +1,8 @@
 import { writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { timeIndexSuffix } from '../file-names.js'
-import { IndexFile, type IndexHome } from './index-file.js'
+import { IndexFile, type IndexOwner } from './index-file.js'
 
-const entryBytes = 12
+const ENTRY_BYTES = 12
 
 /**
  * The sparse index from timestamps to offsets. An entry has the greatest timestamp of the segment so far, and the last
@@ -19,8 +19,8 @@ export class TimeIndex {
   #lastTimestamp = -1
   #lastCount = 0
 
-  constructor(home: IndexHome, baseOffset: number) {
-    this.file = new IndexFile(home, timeIndexSuffix, entryBytes)
+  constructor(home: IndexOwner, baseOffset: number) {
+    this.file = new IndexFile(home, timeIndexSuffix, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 
@@ -30,7 +30,7 @@ export class TimeIndex {
 
   /** Whether only one more entry fits, which is reserved for closing the segment. */
   isFull(bytesMax: number): boolean {
-    return this.file.count >= Math.floor(bytesMax / entryBytes) - 1
+    return this.file.count >= Math.floor(bytesMax / ENTRY_BYTES) - 1
   }
 
   /** The timestamp of the last entry; -1 if there is none. It is remembered, so that appends need no read. */
@@ -92,7 +92,7 @@ export class TimeIndex {
   }
 
   /** How many entries are valid: they must ascend and be below `endOffset`. */
-  countSound(endOffset: number): number {
+  countValid(endOffset: number): number {
     const file = this.file
     const relativeEnd = endOffset - this.#baseOffset
     let lastTimestamp = -1

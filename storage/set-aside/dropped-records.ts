@@ -4,7 +4,7 @@ import type { SetAsideCause } from './entry.js'
 import type { KeptFile } from './write-entry.js'
 
 /** The point at which a log is truncated, and the offsets that it loses. */
-export interface Cut {
+export interface TruncationPoint {
   /** The index of the last segment that stays, and the size that it will have. */
   readonly index: number
   readonly position: number
@@ -17,7 +17,7 @@ export interface Cut {
 const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
 
 /** Sets the records after `cut` aside. Whole segments are hard-linked, so the caller must remove them next. */
-export function setEndAside(state: LogState, cut: Cut, cause: SetAsideCause): void {
+export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsideCause): void {
   const { baseOffset, size } = state.segments[cut.index]!
   const files = segmentFiles(state, cut.index + 1)
   if (cut.position < size) {

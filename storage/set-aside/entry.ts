@@ -12,15 +12,15 @@
  * opens, recovers and may truncate every other one, even with `-stray`. It skips only those of `__cluster_metadata`.
  */
 import { isMissing } from '../disk.js'
-import { done, type FileCalls, type Steps } from '../file-job.js'
+import { done, type FileCalls, type FileSteps } from '../file-job.js'
 import { logSuffix, offsetOfName, parseFolderName } from '../file-names.js'
 
 export const setAsideName = '__cluster_metadata-1.set-aside-stray'
 export const manifestName = 'set-aside.json'
 export const partSuffix = '.part'
 
-const manifestVersion = 1
-const manifestBytesMax = 65_536
+const MANIFEST_VERSION = 1
+const MANIFEST_BYTES_MAX = 64 * 1024
 
 /** Why records are set aside. */
 export interface SetAsideCause {
@@ -35,7 +35,7 @@ export interface SetAsideCause {
   readonly timeMs: number
 }
 
-export interface Manifest extends SetAsideCause {
+export interface SetAsideManifest extends SetAsideCause {
   readonly topic: string
   readonly partition: number
   readonly topicId: string | null
@@ -46,7 +46,7 @@ export interface Manifest extends SetAsideCause {
 }
 
 /** A folder of set-aside records. Without a readable manifest, its kind is `stray`, and it never expires. */
-export interface SetAsideEntry extends Omit<Manifest, 'kind'> {
+export interface SetAsideEntry extends Omit<SetAsideManifest, 'kind'> {
   readonly kind: SetAsideKind
   /** The name of the folder. */
   readonly id: string
@@ -57,15 +57,15 @@ export interface SetAsideEntry extends Omit<Manifest, 'kind'> {
 export const setAsideKinds = ['loss', 'precaution', 'stray'] as const
 export type SetAsideKind = (typeof setAsideKinds)[number]
 
-export function formatManifest(manifest: Manifest): Buffer {
-  return Buffer.from(`${JSON.stringify({ version: manifestVersion, ...manifest }, null, 2)}\n`)
+export function formatManifest(manifest: SetAsideManifest): Buffer {
+  return Buffer.from(`${JSON.stringify({ version: MANIFEST_VERSION, ...manifest }, null, 2)}\n`)
 }
 
-function parseManifest(text: string): Manifest | null {
+function parseManifest(text: string): SetAsideManifest | null {
   try {
     const { version, topic, partition, topicId, startOffset, endOffset, kind, reason, timeMs } = JSON.parse(text)
     const isValid =
-      version === manifestVersion &&
+      version === MANIFEST_VERSION &&
       [topic, reason, topicId ?? ''].every(value => typeof value === 'string') &&
       [partition, startOffset, endOffset === null ? 0 : endOffset, timeMs].every(Number.isFinite) &&
       (kind === 'loss' || kind === 'precaution')
@@ -80,7 +80,7 @@ export function isSegmentName(name: string): boolean {
 }
 
 /** Runs the steps, or returns `otherwise` if a file is missing: a command may remove an entry at any time. */
-function* unlessMissing<T>(steps: Steps<T>, otherwise: T): Steps<T> {
+function* unlessMissing<T>(steps: FileSteps<T>, otherwise: T): FileSteps<T> {
   try {
     return yield* steps
   } catch (error) {
@@ -90,8 +90,8 @@ function* unlessMissing<T>(steps: Steps<T>, otherwise: T): Steps<T> {
 }
 
 /** The names in a folder; none if it does not exist. */
-export function namesIn(calls: FileCalls, path: string): Steps<readonly string[]> {
-  function* list(): Steps<readonly string[]> {
+export function namesIn(calls: FileCalls, path: string): FileSteps<readonly string[]> {
+  function* list(): FileSteps<readonly string[]> {
     return yield* done(calls.list(path))
   }
   return unlessMissing(list(), [])
@@ -102,7 +102,7 @@ export function* listEntries(
   calls: FileCalls,
   directory: string,
   known: ReadonlyMap<string, SetAsideEntry> = new Map(),
-): Steps<SetAsideEntry[]> {
+): FileSteps<SetAsideEntry[]> {
   const root = `${directory}/${setAsideName}`
   const strays = (yield* namesIn(calls, directory)).filter(name => parseFolderName(name)?.state === 'stray')
   const own = (yield* namesIn(calls, root)).filter(name => !name.endsWith(partSuffix))
@@ -114,7 +114,7 @@ export function* listEntries(
   return entries.sort((left, right) => left.timeMs - right.timeMs || (left.id < right.id ? -1 : 1))
 }
 
-function* readEntry(calls: FileCalls, path: string): Steps<SetAsideEntry | null> {
+function* readEntry(calls: FileCalls, path: string): FileSteps<SetAsideEntry | null> {
   const id = path.slice(path.lastIndexOf('/') + 1)
   const folder = parseFolderName(id.replace(/\.\d+$/, ''))
   if (folder === null) return null
@@ -135,10 +135,10 @@ function* readEntry(calls: FileCalls, path: string): Steps<SetAsideEntry | null>
   return { topic, partition, topicId: null, ...offsets, kind: 'stray', reason, timeMs, id, path, bytes }
 }
 
-function* readManifest(calls: FileCalls, path: string): Steps<Manifest | null> {
+function* readManifest(calls: FileCalls, path: string): FileSteps<SetAsideManifest | null> {
   const file = yield* done(calls.open(path, { readOnly: true }))
   try {
-    const content = Buffer.alloc(Math.min(file.size, manifestBytesMax))
+    const content = Buffer.alloc(Math.min(file.size, MANIFEST_BYTES_MAX))
     return parseManifest(content.toString('utf8', 0, yield* done(calls.read(file, content, 0))))
   } finally {
     file.close()
@@ -146,9 +146,9 @@ function* readManifest(calls: FileCalls, path: string): Steps<Manifest | null> {
 }
 
 /** Removes an entry. It is renamed to `.part` first, so that a half-removed entry never looks complete. */
-export function removeEntry(calls: FileCalls, { id, path }: SetAsideEntry): Steps<void> {
+export function removeEntry(calls: FileCalls, { id, path }: SetAsideEntry): FileSteps<void> {
   const isPartitionFolder = parseFolderName(id) !== null
-  function* remove(): Steps<void> {
+  function* remove(): FileSteps<void> {
     // Do not rename a stray folder: Kafka would refuse to start with a `.part` folder in the log directory.
     if (!isPartitionFolder) yield* done(calls.rename(path, path + partSuffix))
     yield* done(calls.removeDirectory(isPartitionFolder ? path : path + partSuffix))

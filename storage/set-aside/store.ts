@@ -1,12 +1,12 @@
 import type { DirectoryIo } from '../directory-io.js'
-import { done, type FileCalls, type Steps } from '../file-job.js'
+import { done, type FileCalls, type FileSteps } from '../file-job.js'
 import {
   listEntries,
-  type Manifest,
   namesIn,
   partSuffix,
   removeEntry,
   type SetAsideEntry,
+  type SetAsideManifest,
   setAsideName,
 } from './entry.js'
 import { type KeptFile, writeEntry } from './write-entry.js'
@@ -32,11 +32,11 @@ export class SetAsideStore {
   }
 
   /** Sets files of a log aside. Later changes of the log wait until the entry is synced, and never run if it fails. */
-  add(path: string, manifest: Manifest, files: readonly KeptFile[]): void {
+  add(path: string, manifest: SetAsideManifest, files: readonly KeptFile[]): void {
     this.#io.runInOrder(path, (calls, folder) => this.#add(calls, folder, manifest, files))
   }
 
-  *#add(calls: FileCalls, folder: string, manifest: Manifest, files: readonly KeptFile[]): Steps<void> {
+  *#add(calls: FileCalls, folder: string, manifest: SetAsideManifest, files: readonly KeptFile[]): FileSteps<void> {
     const entry = yield* writeEntry(calls, { directory: this.#directory, folder, manifest, files }, this.#writing)
     this.#entries.set(entry.path, entry)
     this.onAdded?.(entry)
@@ -49,7 +49,7 @@ export class SetAsideStore {
     await this.#io.runInBackground(calls => this.#refresh(calls))
   }
 
-  *#refresh(calls: FileCalls): Steps<void> {
+  *#refresh(calls: FileCalls): FileSteps<void> {
     const known = new Map(this.#entries)
     const found = yield* listEntries(calls, this.#directory, known)
     for (const path of known.keys()) this.#entries.delete(path)

@@ -1,13 +1,13 @@
 import { parentOf } from '../directory/durable-directory.js'
 import { type Disk, isDiskError } from '../disk.js'
-import { done, type FileCalls, runJobNow, type Steps } from '../file-job.js'
+import { done, type FileCalls, type FileSteps, runJobNow } from '../file-job.js'
 import {
   formatManifest,
-  type Manifest,
   manifestName,
   namesIn,
   partSuffix,
   type SetAsideEntry,
+  type SetAsideManifest,
   setAsideName,
 } from './entry.js'
 
@@ -22,19 +22,19 @@ export interface NewEntry {
   /** The log directory, and the folder of the log in it. */
   readonly directory: string
   readonly folder: string
-  readonly manifest: Manifest
+  readonly manifest: SetAsideManifest
   readonly files: readonly KeptFile[]
 }
 
-const copyBytes = 1024 * 1024
+const COPY_BYTES = 1024 * 1024
 /** Longer topic names are shortened in ids, because the name of a folder has at most 255 bytes. */
-const topicLengthMax = 200
+const TOPIC_LENGTH_MAX = 200
 
 /**
  * Writes an entry durably: fills and syncs a `.part` folder, then renames it. `writing` has the ids of the entries that
  * this process is writing.
  */
-export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<string>): Steps<SetAsideEntry> {
+export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<string>): FileSteps<SetAsideEntry> {
   const { directory, manifest } = entry
   const root = `${directory}/${setAsideName}`
   yield* done(calls.makeDirectory(root))
@@ -57,7 +57,7 @@ export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<stri
 }
 
 /** Synchronously sets aside a copy of a log that is not open. The caller must have locked the log directory. */
-export function setFolderAside(disk: Disk, folder: string, manifest: Manifest): SetAsideEntry {
+export function setFolderAside(disk: Disk, folder: string, manifest: SetAsideManifest): SetAsideEntry {
   const files = disk
     .list(folder)
     .filter(({ isDirectory }) => !isDirectory)
@@ -67,15 +67,15 @@ export function setFolderAside(disk: Disk, folder: string, manifest: Manifest): 
   )
 }
 
-function freeId({ topic, partition, timeMs }: Manifest, taken: ReadonlySet<string>): string {
+function freeId({ topic, partition, timeMs }: SetAsideManifest, taken: ReadonlySet<string>): string {
   for (let number = Math.floor(timeMs); ; number++) {
-    const id = `${topic.slice(0, topicLengthMax)}-${partition}.${number}`
+    const id = `${topic.slice(0, TOPIC_LENGTH_MAX)}-${partition}.${number}`
     if (!taken.has(id) && !taken.has(id + partSuffix)) return id
   }
 }
 
 /** Links or copies the files into the folder `path`, and writes the manifest. Returns the size of the files. */
-function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): Steps<number> {
+function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): FileSteps<number> {
   yield* done(calls.makeDirectory(path))
   let bytes = 0
   for (const { name, copy } of files) {
@@ -92,7 +92,7 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
 }
 
 /** Tries to create a hard link. Any disk error counts as a refusal, because file systems use various codes. */
-function* tryLink(calls: FileCalls, from: string, to: string): Steps<boolean> {
+function* tryLink(calls: FileCalls, from: string, to: string): FileSteps<boolean> {
   try {
     yield* done(calls.link(from, to))
     return true
@@ -103,12 +103,12 @@ function* tryLink(calls: FileCalls, from: string, to: string): Steps<boolean> {
   }
 }
 
-function* copyFile(calls: FileCalls, from: string, to: string, position: number): Steps<void> {
+function* copyFile(calls: FileCalls, from: string, to: string, position: number): FileSteps<void> {
   const source = yield* done(calls.open(from, { readOnly: true }))
   try {
     const target = yield* done(calls.open(to, { create: true }))
     try {
-      const buffer = Buffer.allocUnsafeSlow(Math.min(copyBytes, source.size))
+      const buffer = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, source.size))
       for (let at = position; at < source.size; ) {
         const count = yield* done(calls.read(source, buffer, at))
         if (count === 0) throw Object.assign(new Error(`EIO: ${from} ends at byte ${at}`), { code: 'EIO' })
@@ -124,7 +124,7 @@ function* copyFile(calls: FileCalls, from: string, to: string, position: number)
 }
 
 /** Syncs a file and returns its size. With `content`, it creates the file first. */
-function* syncFile(calls: FileCalls, path: string, content: Buffer | null): Steps<number> {
+function* syncFile(calls: FileCalls, path: string, content: Buffer | null): FileSteps<number> {
   const file = yield* done(calls.open(path, { create: content !== null }))
   try {
     if (content !== null) yield* done(calls.append(file, content))

@@ -1,5 +1,5 @@
 /** One system call that waits for a thread. */
-export interface Call {
+export interface PendingSystemCall {
   /** Runs the call in the thread pool of the runtime, and calls `done` before it passes on the result. */
   inPool(done: () => void): void
 }
@@ -19,7 +19,7 @@ export interface LaneHost {
   startWorker(): boolean
 }
 
-interface Lane<C> {
+interface CallLane<C> {
   readonly name: string
   readonly waiting: C[]
   inWorkers: number
@@ -27,7 +27,7 @@ interface Lane<C> {
   hasMoved: boolean
 }
 
-const workersPerLane = 2
+const WORKERS_PER_LANE = 2
 
 /**
  * Shares threads between lanes, such as the reads of one log directory, so that no lane waits for another one.
@@ -36,10 +36,10 @@ const workersPerLane = 2
  * call that hangs keeps its thread, so a stalled device soon holds the whole part. A lane that has stopped moving
  * therefore gets a worker thread. Each lane can hold only two workers, which bounds their number and their memory.
  */
-export class CallLanes<C extends Call> {
+export class CallLanes<C extends PendingSystemCall> {
   readonly #host: LaneHost
   /** The lanes with calls that wait or run in workers. The one that was served last is at the end. */
-  readonly #lanes = new Map<string, Lane<C>>()
+  readonly #lanes = new Map<string, CallLane<C>>()
   readonly #idle: CallWorker<C>[] = []
   #inPool = 0
   #starting = 0
@@ -87,7 +87,7 @@ export class CallLanes<C extends Call> {
     })
   }
 
-  #runInWorker(lane: Lane<C>): void {
+  #runInWorker(lane: CallLane<C>): void {
     // The worker that was used last is taken first, so that the others expire.
     const worker = this.#idle.pop()!
     lane.inWorkers++
@@ -106,22 +106,22 @@ export class CallLanes<C extends Call> {
       this.#runInPool(this.#take(lane))
     }
     while (this.#idle.length > 0) {
-      const lane = this.#next(workersPerLane)
+      const lane = this.#next(WORKERS_PER_LANE)
       if (lane === null) return
       this.#runInWorker(lane)
     }
   }
 
   /** Picks the waiting lane that uses the fewest workers. Skips lanes that use `workersMax` or more. */
-  #next(workersMax: number): Lane<C> | null {
-    let best: Lane<C> | null = null
+  #next(workersMax: number): CallLane<C> | null {
+    let best: CallLane<C> | null = null
     for (const lane of this.#lanes.values()) {
       if (lane.waiting.length > 0 && lane.inWorkers < (best?.inWorkers ?? workersMax)) best = lane
     }
     return best
   }
 
-  #take(lane: Lane<C>): C {
+  #take(lane: CallLane<C>): C {
     const call = lane.waiting.shift()!
     lane.hasMoved = true
     this.#lanes.delete(lane.name)
@@ -140,7 +140,7 @@ export class CallLanes<C extends Call> {
     let stuck = 0
     for (const lane of this.#lanes.values()) {
       if (lane.waiting.length === 0) continue
-      if (!lane.hasMoved && lane.inWorkers < workersPerLane) stuck++
+      if (!lane.hasMoved && lane.inWorkers < WORKERS_PER_LANE) stuck++
       lane.hasMoved = false
       this.#checkLater()
     }

@@ -7,10 +7,10 @@ const FRESH_MS = 1000
 /** How long a range counts as cached after the kernel has confirmed it. */
 const CONFIRMED_MS = 200
 /** How many bytes one check covers. mincore is slower, so it checks that many only for sequential reads. */
-const WINDOW_BYTES = 1 << 20
+const WINDOW_BYTES = 1024 * 1024
 /** The smallest and the largest distance at which pages after a range are sampled. Each step quadruples it. */
-const AHEAD_BYTES_MIN = 256 << 10
-const AHEAD_BYTES_MAX = 16 << 20
+const AHEAD_BYTES_MIN = 256 * 1024
+const AHEAD_BYTES_MAX = 16 * 1024 * 1024
 /** After a read that may have reached the device, the kernel is assumed to be reading ahead for this long. */
 const FILLING_MS = 2000
 /** A position beyond the end of every file. */

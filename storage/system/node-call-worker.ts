@@ -21,8 +21,8 @@ interface Answer {
 }
 
 /** The most bytes that one call reads or writes, because they are copied between threads. */
-const copyBytesMax = 1024 * 1024
-const idleMs = 30_000
+const COPY_BYTES_MAX = 1024 * 1024
+const IDLE_MS = 30_000
 
 const script = `
 const fs = require('node:fs')
@@ -72,10 +72,10 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
     this.#worker.ref()
     const [descriptor, data, ...rest] = call.parameters
     if (call.name === 'writev') {
-      const bytes = startOf(data as readonly Uint8Array[])
+      const bytes = copyFirstBytes(data as readonly Uint8Array[])
       this.#worker.postMessage([call.name, [descriptor, [bytes], ...rest]], [bytes.buffer as ArrayBuffer])
     } else if (call.name === 'read' && !((data as Uint8Array).buffer instanceof SharedArrayBuffer)) {
-      this.#worker.postMessage([call.name, [descriptor, null, 0, Math.min(rest[1] as number, copyBytesMax), rest[2]]])
+      this.#worker.postMessage([call.name, [descriptor, null, 0, Math.min(rest[1] as number, COPY_BYTES_MAX), rest[2]]])
     } else {
       this.#worker.postMessage([call.name, call.parameters])
     }
@@ -100,7 +100,7 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
 
   #endIfIdle(): void {
     if (this.#state === 'ended') return
-    if (this.#isUsed || this.#running !== null) afterDelay(idleMs, () => this.#endIfIdle())
+    if (this.#isUsed || this.#running !== null) afterDelay(IDLE_MS, () => this.#endIfIdle())
     else this.#end(null)
     this.#isUsed = false
   }
@@ -119,9 +119,9 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
   }
 }
 
-function startOf(chunks: readonly Uint8Array[]): Uint8Array {
+function copyFirstBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
-  const bytes = new Uint8Array(Math.min(length, copyBytesMax))
+  const bytes = new Uint8Array(Math.min(length, COPY_BYTES_MAX))
   let at = 0
   for (const chunk of chunks) {
     const part = chunk.subarray(0, bytes.length - at)

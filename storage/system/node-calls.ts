@@ -1,5 +1,5 @@
 import fs from 'node:fs'
-import { type Call, CallLanes } from './call-lanes.js'
+import { CallLanes, type PendingSystemCall } from './call-lanes.js'
 import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.js'
 import { poolShares } from './node-pool-shares.js'
 
@@ -26,9 +26,9 @@ interface Calls {
 }
 
 /** How often waiting lanes are checked. A lane that made no progress between two checks gets a worker. */
-const checkIntervalMs = 15
+const CHECK_INTERVAL_MS = 15
 /** After a worker could not start, for example at the limit of threads, none is started for this time. */
-const startPauseMs = 10_000
+const START_PAUSE_MS = 10_000
 const metadataFolder = '/__cluster_metadata-0'
 
 /* The thread pool and the descriptors belong to the process, so all disks share this state. */
@@ -65,7 +65,7 @@ export function opened(descriptor: number, path: string): number {
   return descriptor
 }
 
-class FileCall implements Call, NamedCall {
+class FileCall implements PendingSystemCall, NamedCall {
   readonly name: keyof Calls
   readonly parameters: readonly unknown[]
   readonly #resolve: (result: unknown) => void
@@ -113,7 +113,7 @@ function laneOf({ name, parameters: [file] }: FileCall): string {
 }
 
 function later(check: () => void): void {
-  afterDelay(checkIntervalMs, check)
+  afterDelay(CHECK_INTERVAL_MS, check)
 }
 
 function startWorker(): boolean {
@@ -136,5 +136,5 @@ function startWorker(): boolean {
 
 function pauseWorkers(): void {
   workers = 'paused'
-  afterDelay(startPauseMs, () => (workers = 'allowed'))
+  afterDelay(START_PAUSE_MS, () => (workers = 'allowed'))
 }

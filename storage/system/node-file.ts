@@ -7,7 +7,7 @@ import type { EvictableFile, OpenFiles } from './open-files.js'
 import type { PathSteps } from './path-steps.js'
 import type { SystemFile } from './windows-disk.js'
 
-const noDescriptor = -1
+const NO_DESCRIPTOR = -1
 
 /** The state that all open files of one disk share. */
 export interface FileTable {
@@ -24,7 +24,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   readonly #table: FileTable
   readonly #flags: number
   readonly #cached = new CachedPages()
-  #descriptor = noDescriptor
+  #descriptor = NO_DESCRIPTOR
   /** The number of operations that run off the event loop. The descriptor stays open while there are any. */
   #busy = 0
   /** Set while a thread opens the descriptor again. */
@@ -58,7 +58,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   get isEvicted(): boolean {
-    return this.#descriptor === noDescriptor
+    return this.#descriptor === NO_DESCRIPTOR
   }
 
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
@@ -84,7 +84,7 @@ export class NodeFile implements SystemFile, EvictableFile {
 
   isCached(position: number, length: number): boolean | null {
     // Opening the descriptor again may wait for the device.
-    if (this.#descriptor === noDescriptor) return false
+    if (this.#descriptor === NO_DESCRIPTOR) return false
     return this.#cached.has(this.#use(), this.size, position, length)
   }
 
@@ -108,7 +108,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   dropCached(position: number, length: number): void {
-    if (this.#descriptor !== noDescriptor) this.#cached.drop(this.#use(), position, length)
+    if (this.#descriptor !== NO_DESCRIPTOR) this.#cached.drop(this.#use(), position, length)
   }
 
   readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
@@ -231,7 +231,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#table.closer.close(this.#descriptor, error => {
       this.#evictionError = error
     })
-    this.#descriptor = noDescriptor
+    this.#descriptor = NO_DESCRIPTOR
     this.ringIndex = -1
     return true
   }
@@ -243,7 +243,7 @@ export class NodeFile implements SystemFile, EvictableFile {
 
   #use(): number {
     this.#isUsed = true
-    if (this.#descriptor === noDescriptor) {
+    if (this.#descriptor === NO_DESCRIPTOR) {
       if (this.#isClosed) throw new Error(`${this.path} is closed`)
       this.#adopt(openNow(this.path, this.#flags))
     }
@@ -257,11 +257,11 @@ export class NodeFile implements SystemFile, EvictableFile {
 
   /** Runs an operation off the event loop. The descriptor stays open until the operation has ended. */
   async #holding<T>(run: (descriptor: number) => Promise<T>): Promise<T> {
-    if (this.#isClosed && this.#descriptor === noDescriptor) throw new Error(`${this.path} is closed`)
+    if (this.#isClosed && this.#descriptor === NO_DESCRIPTOR) throw new Error(`${this.path} is closed`)
     this.#busy++
     try {
       // On Windows, `#use` reopens synchronously instead, because an unknown open handle would block renames.
-      if (this.#descriptor === noDescriptor && !isWindows) await (this.#reopening ??= this.#reopen())
+      if (this.#descriptor === NO_DESCRIPTOR && !isWindows) await (this.#reopening ??= this.#reopen())
       return await run(this.#use())
     } finally {
       if (--this.#busy === 0 && this.#isClosed) await this.#releaseAsync()
@@ -272,10 +272,10 @@ export class NodeFile implements SystemFile, EvictableFile {
     const step = { path: this.path, beforeChange: () => this.#overtakeReopening() }
     try {
       const descriptor = await this.#table.steps.during(step, () => openOffLoop(this.path, this.#flags))
-      if (this.#descriptor === noDescriptor) this.#adopt(descriptor)
+      if (this.#descriptor === NO_DESCRIPTOR) this.#adopt(descriptor)
       else await offLoop('close', descriptor)
     } catch (error) {
-      if (this.#descriptor === noDescriptor) throw error
+      if (this.#descriptor === NO_DESCRIPTOR) throw error
     } finally {
       this.#reopening = null
     }
@@ -284,25 +284,25 @@ export class NodeFile implements SystemFile, EvictableFile {
   /** Reopens the file synchronously before its path changes. The pending asynchronous open is then discarded. */
   #overtakeReopening(): void {
     try {
-      if (this.#descriptor === noDescriptor) this.#adopt(openNow(this.path, this.#flags))
+      if (this.#descriptor === NO_DESCRIPTOR) this.#adopt(openNow(this.path, this.#flags))
     } catch {
       // The thread meets the same error, and reports it to the operations that wait.
     }
   }
 
   #release(): void {
-    if (this.#descriptor !== noDescriptor) fs.closeSync(this.#takeDescriptor())
+    if (this.#descriptor !== NO_DESCRIPTOR) fs.closeSync(this.#takeDescriptor())
   }
 
   async #releaseAsync(): Promise<void> {
     if (isWindows) this.#release()
-    else if (this.#descriptor !== noDescriptor) await offLoop('close', this.#takeDescriptor())
+    else if (this.#descriptor !== NO_DESCRIPTOR) await offLoop('close', this.#takeDescriptor())
   }
 
   #takeDescriptor(): number {
     this.#table.open.remove(this)
     const descriptor = this.#descriptor
-    this.#descriptor = noDescriptor
+    this.#descriptor = NO_DESCRIPTOR
     return descriptor
   }
 

@@ -80,10 +80,10 @@ export function requireLinuxCalls(
   // Bun and Deno end the process when a native package calls a function that they lack.
   if (versions.bun !== undefined || versions.deno !== undefined) throw new Error('system calls need Node.js')
   const name = `@koromix/koffi-linux-${arch}`
-  return callsOf(requireTested(require, name, name, callPackageVersions) as Koffi, preadv2Number)
+  return bindCalls(requireTested(require, name, name, callPackageVersions) as Koffi, preadv2Number)
 }
 
-function callsOf(koffi: Koffi, preadv2Number: number): LinuxCalls {
+function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const libc = koffi.load(null)
   const preadv2 = libc.func('long syscall(long, long, const void *, long, long, long, long)')
   const cachestat = libc.func('long syscall(long, long, const void *, void *, long)')

@@ -7,10 +7,10 @@ export interface PoolShares {
   readonly lookups: number
 }
 
-const libuvThreads = 4
-const denoThreads = 32
+const LIBUV_THREADS = 4
+const DENO_THREADS = 32
 /** Bun looks names up on threads of their own. */
-const bunLookupThreads = 4
+const BUN_LOOKUP_THREADS = 4
 
 let shares: PoolShares | undefined
 
@@ -22,17 +22,17 @@ export function poolShares(): PoolShares {
 function measureShares(): PoolShares {
   const size = poolSize()
   const eighth = Math.max(1, Math.floor(size / 8))
-  if (process.versions.bun !== undefined) return { files: Math.max(1, size - eighth), lookups: bunLookupThreads }
+  if (process.versions.bun !== undefined) return { files: Math.max(1, size - eighth), lookups: BUN_LOOKUP_THREADS }
   return { files: Math.max(1, size - 2 * eighth), lookups: eighth }
 }
 
 function poolSize(): number {
-  if (process.versions.deno !== undefined) return denoThreads
+  if (process.versions.deno !== undefined) return DENO_THREADS
   const asked = Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10)
   if (process.versions.bun !== undefined) return Math.max(2, Math.min(asked || Infinity, availableParallelism()))
-  if (Number.isNaN(asked)) return libuvThreads
+  if (Number.isNaN(asked)) return LIBUV_THREADS
   // The variable has no effect if the program sets it after the pool has started.
-  return asked > libuvThreads && threadsOfProcess() <= asked ? libuvThreads : asked
+  return asked > LIBUV_THREADS && threadsOfProcess() <= asked ? LIBUV_THREADS : asked
 }
 
 /** Returns Infinity if the system does not tell. */

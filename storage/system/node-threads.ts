@@ -34,7 +34,7 @@ async function stat(path: string): ReturnType<DiskThreads['stat']> {
 }
 
 /** A direct read must begin and end at blocks of the device, in the file and in memory. */
-const blockBytes = 4096
+const BLOCK_BYTES = 4096
 /** The buffer into which all probes read. Its content is never used. */
 let block: Uint8Array | undefined
 
@@ -61,8 +61,8 @@ async function readDirectly(path: string): Promise<boolean> {
 
 /** Allocates a page-aligned buffer for O_DIRECT. Only growable buffers are sure to start at a page. */
 function alignedBlock(): Uint8Array {
-  const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [blockBytes, { maxByteLength: blockBytes }])
-  return new Uint8Array(pages, 0, blockBytes)
+  const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [BLOCK_BYTES, { maxByteLength: BLOCK_BYTES }])
+  return new Uint8Array(pages, 0, BLOCK_BYTES)
 }
 
 async function readStart(path: string, flags: number, target: Uint8Array): Promise<void> {

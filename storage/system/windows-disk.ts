@@ -27,10 +27,10 @@ export interface SystemDisk extends Omit<Disk, 'open' | 'replaceFile' | 'replace
 }
 
 /** How long a blocked operation is retried. That stalls the event loop, but giving up fails the directory. */
-const patienceMs = 2000
+const RETRY_MS_MAX = 2000
 /** How long a blocked background removal is retried. It is short, because `Removals` tries again later. */
-const removalPatienceMs = 50
-const pauseMsMax = 100
+const REMOVAL_RETRY_MS_MAX = 50
+const PAUSE_MS_MAX = 100
 
 /** Makes a disk of Windows behave like those of other systems. */
 export class WindowsDisk implements Disk {
@@ -39,7 +39,7 @@ export class WindowsDisk implements Disk {
   readonly #files = new FilesInUse()
   readonly #host: FileHost = {
     files: this.#files,
-    open: (path, options) => this.#patiently(() => this.#system.open(path, options)),
+    open: (path, options) => this.#retryWhileBlocked(() => this.#system.open(path, options)),
     rename: (from, to) => this.rename(from, to),
   }
 
@@ -57,7 +57,7 @@ export class WindowsDisk implements Disk {
     const moved = this.#files.at(from)
     const replaced = this.#files.at(to)
     for (const file of [...moved, ...replaced]) file.release()
-    this.#patiently(() => this.#system.rename(from, to))
+    this.#retryWhileBlocked(() => this.#system.rename(from, to))
     for (const file of replaced) file.markRemoved()
     for (const file of moved) file.moveTo(to + file.path.slice(from.length))
   }
@@ -89,12 +89,12 @@ export class WindowsDisk implements Disk {
 
   remove(path: string): void {
     this.#markRemoved(path)
-    this.#patiently(() => this.#system.remove(path))
+    this.#retryWhileBlocked(() => this.#system.remove(path))
   }
 
   removeDirectory(path: string): void {
     this.#markRemoved(path)
-    this.#patiently(() => this.#system.removeDirectory(path))
+    this.#retryWhileBlocked(() => this.#system.removeDirectory(path))
   }
 
   removeAsync(path: string): Promise<void> {
@@ -111,13 +111,14 @@ export class WindowsDisk implements Disk {
   setModifiedTime(path: string, timeMs: number): void {
     // Windows may set the time again when a file that was written is closed.
     for (const file of this.#files.at(path)) file.release()
-    this.#patiently(() => this.#system.setModifiedTime(path, timeMs))
+    this.#retryWhileBlocked(() => this.#system.setModifiedTime(path, timeMs))
   }
 
-  readonly readFile: Disk['readFile'] = path => this.#patiently(() => this.#system.readFile(path))
-  readonly fileSize: Disk['fileSize'] = path => this.#patiently(() => this.#system.fileSize(path))
-  readonly makeDirectory: Disk['makeDirectory'] = path => this.#patiently(() => this.#system.makeDirectory(path))
-  readonly lock: Disk['lock'] = path => this.#patiently(() => this.#system.lock(path))
+  readonly readFile: Disk['readFile'] = path => this.#retryWhileBlocked(() => this.#system.readFile(path))
+  readonly fileSize: Disk['fileSize'] = path => this.#retryWhileBlocked(() => this.#system.fileSize(path))
+  readonly makeDirectory: Disk['makeDirectory'] = path =>
+    this.#retryWhileBlocked(() => this.#system.makeDirectory(path))
+  readonly lock: Disk['lock'] = path => this.#retryWhileBlocked(() => this.#system.lock(path))
   readonly link = (from: string, to: string): void => linkFile(this.#system, from, to)
   readonly exists: Disk['exists'] = path => this.#system.exists(path)
   readonly absolute: Disk['absolute'] = path => this.#system.absolute(path)
@@ -130,14 +131,14 @@ export class WindowsDisk implements Disk {
   readonly threads = (): null => null
 
   /** Repeats an operation while another program may be blocking it. */
-  #patiently<T>(run: () => T, totalMs = patienceMs): T {
+  #retryWhileBlocked<T>(run: () => T, totalMs = RETRY_MS_MAX): T {
     for (let waitedMs = 0; ; ) {
       try {
         return run()
       } catch (error) {
         if (!isBlocked(error) || waitedMs >= totalMs) throw error
       }
-      const ms = Math.min(waitedMs + 1, pauseMsMax)
+      const ms = Math.min(waitedMs + 1, PAUSE_MS_MAX)
       this.#pause(ms)
       waitedMs += ms
     }
@@ -147,7 +148,7 @@ export class WindowsDisk implements Disk {
   #repeatRemoval(firstError: unknown, removeNow: () => void): void {
     if (!isBlocked(firstError)) throw firstError
     try {
-      this.#patiently(removeNow, removalPatienceMs)
+      this.#retryWhileBlocked(removeNow, REMOVAL_RETRY_MS_MAX)
     } catch (error) {
       throw isBlocked(error) ? Object.assign(error as Error, { code: 'EBUSY' }) : error
     }

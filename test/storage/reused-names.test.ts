@@ -5,9 +5,9 @@ import { compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogRange } from '#storage/log/log-range.js'
+import { LogFileRange } from '#storage/log/log-range.js'
 import { readLocation } from '#storage/log/reader.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import { StallingDisk } from '../support/disks/stalling-disk.js'
 import { put, type Rig, rig, startMs, topicId } from './support.js'
@@ -29,7 +29,7 @@ async function overwrite(log: PartitionLog, value: string, nowMs = startMs): Pro
 function locateFirst(log: PartitionLog) {
   const location = readLocation()
   log.locate(0, 1000, log.logEndOffset, true, location)
-  return { location, range: new LogRange(log, location), bytes: log.read(0, 1000, log.logEndOffset, true)!.buffer }
+  return { location, range: new LogFileRange(log, location), bytes: log.read(0, 1000, log.logEndOffset, true)!.buffer }
 }
 
 const REUSES: Record<string, (setting: Rig) => unknown> = {
@@ -110,5 +110,5 @@ test('a cold read returns its records although later ones are truncated during i
     log.truncateTo(1)
     return reading
   })
-  assert.deepEqual([await readRecordsOf(log, 0, 1000, 1), mock.callCount()], [expected, 2])
+  assert.deepEqual([await readRecordsUnblocked(log, 0, 1000, 1), mock.callCount()], [expected, 2])
 })

@@ -38,7 +38,7 @@ export function writtenByKafka(type: SampleType): Buffer[] {
   return lines
     .map(line => Buffer.from((JSON.parse(line) as { hex: string }).hex, 'hex'))
     .filter(bytes => batch.magic(bytes, 0) === 2 && batch.compressionCode(bytes, 0) === compressionCodeOf(type))
-    .map(bytes => bytes.subarray(batch.batchHeaderBytes, batch.sizeInBytes(bytes, 0)))
+    .map(bytes => bytes.subarray(batch.BATCH_HEADER_BYTES, batch.sizeInBytes(bytes, 0)))
 }
 
 function littleEndian(value: number, bytes: number): number[] {

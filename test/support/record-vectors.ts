@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
 import {
   type CompressionType,
-  inflatedBytesMaxDefault,
+  DEFAULT_INFLATED_BYTES_MAX,
   loadCompression,
 } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
@@ -140,7 +140,7 @@ function asVector(record: StoredRecord): VectorRecord {
 function rewrite(bytes: Buffer, position: number, found: BatchDescription): Buffer {
   const records: NewRecord[] = []
   const cursor = recordCursor(bytes, position, position)
-  openRecords(cursor, bytes, position, inflatedBytesMaxDefault, false)
+  openRecords(cursor, bytes, position, DEFAULT_INFLATED_BYTES_MAX, false)
   for (let index = 0; index < found.recordsCount!; index++) {
     readRecord(cursor)
     records.push({

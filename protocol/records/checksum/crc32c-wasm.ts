@@ -37,15 +37,15 @@ interface Level {
 const near: Level = { taps: [154, 177, 183, 258, 290], reach: 304, dataAt: 1024 }
 const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
 
-const memoryBytes = 64 * 1024
-const endAt = 0
-const stepBytes = 64
+const MEMORY_BYTES = 64 * 1024
+const END_AT = 0
+const STEP_BYTES = 64
 /** The chunk size of the `far` level. A chunk and the bytes that its taps read fit into the L1 cache. */
-const chunkBytes = 24576
+const CHUNK_BYTES = 24 * 1024
 /** Inputs up to this size skip the `far` level, because `near` alone is faster for them. */
-const nearBytesMax = 10240
+const NEAR_BYTES_MAX = 10 * 1024
 /** Below this size, the tables are faster. */
-const tableBytesMax = 512
+const TABLE_BYTES_MAX = 512
 
 const { local, advance, less, repeat, loadVector, storeVector } = op
 
@@ -56,20 +56,20 @@ function folded({ taps, reach }: Level, at: Code, offset: number): Code {
 }
 
 /** Builds the function `fold(at - reach, end - reach)`, which folds `[at, end)` in place in steps of 64 bytes. */
-function foldOf(level: Level): WasmFunction {
+function buildFold(level: Level): WasmFunction {
   const [at, end] = [local(0), local(1)]
   const step = []
-  for (let offset = 0; offset < stepBytes; offset += 16) {
+  for (let offset = 0; offset < STEP_BYTES; offset += 16) {
     step.push(storeVector(at, level.reach + offset, folded(level, at, offset)))
   }
-  return { parameters: 2, body: repeat([...step, advance(at, stepBytes)], less(at, end)) }
+  return { parameters: 2, body: repeat([...step, advance(at, STEP_BYTES)], less(at, end)) }
 }
 
 /**
  * Builds the function `tail(at - reach, to, toEnd)` for the last bytes, which cannot be eliminated. It applies the taps
  * to each vector from `at` on, stores the result in `[to, toEnd)`, and zeroes the original vector.
  */
-function tailOf(level: Level): WasmFunction {
+function buildTail(level: Level): WasmFunction {
   const [at, to, toEnd] = [local(0), local(1), local(2)]
   const step = [storeVector(to, 0, folded(level, at, 0)), storeVector(at, level.reach, op.zeroVector)]
   return { parameters: 3, body: repeat([...step, advance(at, 16), advance(to, 16)], less(to, toEnd)) }
@@ -81,12 +81,17 @@ type Tail = (at: number, to: number, toEnd: number) => void
 /** Updates a CRC register with `buffer[start, end)`, like `runCrc`. */
 export type CrcRunner = (register: number, buffer: Uint8Array, start: number, end: number) => number
 
-const wholeSteps = (bytes: number) => bytes - (bytes % stepBytes)
+const wholeSteps = (bytes: number) => bytes - (bytes % STEP_BYTES)
 
 /** Compiles the module. The CRC-32C `tables` process the last bytes. Throws without WebAssembly or SIMD. */
 export function makeFoldedCrc(tables: Int32Array): CrcRunner {
-  const functions = { foldNear: foldOf(near), tailNear: tailOf(near), foldFar: foldOf(far), tailFar: tailOf(far) }
-  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, memoryBytes)
+  const functions = {
+    foldNear: buildFold(near),
+    tailNear: buildTail(near),
+    foldFar: buildFold(far),
+    tailFar: buildTail(far),
+  }
+  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, MEMORY_BYTES)
   const bytes = new Uint8Array(memory.buffer)
 
   /** Folds `length` bytes into a shorter input with the same checksum, stored at `to`. Returns the new length. */
@@ -99,7 +104,7 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
   }
 
   const finish = (length: number): number =>
-    runCrc(tables, 0, bytes, endAt, endAt + reduce(near, foldNear, tailNear, length, endAt))
+    runCrc(tables, 0, bytes, END_AT, END_AT + reduce(near, foldNear, tailNear, length, END_AT))
 
   const put = (register: number, buffer: Uint8Array, start: number, end: number, to: number): void => {
     bytes.set(buffer.subarray(start, end), to)
@@ -107,8 +112,8 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
   }
 
   return (register, buffer, start, end) => {
-    if (end - start < tableBytesMax) return runCrc(tables, register, buffer, start, end)
-    if (end - start <= nearBytesMax) {
+    if (end - start < TABLE_BYTES_MAX) return runCrc(tables, register, buffer, start, end)
+    if (end - start <= NEAR_BYTES_MAX) {
       put(register, buffer, start, end, near.dataAt)
       return finish(end - start)
     }
@@ -116,9 +121,9 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
     let at = start
     const { dataAt, reach } = far
     bytes.fill(0, dataAt - reach, dataAt)
-    while (end - at > chunkBytes) {
+    while (end - at > CHUNK_BYTES) {
       // Leave enough bytes for the final `reduce`.
-      const count = Math.min(chunkBytes, wholeSteps(end - at - reach - stepBytes))
+      const count = Math.min(CHUNK_BYTES, wholeSteps(end - at - reach - STEP_BYTES))
       put(before, buffer, at, at + count, dataAt)
       before = 0
       foldFar(dataAt - reach, dataAt - reach + count)

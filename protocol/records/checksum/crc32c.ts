@@ -14,9 +14,9 @@ export interface Crc32cImplementation {
 const tables = makeCrcTables(0x82f63b78)
 
 /** Below this size, a call of native code takes longer than the tables. */
-const nativeBytesMin = 256
+const NATIVE_BYTES_MIN = 256
 /** From this size on, WebAssembly is faster than native code (test/bench/micro/crc32c.ts). */
-const foldedBytesMin = 4096
+const FOLDED_BYTES_MIN = 4096
 
 const byTables: Crc32c = (buffer, start, end) => ~runCrc(tables, -1, buffer, start, end) >>> 0
 
@@ -51,7 +51,7 @@ function native(): Crc32cImplementation {
   return {
     name: 'native',
     crc32c: (buffer, start, end) => {
-      if (end - start < nativeBytesMin) return ~runCrc(tables, -1, buffer, start, end) >>> 0
+      if (end - start < NATIVE_BYTES_MIN) return ~runCrc(tables, -1, buffer, start, end) >>> 0
       return compute(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end))
     },
   }
@@ -75,7 +75,7 @@ function withFolding(small: Crc32cImplementation): Crc32cImplementation {
   return {
     name: small.name,
     crc32c: (buffer, start, end) => {
-      if (end - start < foldedBytesMin) return small.crc32c(buffer, start, end)
+      if (end - start < FOLDED_BYTES_MIN) return small.crc32c(buffer, start, end)
       large ??= begin()
       return large(buffer, start, end)
     },

@@ -1,8 +1,8 @@
-const prime1 = 0x9e3779b1
-const prime2 = 0x85ebca77
-const prime3 = 0xc2b2ae3d
-const prime4 = 0x27d4eb2f
-const prime5 = 0x165667b1
+const PRIME1 = 0x9e3779b1
+const PRIME2 = 0x85ebca77
+const PRIME3 = 0xc2b2ae3d
+const PRIME4 = 0x27d4eb2f
+const PRIME5 = 0x165667b1
 
 function rotate(value: number, bits: number): number {
   return (value << bits) | (value >>> (32 - bits))
@@ -13,18 +13,18 @@ function wordAt(buffer: Uint8Array, at: number): number {
 }
 
 function round(lane: number, word: number): number {
-  return Math.imul(rotate((lane + Math.imul(word, prime2)) | 0, 13), prime1)
+  return Math.imul(rotate((lane + Math.imul(word, PRIME2)) | 0, 13), PRIME1)
 }
 
 /** The 32 bit xxHash of `buffer[start, end)` with seed 0, unsigned: the checksum of LZ4 frames and their blocks. */
 export function xxhash32(buffer: Uint8Array, start: number, end: number): number {
   let at = start
-  let hash = prime5
+  let hash = PRIME5
   if (end - start >= 16) {
-    let lane1 = (prime1 + prime2) | 0
-    let lane2 = prime2 | 0
+    let lane1 = (PRIME1 + PRIME2) | 0
+    let lane2 = PRIME2 | 0
     let lane3 = 0
-    let lane4 = -prime1 | 0
+    let lane4 = -PRIME1 | 0
     for (; at <= end - 16; at += 16) {
       lane1 = round(lane1, wordAt(buffer, at))
       lane2 = round(lane2, wordAt(buffer, at + 4))
@@ -35,10 +35,10 @@ export function xxhash32(buffer: Uint8Array, start: number, end: number): number
   }
   hash = (hash + (end - start)) | 0
   for (; at <= end - 4; at += 4) {
-    hash = Math.imul(rotate((hash + Math.imul(wordAt(buffer, at), prime3)) | 0, 17), prime4)
+    hash = Math.imul(rotate((hash + Math.imul(wordAt(buffer, at), PRIME3)) | 0, 17), PRIME4)
   }
-  for (; at < end; at++) hash = Math.imul(rotate((hash + Math.imul(buffer[at]!, prime5)) | 0, 11), prime1)
-  hash = Math.imul(hash ^ (hash >>> 15), prime2)
-  hash = Math.imul(hash ^ (hash >>> 13), prime3)
+  for (; at < end; at++) hash = Math.imul(rotate((hash + Math.imul(buffer[at]!, PRIME5)) | 0, 11), PRIME1)
+  hash = Math.imul(hash ^ (hash >>> 15), PRIME2)
+  hash = Math.imul(hash ^ (hash >>> 13), PRIME3)
   return (hash ^ (hash >>> 16)) >>> 0
 }

@@ -6,7 +6,7 @@ import { type Code, instantiate, op, type WasmExports, type WasmFunction } from 
  * These decoders only say that a block is invalid. The decoders in lz4.ts and snappy.ts then read the same block, so
  * they define the errors and limits. A decoder here must never accept a block that they refuse.
  *
- * Bytes are copied in whole vectors, so a decoder reads and writes up to `slackBytes` beyond the end of its input and
+ * Bytes are copied in whole vectors, so a decoder reads and writes up to `SLACK_BYTES` beyond the end of its input and
  * output. Those bytes never become part of the result: a match may only begin in what this block has written.
  *
  * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such
@@ -14,7 +14,7 @@ import { type Code, instantiate, op, type WasmExports, type WasmFunction } from 
  */
 
 /** The room that the decoders need after their input and after their output. */
-export const slackBytes = 128
+export const SLACK_BYTES = 128
 
 const { local, set, advance, add, subtract, and, or, shiftLeft, shiftRight, select, when, either, repeat } = op
 const { equal, less, greater, atLeast, atLeastUnsigned, load8, load16, load32, loadVector, storeVector, sequence } = op

@@ -1,20 +1,20 @@
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { InvalidRecordError, tooLarge } from '../error.js'
 import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
-import { lz4Deflate, lz4DeflatedBytesMax, lz4Inflate, lz4LevelFast } from './lz4.js'
+import { LZ4_LEVEL_FAST, lz4Deflate, lz4DeflatedBytesMax, lz4Inflate } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
-import { isScratch, scratchBytesMax, takeScratch } from './scratch.js'
+import { isScratch, SCRATCH_BYTES_MAX, takeScratch } from './scratch.js'
 import { snappyDeflate, snappyDeflatedBytesMax, snappyInflate, snappyInflatedBytes } from './snappy.js'
 import {
   isZstdAtHand,
   isZstdLoaded,
   loadZstd,
   loadZstdWhenNeeded,
+  ZSTD_LEVEL_DEFAULT,
+  ZSTD_LEVEL_MAX,
+  ZSTD_LEVEL_MIN,
   zstdDeflate,
   zstdInflate,
-  zstdLevelDefault,
-  zstdLevelMax,
-  zstdLevelMin,
 } from './zstd.js'
 
 /** The compression types. The index is the code in the batch header. */
@@ -22,10 +22,10 @@ export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as con
 export type CompressionType = (typeof compressionTypes)[number]
 
 /** The largest batch that a leader decompresses at once. Larger ones are checked in pieces to limit memory. */
-export const inflatedAtOnceBytesMax = 16 * 1024 * 1024
+export const INFLATED_AT_ONCE_BYTES_MAX = 16 * 1024 * 1024
 
 /** The limit for work that needs all records of a batch at once, such as compaction. */
-export const inflatedBytesMaxDefault = 2 ** 30
+export const DEFAULT_INFLATED_BYTES_MAX = 2 ** 30
 
 /** The compression type for a code in a header. Throws UNSUPPORTED_COMPRESSION_TYPE for undefined codes. */
 export function compressionTypeOf(code: number): CompressionType {
@@ -66,12 +66,12 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   // The last four bytes give the decompressed size. It is only a hint, because the client controls it.
   const hint =
     source.length < 18 ? 0 : new DataView(source.buffer, source.byteOffset + source.length - 4).getUint32(0, true)
-  if (hint > 0 && hint <= bytesMax && hint < scratchBytesMax && hasKeptDecoder('gzip')) {
+  if (hint > 0 && hint <= bytesMax && hint < SCRATCH_BYTES_MAX && hasKeptDecoder('gzip')) {
     const target = takeScratch(hint + 1)
     const length = inflateKept('gzip', source, target, hint + 1)
     if (length >= 0) return target.subarray(0, length)
   }
-  const chunkSize = Math.max(64, Math.min(hint + 1, source.length * 1032, bytesMax, scratchBytesMax))
+  const chunkSize = Math.max(64, Math.min(hint + 1, source.length * 1032, bytesMax, SCRATCH_BYTES_MAX))
   try {
     const plain = gunzipSync(source, { maxOutputLength: Math.max(1, bytesMax), chunkSize })
     if (plain.length <= bytesMax) return plain
@@ -157,8 +157,8 @@ function asBuffer(bytes: Uint8Array): Buffer {
 /** The allowed and default values of `compression.gzip.level` and so on. */
 const compressionLevels = {
   gzip: { min: 1, max: 9, default: -1 },
-  lz4: { min: 1, max: 17, default: lz4LevelFast },
-  zstd: { min: zstdLevelMin, max: zstdLevelMax, default: zstdLevelDefault },
+  lz4: { min: 1, max: 17, default: LZ4_LEVEL_FAST },
+  zstd: { min: ZSTD_LEVEL_MIN, max: ZSTD_LEVEL_MAX, default: ZSTD_LEVEL_DEFAULT },
 } as const
 
 function clamp(level: number | undefined, bounds: { min: number; max: number; default: number }): number {

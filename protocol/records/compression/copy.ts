@@ -1,9 +1,9 @@
 /*
  * The two copy operations of LZ77 compression. They copy words, which the engine compiles to plain loads and stores.
  * Most copies are short, so the first sixteen bytes are copied without a loop, which avoids a mispredicted branch. If
- * there is room, up to `slackBytes` too many bytes are written; later data overwrites them.
+ * there is room, up to `SLACK_BYTES` too many bytes are written; later data overwrites them.
  */
-const slackBytes = 16
+const SLACK_BYTES = 16
 
 /** Creates a view of an array for `copyLiteral` and `copyMatch`. */
 export function viewOf(bytes: Uint8Array): DataView {
@@ -13,7 +13,7 @@ export function viewOf(bytes: Uint8Array): DataView {
 /** Copies `source[at, at + length)` to `target[to...]`. Both ranges must be within their views. */
 export function copyLiteral(source: DataView, at: number, target: DataView, to: number, length: number): void {
   const stop = to + length
-  if (at + length + slackBytes > source.byteLength || stop + slackBytes > target.byteLength) {
+  if (at + length + SLACK_BYTES > source.byteLength || stop + SLACK_BYTES > target.byteLength) {
     for (; to < stop; to++, at++) target.setUint8(to, source.getUint8(at))
     return
   }
@@ -34,7 +34,7 @@ export function copyLiteral(source: DataView, at: number, target: DataView, to: 
 export function copyMatch(target: DataView, to: number, distance: number, length: number): void {
   const stop = to + length
   let from = to - distance
-  if (distance < 4 || stop + slackBytes > target.byteLength) {
+  if (distance < 4 || stop + SLACK_BYTES > target.byteLength) {
     for (; to < stop; to++, from++) target.setUint8(to, target.getUint8(from))
     return
   }

@@ -7,11 +7,11 @@ import { InvalidRecordError } from '../error.js'
  *
  *   window   [32 KiB that matches may refer to | current piece ...]
  */
-const historyBytes = 32 * 1024
+const HISTORY_BYTES = 32 * 1024
 /** The size of an output piece. It matches Kafka's, so that both read equally far into damaged data. */
-const pieceBytes = 16 * 1024
-const matchBytesMax = 258
-const codeBitsMax = 15
+const PIECE_BYTES = 16 * 1024
+const MATCH_BYTES_MAX = 258
+const CODE_BITS_MAX = 15
 
 const lengthBase = [3, 4, 5, 6, 7, 8, 9, 10, 11, 13, 15, 17, 19, 23, 27, 31, 35, 43, 51, 59, 67, 83, 99, 115, 131, 163]
 lengthBase.push(195, 227, 258)
@@ -32,16 +32,16 @@ interface Code {
 }
 
 /** Creates the canonical prefix code for these code lengths. */
-function codeOf(lengths: Uint8Array, mayBeIncomplete: boolean): Code {
-  const counts = new Uint16Array(codeBitsMax + 1)
+function buildCode(lengths: Uint8Array, mayBeIncomplete: boolean): Code {
+  const counts = new Uint16Array(CODE_BITS_MAX + 1)
   for (const length of lengths) counts[length]!++
   counts[0] = 0
-  let bitsMax = codeBitsMax
+  let bitsMax = CODE_BITS_MAX
   while (bitsMax > 0 && counts[bitsMax] === 0) bitsMax--
-  const next = new Uint16Array(codeBitsMax + 2)
+  const next = new Uint16Array(CODE_BITS_MAX + 2)
   let code = 0
   let unused = 1
-  for (let bits = 1; bits <= codeBitsMax; bits++) {
+  for (let bits = 1; bits <= CODE_BITS_MAX; bits++) {
     unused = unused * 2 - counts[bits]!
     if (unused < 0) throw corrupt('a code has too many symbols')
     next[bits] = code
@@ -63,7 +63,7 @@ function codeOf(lengths: Uint8Array, mayBeIncomplete: boolean): Code {
 
 function fixedCodes(): readonly [Code, Code] {
   const lengths = new Uint8Array(288).fill(8, 0, 144).fill(9, 144, 256).fill(7, 256, 280).fill(8, 280)
-  return [codeOf(lengths, false), codeOf(new Uint8Array(32).fill(5), false)]
+  return [buildCode(lengths, false), buildCode(new Uint8Array(32).fill(5), false)]
 }
 
 let fixed: readonly [Code, Code] | null = null
@@ -75,9 +75,9 @@ export class Inflater {
   #at: number
   #bits = 0
   #bitCount = 0
-  readonly #window = new Uint8Array(historyBytes + pieceBytes + matchBytesMax)
-  #to = historyBytes
-  #historyStart = historyBytes
+  readonly #window = new Uint8Array(HISTORY_BYTES + PIECE_BYTES + MATCH_BYTES_MAX)
+  #to = HISTORY_BYTES
+  #historyStart = HISTORY_BYTES
   #isLastBlock = false
   /** The codes of the current block; null between blocks and in a stored block. */
   #codes: readonly [Code, Code] | null = null
@@ -102,7 +102,7 @@ export class Inflater {
     const window = this.#window
     if (this.#isEnded) return null
     const from = this.#keepHistory()
-    while (this.#to < historyBytes + pieceBytes) {
+    while (this.#to < HISTORY_BYTES + PIECE_BYTES) {
       if (this.#codes !== null) this.#readSymbols(this.#codes)
       else if (this.#storedBytes > 0) this.#copyStored()
       else if (this.#isLastBlock) {
@@ -124,13 +124,13 @@ export class Inflater {
 
   /** Moves the last 32 KiB to the front and returns the start of the next piece. */
   #keepHistory(): number {
-    const written = this.#to - historyBytes
+    const written = this.#to - HISTORY_BYTES
     if (written > 0) {
       this.#window.copyWithin(0, written, this.#to)
       this.#historyStart = Math.max(0, this.#historyStart - written)
-      this.#to = historyBytes
+      this.#to = HISTORY_BYTES
     }
-    return historyBytes
+    return HISTORY_BYTES
   }
 
   #need(count: number): void {
@@ -149,7 +149,7 @@ export class Inflater {
   }
 
   #symbol(code: Code): number {
-    this.#need(codeBitsMax)
+    this.#need(CODE_BITS_MAX)
     const entry = code.entries[this.#bits & code.mask]!
     if (entry === 0) throw corrupt('an unknown code')
     this.#bits >>>= entry & 15
@@ -182,7 +182,7 @@ export class Inflater {
     if (literals > 286 || distances > 30) throw corrupt('too many symbols')
     const ofLengths = new Uint8Array(19)
     for (let index = 0; index < lengthsGiven; index++) ofLengths[codeLengthOrder[index]!] = this.#take(3)
-    const code = codeOf(ofLengths, false)
+    const code = buildCode(ofLengths, false)
     const lengths = new Uint8Array(literals + distances)
     for (let at = 0; at < lengths.length; ) {
       const symbol = this.#symbol(code)
@@ -198,11 +198,11 @@ export class Inflater {
       at += count
     }
     if (lengths[256] === 0) throw corrupt('a block without an end')
-    return [codeOf(lengths.subarray(0, literals), true), codeOf(lengths.subarray(literals), true)]
+    return [buildCode(lengths.subarray(0, literals), true), buildCode(lengths.subarray(literals), true)]
   }
 
   #copyStored(): void {
-    const left = Math.min(this.#storedBytes, historyBytes + pieceBytes - this.#to)
+    const left = Math.min(this.#storedBytes, HISTORY_BYTES + PIECE_BYTES - this.#to)
     const bytes = this.#source.subarray(this.#at, this.#at + left)
     this.#window.set(bytes, this.#to)
     this.#to += bytes.length
@@ -214,7 +214,7 @@ export class Inflater {
   #readSymbols(codes: readonly [Code, Code]): void {
     const window = this.#window
     const [literals, distances] = codes
-    while (this.#to < historyBytes + pieceBytes) {
+    while (this.#to < HISTORY_BYTES + PIECE_BYTES) {
       const symbol = this.#symbol(literals)
       if (this.#at > this.#source.length && this.#isCut) return
       if (symbol < 256) {

@@ -10,12 +10,12 @@ import { viewOf } from './copy.js'
  *
  * The cost of a match does not depend on its distance, so the longest match at a position stands for all others there.
  */
-const blockBytesMax = 65_536
-const hashBits = 15
-const lengthMin = 4
+const BLOCK_BYTES_MAX = 64 * 1024
+const HASH_BITS = 15
+const LENGTH_MIN = 4
 /** Matches may not begin in the last twelve bytes of a block, nor reach into the last five. */
-const startMargin = 12
-const endMargin = 5
+const START_MARGIN = 12
+const END_MARGIN = 5
 
 /** How much effort a level makes. */
 interface Effort {
@@ -63,12 +63,12 @@ let workspace: Workspace | undefined
 
 function newWorkspace(): Workspace {
   return {
-    lastSeen: new Int32Array(1 << hashBits),
-    previous: new Int32Array(blockBytesMax),
-    lengths: new Int32Array(blockBytesMax),
-    distances: new Int32Array(blockBytesMax),
-    costs: new Int32Array(blockBytesMax + 1),
-    literalRuns: new Int32Array(blockBytesMax + 1),
+    lastSeen: new Int32Array(1 << HASH_BITS),
+    previous: new Int32Array(BLOCK_BYTES_MAX),
+    lengths: new Int32Array(BLOCK_BYTES_MAX),
+    distances: new Int32Array(BLOCK_BYTES_MAX),
+    costs: new Int32Array(BLOCK_BYTES_MAX + 1),
+    literalRuns: new Int32Array(BLOCK_BYTES_MAX + 1),
   }
 }
 
@@ -116,14 +116,14 @@ function findLongest(
 ): void {
   const { attempts: attemptsMax, lengthSufficient } = effort
   const view = viewOf(source)
-  const lastStart = size - startMargin
-  const lastEnd = start + size - endMargin
+  const lastStart = size - START_MARGIN
+  const lastEnd = start + size - END_MARGIN
   lastSeen.fill(-1)
   lengths.fill(0, 0, size)
   for (let at = 0; at <= lastStart; at++) {
     const from = start + at
     const word = view.getInt32(from, true)
-    const slot = Math.imul(word, 0x9e3779b1) >>> (32 - hashBits)
+    const slot = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS)
     let candidate = lastSeen[slot]!
     previous[at] = candidate
     lastSeen[slot] = at
@@ -133,12 +133,12 @@ function findLongest(
       distances[at] = distances[at - 1]!
       continue
     }
-    let longest = lengthMin - 1
+    let longest = LENGTH_MIN - 1
     for (let attempts = attemptsMax; candidate >= 0 && attempts > 0; attempts--) {
       const other = start + candidate
       if (source[other + longest] === source[from + longest] && view.getInt32(other, true) === word) {
         const distance = at - candidate
-        let matched = from + lengthMin
+        let matched = from + LENGTH_MIN
         while (matched + 4 <= lastEnd && view.getInt32(matched, true) === view.getInt32(matched - distance, true))
           matched += 4
         while (matched < lastEnd && source[matched] === source[matched - distance]) matched++
@@ -150,7 +150,7 @@ function findLongest(
       }
       candidate = previous[candidate]!
     }
-    if (longest >= lengthMin) lengths[at] = longest
+    if (longest >= LENGTH_MIN) lengths[at] = longest
   }
 }
 
@@ -164,7 +164,7 @@ function chooseCheapest(size: number, lengthSufficient: number, { lengths, costs
     let cheapest = costs[at + 1]! + (run >= 15 && (run - 15) % 255 === 0 ? 2 : 1)
     const longest = lengths[at]!
     let chosen = 0
-    const shortest = longest >= lengthSufficient ? longest : lengthMin
+    const shortest = longest >= lengthSufficient ? longest : LENGTH_MIN
     for (let length = longest; length >= shortest; length--) {
       const cost = costs[at + length]! + (length < 19 ? 3 : 4 + Math.floor((length - 19) / 255))
       if (cost < cheapest) {

@@ -13,14 +13,14 @@ import { inflateBlockInWasm, takeScratch } from './scratch.js'
  *
  * As in Kafka, blocks must be independent, and the content checksum and anything after the end mark are ignored.
  */
-const frameMagic = 0x184d2204
-const independentBlocksFlag = 0x20
-const blockChecksumFlag = 0x10
-const contentSizeFlag = 0x08
-const dictionaryFlag = 0x01
-const storedFlag = 0x8000_0000
+const FRAME_MAGIC = 0x184d2204
+const INDEPENDENT_BLOCKS_FLAG = 0x20
+const BLOCK_CHECKSUM_FLAG = 0x10
+const CONTENT_SIZE_FLAG = 0x08
+const DICTIONARY_FLAG = 0x01
+const STORED_FLAG = 0x8000_0000
 /** The highest possible compression ratio of a block. */
-const blockRatioMax = 255
+const BLOCK_RATIO_MAX = 255
 
 function corrupt(what: string): InvalidRecordError {
   return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid lz4 data: ${what}`)
@@ -38,14 +38,14 @@ interface FrameHeader {
 
 function readFrameHeader(source: Uint8Array, ignoreHeaderChecksum: boolean): FrameHeader {
   if (source.length < 7) throw corrupt('Stream ended prematurely')
-  if (uint32At(source, 0) !== frameMagic) throw corrupt('Stream unsupported (invalid magic bytes)')
+  if (uint32At(source, 0) !== FRAME_MAGIC) throw corrupt('Stream unsupported (invalid magic bytes)')
   const flags = source[4]!
   const blockCode = (source[5]! >> 4) & 7
-  if (flags >> 6 !== 1 || (source[5]! & 0x8f) !== 0 || blockCode < 4 || (flags & (dictionaryFlag | 2)) !== 0) {
+  if (flags >> 6 !== 1 || (source[5]! & 0x8f) !== 0 || blockCode < 4 || (flags & (DICTIONARY_FLAG | 2)) !== 0) {
     throw corrupt('Stream frame descriptor corrupted')
   }
-  if ((flags & independentBlocksFlag) === 0) throw corrupt('Dependent block stream is unsupported')
-  const checksumAt = flags & contentSizeFlag ? 14 : 6
+  if ((flags & INDEPENDENT_BLOCKS_FLAG) === 0) throw corrupt('Dependent block stream is unsupported')
+  const checksumAt = flags & CONTENT_SIZE_FLAG ? 14 : 6
   if (source.length <= checksumAt) throw corrupt('Stream ended prematurely')
   if (!ignoreHeaderChecksum && ((xxhash32(source, 4, checksumAt) >>> 8) & 0xff) !== source[checksumAt]) {
     throw corrupt('Stream frame descriptor corrupted')
@@ -53,7 +53,7 @@ function readFrameHeader(source: Uint8Array, ignoreHeaderChecksum: boolean): Fra
   return {
     blocksStart: checksumAt + 1,
     blockBytesMax: 1 << (8 + 2 * blockCode),
-    hasBlockChecksums: (flags & blockChecksumFlag) !== 0,
+    hasBlockChecksums: (flags & BLOCK_CHECKSUM_FLAG) !== 0,
   }
 }
 
@@ -70,8 +70,8 @@ function eachBlock(
     const word = uint32At(source, at)
     at += 4
     if (word === 0) return
-    const stored = word >= storedFlag
-    const size = stored ? word - storedFlag : word
+    const stored = word >= STORED_FLAG
+    const size = stored ? word - STORED_FLAG : word
     if (size > header.blockBytesMax) throw corrupt(`Block size ${size} exceeded max: ${header.blockBytesMax}`)
     if (size > source.length - at) throw corrupt('Stream ended prematurely')
     visit(at, at + size, stored)
@@ -97,7 +97,7 @@ export function lz4Inflate(
   const { blockBytesMax } = header
   let bound = 0
   eachBlock(source, header, false, (start, end, stored) => {
-    bound += stored ? end - start : Math.min(blockBytesMax, (end - start) * blockRatioMax)
+    bound += stored ? end - start : Math.min(blockBytesMax, (end - start) * BLOCK_RATIO_MAX)
   })
   const target = takeScratch(Math.min(bound, bytesMax))
   const limit = Math.min(target.length, bytesMax)
@@ -184,39 +184,44 @@ function overrun(targetEnd: number, bytesMax: number): InvalidRecordError {
   return targetEnd === bytesMax ? tooLarge('lz4', bytesMax) : corrupt('a block inflates to more than the maximum')
 }
 
-const writtenBlockBytes = 64 * 1024
+const WRITTEN_BLOCK_BYTES = 64 * 1024
 /** The frame header that Kafka writes: version 1, independent blocks of up to 64 KiB, no checksums except its own. */
 const writtenHeader = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]
 
 /** The largest result of `lz4Deflate` for `bytes` of data. */
 export function lz4DeflatedBytesMax(bytes: number): number {
-  return writtenHeader.length + bytes + 4 * Math.ceil(bytes / writtenBlockBytes) + 4
+  return writtenHeader.length + bytes + 4 * Math.ceil(bytes / WRITTEN_BLOCK_BYTES) + 4
 }
 
-const hashBits = 13
+const HASH_BITS = 13
 /** For each hash of four bytes, their last position plus one. Entries from before the current block are ignored. */
-const lastSeen = new Int32Array(1 << hashBits)
+const lastSeen = new Int32Array(1 << HASH_BITS)
 
 /** Kafka's default level selects the fast compressor. All other levels are levels of high compression. */
-export const lz4LevelFast = 9
+export const LZ4_LEVEL_FAST = 9
 
 /** Compresses `source` into one frame at `target[targetStart...]` and returns its size. */
-export function lz4Deflate(source: Uint8Array, target: Uint8Array, targetStart: number, level = lz4LevelFast): number {
+export function lz4Deflate(
+  source: Uint8Array,
+  target: Uint8Array,
+  targetStart: number,
+  level = LZ4_LEVEL_FAST,
+): number {
   target.set(writtenHeader, targetStart)
   let to = targetStart + writtenHeader.length
   const views: Views = { source: viewOf(source), target: viewOf(target) }
   lastSeen.fill(0)
-  for (let start = 0; start < source.length; start += writtenBlockBytes) {
-    const end = Math.min(source.length, start + writtenBlockBytes)
+  for (let start = 0; start < source.length; start += WRITTEN_BLOCK_BYTES) {
+    const end = Math.min(source.length, start + WRITTEN_BLOCK_BYTES)
     let size =
-      level === lz4LevelFast
+      level === LZ4_LEVEL_FAST
         ? deflateBlock(source, start, end, target, views, to + 4)
         : deflateBlockHigh(source, start, end, target, views, to + 4, level)
     let word = size
     if (size === 0) {
       size = end - start
       target.set(source.subarray(start, end), to + 4)
-      word = size + storedFlag
+      word = size + STORED_FLAG
     }
     for (let byte = 0; byte < 4; byte++) target[to + byte] = word / 2 ** (8 * byte)
     to += 4 + size
@@ -226,11 +231,11 @@ export function lz4Deflate(source: Uint8Array, target: Uint8Array, targetStart: 
 }
 
 /** Matches may not begin in the last twelve bytes of a block, nor reach into the last five. */
-const matchStartMargin = 12
-const matchEndMargin = 5
+const MATCH_START_MARGIN = 12
+const MATCH_END_MARGIN = 5
 
 function hashOf(word: number): number {
-  return Math.imul(word, 0x9e3779b1) >>> (32 - hashBits)
+  return Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS)
 }
 
 /** Compresses one block greedily. Returns its size, or 0 if it would not be smaller. */
@@ -243,8 +248,8 @@ function deflateBlock(
   targetStart: number,
 ): number {
   const targetEnd = targetStart + (end - start) - 1
-  const lastStart = end - matchStartMargin
-  const lastEnd = end - matchEndMargin
+  const lastStart = end - MATCH_START_MARGIN
+  const lastEnd = end - MATCH_END_MARGIN
   let to = targetStart
   let anchor = start
   let at = start

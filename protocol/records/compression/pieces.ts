@@ -34,7 +34,7 @@ function corrupt(codec: string, what: string): InvalidRecordError {
   return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid ${codec} data: ${what}`)
 }
 
-const trailerBytes = 8
+const TRAILER_BYTES = 8
 
 /** Decompresses all members of a gzip file. As in Kafka, whatever follows the last one is ignored. */
 function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
@@ -53,16 +53,16 @@ function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
       yield piece
     }
     at = inflater.end
-    if (source.length - at < trailerBytes) throw corrupt('gzip', 'unexpected end of file')
-    const trailer = new DataView(source.buffer, source.byteOffset + at, trailerBytes)
+    if (source.length - at < TRAILER_BYTES) throw corrupt('gzip', 'unexpected end of file')
+    const trailer = new DataView(source.buffer, source.byteOffset + at, TRAILER_BYTES)
     if (trailer.getUint32(0, true) !== crc) throw corrupt('gzip', 'incorrect data check')
     if (trailer.getUint32(4, true) !== length % 2 ** 32) throw corrupt('gzip', 'incorrect length check')
-    at += trailerBytes
+    at += TRAILER_BYTES
   }
 }
 
-const headerChecksumFlag = 2
-const extraFlag = 4
+const HEADER_CHECKSUM_FLAG = 2
+const EXTRA_FLAG = 4
 const textFlags = [8, 16]
 
 /** The position of the data of the gzip member at `start`; -1 if there is no member. */
@@ -70,19 +70,19 @@ function gzipHeaderEnd(source: Uint8Array, start: number): number {
   if (source[start] !== 0x1f || source[start + 1] !== 0x8b || source[start + 2] !== 8) return -1
   const flags = source[start + 3]!
   let at = start + 10
-  if (flags & extraFlag) at += 2 + (source[at]! | (source[at + 1]! << 8))
+  if (flags & EXTRA_FLAG) at += 2 + (source[at]! | (source[at + 1]! << 8))
   for (const flag of textFlags) {
     if ((flags & flag) === 0) continue
     const zero = source.indexOf(0, at)
     if (zero < 0) return -1
     at = zero + 1
   }
-  if (flags & headerChecksumFlag) at += 2
+  if (flags & HEADER_CHECKSUM_FLAG) at += 2
   return at <= source.length ? at : -1
 }
 
 /** How many compressed bytes the decoder gets per step. It is small, because four bytes may decompress to 128 KiB. */
-const zstdInputBytes = 128
+const ZSTD_INPUT_BYTES = 128
 
 /** Decompresses all frames. Their content checksums are not compared, because the checksum of the batch covers them. */
 function* zstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
@@ -91,8 +91,8 @@ function* zstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
     if (piece.length > 0) pieces.push(piece)
   })
   let failure: InvalidRecordError | null = null
-  for (let at = 0; at < source.length && failure === null; at += zstdInputBytes) {
-    const end = Math.min(source.length, at + zstdInputBytes)
+  for (let at = 0; at < source.length && failure === null; at += ZSTD_INPUT_BYTES) {
+    const end = Math.min(source.length, at + ZSTD_INPUT_BYTES)
     try {
       decoder.push(source.subarray(at, end), end === source.length)
     } catch (error) {

@@ -1,5 +1,5 @@
 import type { WasmExports } from '../wasm.js'
-import { type BlockFormat, makeBlockDecoders, slackBytes } from './blocks-wasm.js'
+import { type BlockFormat, makeBlockDecoders, SLACK_BYTES } from './blocks-wasm.js'
 
 /*
  * The memory that is reused for compression and decompression. It belongs to the WebAssembly decoders, so that they
@@ -9,11 +9,11 @@ import { type BlockFormat, makeBlockDecoders, slackBytes } from './blocks-wasm.j
  */
 
 /** The size of the reused buffer. Larger requests get a new buffer each time. */
-export const scratchBytesMax = 4 * 1024 * 1024
-const blockBytesMax = 1024 * 1024
-const blockAt = scratchBytesMax + slackBytes
-const inputAt = blockAt + blockBytesMax + slackBytes
-const memoryBytes = inputAt + blockBytesMax + slackBytes
+export const SCRATCH_BYTES_MAX = 4 * 1024 * 1024
+const BLOCK_BYTES_MAX = 1024 * 1024
+const BLOCK_AT = SCRATCH_BYTES_MAX + SLACK_BYTES
+const INPUT_AT = BLOCK_AT + BLOCK_BYTES_MAX + SLACK_BYTES
+const MEMORY_BYTES = INPUT_AT + BLOCK_BYTES_MAX + SLACK_BYTES
 
 interface Memory {
   readonly bytes: Buffer
@@ -26,18 +26,18 @@ let memory: Memory | null = null
 
 function reserve(): Memory {
   try {
-    const decoders = makeBlockDecoders(memoryBytes)
+    const decoders = makeBlockDecoders(MEMORY_BYTES)
     const bytes = Buffer.from(decoders.memory.buffer)
-    return { bytes, scratch: bytes.subarray(0, scratchBytesMax), decoders }
+    return { bytes, scratch: bytes.subarray(0, SCRATCH_BYTES_MAX), decoders }
   } catch {
-    const bytes = Buffer.allocUnsafeSlow(scratchBytesMax)
+    const bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES_MAX)
     return { bytes, scratch: bytes, decoders: null }
   }
 }
 
 /** Memory of at least `bytes` with any content. The next call may return the same memory. */
 export function takeScratch(bytes: number): Buffer {
-  if (bytes > scratchBytesMax) return Buffer.allocUnsafeSlow(bytes)
+  if (bytes > SCRATCH_BYTES_MAX) return Buffer.allocUnsafeSlow(bytes)
   memory ??= reserve()
   return memory.scratch
 }
@@ -63,15 +63,15 @@ export function inflateBlockInWasm(
 ): number {
   memory ??= reserve()
   const { bytes, scratch, decoders } = memory
-  if (decoders === null || end - start > blockBytesMax) return -1
-  bytes.set(source.subarray(start, end), inputAt)
-  const inputEnd = inputAt + end - start
+  if (decoders === null || end - start > BLOCK_BYTES_MAX) return -1
+  bytes.set(source.subarray(start, end), INPUT_AT)
+  const inputEnd = INPUT_AT + end - start
   if (target === scratch) {
-    const stop = decoders[format](inputAt, inputEnd, to, toEnd)
+    const stop = decoders[format](INPUT_AT, inputEnd, to, toEnd)
     return stop < 0 ? -1 : stop - to
   }
-  const stop = decoders[format](inputAt, inputEnd, blockAt, blockAt + Math.min(toEnd - to, blockBytesMax))
+  const stop = decoders[format](INPUT_AT, inputEnd, BLOCK_AT, BLOCK_AT + Math.min(toEnd - to, BLOCK_BYTES_MAX))
   if (stop < 0) return -1
-  target.set(bytes.subarray(blockAt, stop), to)
-  return stop - blockAt
+  target.set(bytes.subarray(BLOCK_AT, stop), to)
+  return stop - BLOCK_AT
 }

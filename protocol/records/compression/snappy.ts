@@ -13,17 +13,17 @@ import { inflateBlockInWasm } from './scratch.js'
  * Some clients send one raw block without a header, which is accepted too. Several streams may follow each other.
  */
 const streamMagic = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]
-const streamHeaderBytes = 16
-const streamVersion = 1
+const STREAM_HEADER_BYTES = 16
+const STREAM_VERSION = 1
 /** The size of the blocks that we write, as in the Java library. */
-const blockPlainBytes = 32 * 1024
+const BLOCK_PLAIN_BYTES = 32 * 1024
 
 function corrupt(what: string): InvalidRecordError {
   return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid snappy data: ${what}`)
 }
 
 function isStream(source: Uint8Array, at: number): boolean {
-  if (source.length - at < streamHeaderBytes) return false
+  if (source.length - at < STREAM_HEADER_BYTES) return false
   for (let index = 0; index < streamMagic.length; index++) if (source[at + index] !== streamMagic[index]) return false
   return true
 }
@@ -40,7 +40,7 @@ function eachBlock(source: Uint8Array, visit: (start: number, end: number, sum: 
   let sum = 0
   while (at < source.length) {
     if (isStream(source, at)) {
-      at += streamHeaderBytes
+      at += STREAM_HEADER_BYTES
       continue
     }
     if (source.length - at < 4) throw corrupt('a block is incomplete')
@@ -81,7 +81,7 @@ export function snappyInflate(source: Uint8Array, target: Uint8Array): number {
 }
 
 /** The highest possible compression ratio: a copy of 64 bytes takes three. */
-const blockRatioMax = 22
+const BLOCK_RATIO_MAX = 22
 
 /** Decompresses snappy data, block by block. */
 export function* snappyPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
@@ -95,7 +95,7 @@ export function* snappyPieces(source: Uint8Array): Generator<Uint8Array, void, v
   for (let index = 0; index < blocks.length; index += 2) {
     const [start, end] = [blocks[index]!, blocks[index + 1]!]
     const bytes = declaredLength(source, start, end)
-    if (bytes > (end - start) * blockRatioMax) throw corrupt('a block announces more than it can inflate to')
+    if (bytes > (end - start) * BLOCK_RATIO_MAX) throw corrupt('a block announces more than it can inflate to')
     const target = new Uint8Array(bytes)
     inflateBlock(source, start, end, target, 0)
     yield target
@@ -159,23 +159,23 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
 
 /** The largest result of `snappyDeflate` for `bytes` of data. */
 export function snappyDeflatedBytesMax(bytes: number): number {
-  const blocks = Math.max(1, Math.ceil(bytes / blockPlainBytes))
-  return streamHeaderBytes + blocks * 36 + bytes + Math.ceil(bytes / 6)
+  const blocks = Math.max(1, Math.ceil(bytes / BLOCK_PLAIN_BYTES))
+  return STREAM_HEADER_BYTES + blocks * 36 + bytes + Math.ceil(bytes / 6)
 }
 
-const hashBits = 12
+const HASH_BITS = 12
 /** For each hash of four bytes, their last position plus one. Entries from before the current block are ignored. */
-const lastSeen = new Int32Array(1 << hashBits)
+const lastSeen = new Int32Array(1 << HASH_BITS)
 
 /** Compresses `source` into a stream at `target[targetStart...]` and returns its size. */
 export function snappyDeflate(source: Uint8Array, target: Uint8Array, targetStart: number): number {
   target.set(streamMagic, targetStart)
   let to = targetStart + streamMagic.length
-  for (let version = 0; version < 2; version++, to += 4) writeInt32(target, to, streamVersion)
+  for (let version = 0; version < 2; version++, to += 4) writeInt32(target, to, STREAM_VERSION)
   const views: Views = { source: viewOf(source), target: viewOf(target) }
   lastSeen.fill(0)
-  for (let start = 0; start < source.length; start += blockPlainBytes) {
-    const end = Math.min(source.length, start + blockPlainBytes)
+  for (let start = 0; start < source.length; start += BLOCK_PLAIN_BYTES) {
+    const end = Math.min(source.length, start + BLOCK_PLAIN_BYTES)
     const size = deflateBlock(source, start, end, target, views, to + 4)
     writeInt32(target, to, size)
     to += 4 + size
@@ -208,7 +208,7 @@ function deflateBlock(
   let misses = 0
   while (at <= end - 4) {
     const word = views.source.getInt32(at, true)
-    const slot = Math.imul(word, 0x1e35a7bd) >>> (32 - hashBits)
+    const slot = Math.imul(word, 0x1e35a7bd) >>> (32 - HASH_BITS)
     const from = lastSeen[slot]! - 1
     lastSeen[slot] = at + 1
     if (from < start || views.source.getInt32(from, true) !== word) {

@@ -17,17 +17,17 @@ import { isScratch, takeScratch } from './scratch.js'
  *   frame  28 B5 2F FD | descriptor | [window] | [dictionary id] | [content size]
  *          | blocks: u24 (bit 0 last, bits 1-2 type, then size), data | [checksum u32]
  */
-const frameMagic = 0xfd2fb528
-const skippableMagic = 0x184d2a50
-const windowCodeAt = 5
-const blockBytesMax = 128 * 1024
+const FRAME_MAGIC = 0xfd2fb528
+const SKIPPABLE_MAGIC = 0x184d2a50
+const WINDOW_CODE_AT = 5
+const BLOCK_BYTES_MAX = 128 * 1024
 /** The largest window of the reused decoder, which never frees it. It is enough for levels up to 19. */
-const keptWindowBytesMax = 8 * 1024 * 1024
+const KEPT_WINDOW_BYTES_MAX = 8 * 1024 * 1024
 
 const zstdPackage = '@bokuweb/zstd-wasm'
-export const zstdLevelMin = -131072
-export const zstdLevelMax = 22
-export const zstdLevelDefault = 3
+export const ZSTD_LEVEL_MIN = -131_072
+export const ZSTD_LEVEL_MAX = 22
+export const ZSTD_LEVEL_DEFAULT = 3
 
 interface WasmZstd {
   init(): Promise<void>
@@ -184,12 +184,12 @@ const dictionaryIdBytes = [0, 1, 2, 4]
 /** Reads the headers of the frame at `start` and of its blocks, without decompressing them. */
 function walkFrame(source: Uint8Array, start: number): Frame {
   const word = uintAt(source, start, 4)
-  if (word - (word % 16) === skippableMagic) {
+  if (word - (word % 16) === SKIPPABLE_MAGIC) {
     const end = start + 8 + uintAt(source, start + 4, 4)
     if (end > source.length) throw corrupt('a skippable frame is incomplete')
     return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null }
   }
-  if (word !== frameMagic) throw corrupt('no frame header')
+  if (word !== FRAME_MAGIC) throw corrupt('no frame header')
   const descriptor = uintAt(source, start + 4, 1)
   if (descriptor & 8) throw corrupt('a reserved bit of the frame header is set')
   const isSingleSegment = (descriptor & 0x20) !== 0
@@ -206,13 +206,13 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   const isSizeKnown = sizeBytes !== 0
   const declared = uintAt(source, at, sizeBytes) + (sizeBytes === 2 ? 256 : 0)
   at += sizeBytes
-  const blockMax = Math.min(isSingleSegment ? declared : window, blockBytesMax)
+  const blockMax = Math.min(isSingleSegment ? declared : window, BLOCK_BYTES_MAX)
   let bound = 0
   for (let last = false; !last; ) {
     const block = uintAt(source, at, 3)
     const type = (block >> 1) & 3
     const size = block >>> 3
-    if (type === 3 || size > blockBytesMax) throw corrupt('unknown block type or size')
+    if (type === 3 || size > BLOCK_BYTES_MAX) throw corrupt('unknown block type or size')
     // Reject an empty compressed block here, because some decoders skip it and others refuse it.
     if (type === 2 && size === 0) throw corrupt('a compressed block is empty')
     last = (block & 1) === 1
@@ -234,11 +234,11 @@ function walkFrame(source: Uint8Array, start: number): Frame {
  */
 function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
   if (!hasKeptDecoder('zstd')) return null
-  if (windowBytes !== null && Math.max(windowBytes, bound) > keptWindowBytesMax) return null
+  if (windowBytes !== null && Math.max(windowBytes, bound) > KEPT_WINDOW_BYTES_MAX) return null
   if (windowBytes !== null && bound > windowBytes) {
-    if (windowBytes < blockBytesMax) return null
+    if (windowBytes < BLOCK_BYTES_MAX) return null
     bytes = Buffer.from(bytes)
-    bytes[windowCodeAt] = (Math.log2(keptWindowBytesMax) - 10) << 3
+    bytes[WINDOW_CODE_AT] = (Math.log2(KEPT_WINDOW_BYTES_MAX) - 10) << 3
   }
   const target = takeScratch(bound + 1)
   const length = inflateKept('zstd', bytes, target, bound + 1)

@@ -2,7 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { ShardLog } from '../../coordinator/shard-log.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { errorCodeOf } from '../../replication/replication-error.js'
@@ -39,7 +39,7 @@ export function shardLogOf(partition: Partition, wallTime: () => number): ShardL
     },
     read: (offset, bytesMax) => {
       const bytesOf = (found: ReadResult | null): Uint8Array => found?.buffer ?? new Uint8Array(0)
-      const found = readRecordsOf(partition.log, offset, bytesMax, partition.log.logEndOffset)
+      const found = readRecordsUnblocked(partition.log, offset, bytesMax, partition.log.logEndOffset)
       return found instanceof Promise ? found.then(bytesOf) : bytesOf(found)
     },
     append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {

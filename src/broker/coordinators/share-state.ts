@@ -1,5 +1,5 @@
 import { compressionTypeOf } from '#protocol/records/compression/compression.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import { partitionOf } from '../../base/java-order.js'
 import { SHARE_TOPIC, type TopicMaker } from '../../controller/internal-topics.js'
 import { ClusterView } from '../../coordinator/group/cluster-view.js'
@@ -176,5 +176,5 @@ async function batchAt(partition: Partition, offset: number): Promise<Uint8Array
   const { log } = partition
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null
   if (offset < log.localStartOffset) return partition.remote.batchAt(partition, offset)
-  return (await readRecordsOf(log, offset, 1, log.logEndOffset))?.buffer ?? null
+  return (await readRecordsUnblocked(log, offset, 1, log.logEndOffset))?.buffer ?? null
 }

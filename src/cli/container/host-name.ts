@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import type { NodeConfig } from '../../config/broker-config.js'
-import { allAddressesOf, nameOfAddress } from '../../runtime/node/name-lookups.js'
+import { lookUpAllAddresses, nameOfAddress } from '../../runtime/node/name-lookups.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
@@ -32,7 +32,7 @@ export async function advertisedHostName(
   const ownName = given?.ownName ?? hostname()
   const advertised = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   if (advertised.every(({ host }) => host !== null)) return ownName
-  const service = given ?? { ownName, lookup: allAddressesOf, lookupService: nameOfAddress }
+  const service = given ?? { ownName, lookup: lookUpAllAddresses, lookupService: nameOfAddress }
   let cancel = (): void => {}
   const late = new Promise<never>((_, reject) => {
     cancel = startTimer(LOOKUP_MS_MAX, () => reject(new Error(`no answer within ${LOOKUP_MS_MAX} ms`)))

@@ -2,7 +2,7 @@ import { type Address, addressText, parseAddress } from '../../kafka-client/addr
 import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { parseDuration } from '../../runtime/duration.js'
-import { allAddressesOf } from '../../runtime/node/name-lookups.js'
+import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/text.js'
 import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
@@ -90,7 +90,7 @@ export async function clientOf(path: string | undefined, mskIam?: string): Promi
   return {
     security,
     options: properties,
-    resolve: async host => (await allAddressesOf(host)).map(({ address }) => address),
+    resolve: async host => (await lookUpAllAddresses(host)).map(({ address }) => address),
     wallTime: Date.now,
   }
 }

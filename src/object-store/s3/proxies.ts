@@ -7,7 +7,7 @@
 import { BlockList, isIP } from 'node:net'
 import { unescape as percentDecoded } from 'node:querystring'
 import type { BucketLocation } from '../../config/store-url.js'
-import { allAddressesOf } from '../../runtime/node/name-lookups.js'
+import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Variables } from './aws-settings.js'
@@ -77,7 +77,7 @@ export class Proxies {
   }
 
   async #lookUp(host: string, known: KnownHost): Promise<void> {
-    const found = await allAddressesOf(host).catch(() => [])
+    const found = await lookUpAllAddresses(host).catch(() => [])
     if (found.length > 0) known.isPrivate = found.some(({ address }) => this.#isLocal(address))
   }
 }

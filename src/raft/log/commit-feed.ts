@@ -1,6 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { metadataRecordsOf, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
@@ -143,7 +143,7 @@ export class CommitFeed {
       return true
     }
     if (this.#isLoading) return false
-    const found = readRecordsOf(this.#log, next, readBytes, this.#highWatermark)
+    const found = readRecordsUnblocked(this.#log, next, readBytes, this.#highWatermark)
     if (found instanceof Promise) this.#load(next, found)
     else this.#deliver(next, found)
     return !this.#isLoading

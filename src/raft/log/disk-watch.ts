@@ -1,4 +1,4 @@
-import { atPatiently } from '../../runtime/pause.js'
+import { atAfterPendingInput } from '../../runtime/pause.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import type { DiskState } from '../machine/raft-events.js'
 import type { RaftLog } from './raft-log.js'
@@ -79,7 +79,8 @@ export class DiskWatch {
     const isStalled = stallsAt <= this.#clock.now()
     const isFull = this.#unwrittenBytes >= this.#limits.unwrittenBytesMax
     this.#timer?.cancel()
-    this.#timer = isStalled || stallsAt === Infinity ? null : atPatiently(this.#clock, stallsAt, () => this.#update())
+    this.#timer =
+      isStalled || stallsAt === Infinity ? null : atAfterPendingInput(this.#clock, stallsAt, () => this.#update())
     if (isStalled === this.#state.isStalled && isFull === this.#state.isFull) return
     this.#state = { isStalled, isFull }
     this.#onChange(this.#state)

@@ -1,6 +1,6 @@
 import { LogError } from '#storage/log/log-error.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
 import type { FetchSnapshotResult, OutboundResult } from '../machine/raft-calls.js'
@@ -34,7 +34,7 @@ export class ResponseBytes {
     const isGone = (): boolean => isOutdated() || offset < log.logStartOffset
     if (isGone()) return noBytes
     const bytesOf = (found: ReadResult | null): Buffer => (found === null || isGone() ? noBytes : found.buffer)
-    const found = readRecordsOf(log, offset, bytesMax, log.logEndOffset)
+    const found = readRecordsUnblocked(log, offset, bytesMax, log.logEndOffset)
     if (!(found instanceof Promise)) return bytesOf(found)
     return found.then(bytesOf, (error: unknown) => {
       if (isGone() && !(error instanceof LogError && error.code === 'KAFKA_STORAGE_ERROR')) return noBytes

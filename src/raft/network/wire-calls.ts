@@ -284,7 +284,7 @@ function splitBatches(records: Uint8Array): {
   const ends: number[] = []
   try {
     for (const position of batch.batchPositions(buffer)) {
-      if (batch.magic(buffer, position) !== batch.currentMagic || !batch.hasValidCrc(buffer, position)) {
+      if (batch.magic(buffer, position) !== batch.CURRENT_MAGIC || !batch.hasValidCrc(buffer, position)) {
         throw new Error(`the batch at offset ${batch.baseOffset(buffer, position)} is damaged`)
       }
       batches.push({

@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import { lookUp, readRecordsOf } from '#storage/log/unblocked-read.js'
+import { lookUp, readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { CommittedBatch, SnapshotImage, SnapshotSource } from '../../metadata/metadata-log.js'
 import { compareSnapshots, SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { VoterSet } from '../../metadata/voters.js'
@@ -123,7 +123,7 @@ export class Snapshotter {
     const id = { endOffset: image.offset + 1, epoch: image.epoch }
     const began = clock.now()
     const quorum = this.#options.quorumAt(id.endOffset)
-    const reading = readRecordsOf(log, image.offset, 1, log.logEndOffset)
+    const reading = readRecordsUnblocked(log, image.offset, 1, log.logEndOffset)
     const last = reading instanceof Promise ? await reading : reading
     if (this.#isClosed) return
     if (last === null) throw new Error(`cannot read the metadata log at offset ${image.offset}`)

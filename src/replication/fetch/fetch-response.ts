@@ -1,7 +1,7 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
-import { LogRange } from '#storage/log/log-range.js'
+import { LogFileRange } from '#storage/log/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
@@ -266,7 +266,7 @@ export class FetchResponse {
     }
     if (isInserted(partition, this.#rangeBytesMin, null)) {
       const { load, log, location, bytes } = partition
-      const records = load === null ? new LogRange(log!, location!) : load.buffer!.subarray(0, bytes)
+      const records = load === null ? new LogFileRange(log!, location!) : load.buffer!.subarray(0, bytes)
       this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
       this.hasRanges ||= load === null
       return

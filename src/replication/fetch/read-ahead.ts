@@ -80,10 +80,10 @@ export class ReadAhead {
 /** Size of the complete batches at the start of `buffer[start, end)`. */
 function wholeBytes(buffer: Buffer, start: number, end: number): number {
   let at = start
-  while (end - at >= batch.logOverheadBytes) {
+  while (end - at >= batch.LOG_OVERHEAD_BYTES) {
     const size = batch.sizeInBytes(buffer, at)
     // The size may be invalid if the batch was damaged on the disk.
-    if (size < batch.logOverheadBytes || size > end - at) break
+    if (size < batch.LOG_OVERHEAD_BYTES || size > end - at) break
     at += size
   }
   return at - start

@@ -1,4 +1,4 @@
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import type { AppendPolicy } from '#protocol/records/validate.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import type { SchemaValidation } from '../../config/topic-config.js'
@@ -27,7 +27,7 @@ export function appendPolicyOf(config: PartitionConfig): AppendPolicy {
     compression: compressionType === 'uncompressed' ? 'none' : compressionType,
     compressionLevel: compressionLevelOf(config),
     recordBytesMax: config.maxDecompressedMessageBytes,
-    inflatedBytesMax: inflatedAtOnceBytesMax,
+    inflatedBytesMax: INFLATED_AT_ONCE_BYTES_MAX,
     isOnLoop: true,
   }
 }

@@ -11,7 +11,7 @@
  * after the producer state has expired, after a truncation, and if another producer writes in between.
  */
 import * as batch from '#protocol/records/batch.js'
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import { apiError } from '../replication-error.js'
@@ -60,7 +60,7 @@ export class ConditionalAppends {
 }
 
 function waitedMsOf(buffer: Buffer, at: number): Millis {
-  const [first] = readRecords(buffer, at, inflatedAtOnceBytesMax)
+  const [first] = readRecords(buffer, at, INFLATED_AT_ONCE_BYTES_MAX)
   const value = first?.headers.find(({ key }) => key === WAITED_HEADER)?.value
   return Math.min(Number(Buffer.from(value ?? []).toString()) || 0, PRECEDENCE_MS_MAX)
 }

@@ -357,7 +357,7 @@ export class ProduceHandler {
     const request = this.#request
     const { buffer, apiVersion } = raw
     const batches: TransactionalBatch[] = []
-    let producer: ProducerIdentity = { producerId: batch.noProducerId, producerEpoch: batch.noProducerEpoch }
+    let producer: ProducerIdentity = { producerId: batch.NO_PRODUCER_ID, producerEpoch: batch.NO_PRODUCER_EPOCH }
     for (let i = 0; i < request.partitionCount; i++) {
       const topic = this.#topicOf(raw, i)
       if (this.#requestErrorOf(raw, i, topic) !== ErrorCode.NONE) continue

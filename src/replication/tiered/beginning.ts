@@ -17,7 +17,7 @@ import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '#storage/producers/snapshot.js'
 import { Limiter } from '#storage/queue/limiter.js'
-import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt } from '#storage/segment/any-batch.js'
 import type { RemoteTarget } from '../follower/reset.js'
 import type { Lineage } from './catalog.js'
 import { expectBeginningWithin } from './invariants.js'
@@ -140,7 +140,7 @@ export class Beginnings {
       await log.read(position, buffer.subarray(rest.length), signal)
       const start = position - rest.length
       let at = 0
-      while (at < buffer.length && at + Math.min(headerBytesMax, log.size - start - at) <= buffer.length) {
+      while (at < buffer.length && at + Math.min(HEADER_BYTES_MAX, log.size - start - at) <= buffer.length) {
         const size = completeSizeAt(buffer, at, log.size - start - at)
         if (at + size > buffer.length) break
         if (size === 0 || !isIntactAt(buffer, at)) throw damaged(log.name, `no intact batch at position ${start + at}`)

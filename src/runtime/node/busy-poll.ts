@@ -42,7 +42,7 @@ export class BusyPoll {
 }
 
 /** Measures how soon the peer of a connection sends its next request after a response. */
-export class AskingPace {
+export class RequestPace {
   /** When the last response was sent; -1 if no request is expected. */
   #answeredAt: Millis = -1
   #quick = 0

@@ -3,9 +3,9 @@ import type { LinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { FileRange } from '../ports.js'
 
 /** When the socket is full, this many bytes are written through Node.js, whose callback signals new room. */
-const WAKING_BYTES = 16384
+const WAKING_BYTES = 16 * 1024
 /** Bytes that have left the page cache are read off the event loop in pieces of this size. */
-const COLD_BYTES = 131072
+const COLD_BYTES = 128 * 1024
 
 interface Write {
   readonly parts: readonly (Uint8Array | FileRange)[]

@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 /** Requests and responses in flight live outside the heap, so they get a share of the machine's memory. */
 const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB

@@ -45,7 +45,7 @@ export function connectionLookup(attempt: Attempt): LookupFunction {
 }
 
 /** Looks up all addresses of a name, including IP versions that this machine cannot connect with. */
-export async function allAddressesOf(host: string): Promise<FoundAddress[]> {
+export async function lookUpAllAddresses(host: string): Promise<FoundAddress[]> {
   forSettings ??= new HostAddresses(createNodeClock(), name => lookUp(name, false))
   return (await forSettings.of(host)).map(withFamily)
 }

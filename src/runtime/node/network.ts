@@ -11,10 +11,10 @@ import type {
   Network,
   TlsContext,
 } from '../ports.js'
-import { AskingPace, BusyPoll } from './busy-poll.js'
+import { BusyPoll, RequestPace } from './busy-poll.js'
 import { watchDescriptors } from './descriptor-watch.js'
 import { descriptorOf, FileSender } from './file-sender.js'
-import { allAddressesOf, connectionLookup } from './name-lookups.js'
+import { connectionLookup, lookUpAllAddresses } from './name-lookups.js'
 import { now, soon, startTimer } from './real-time.js'
 
 /**
@@ -25,10 +25,10 @@ import { now, soon, startTimer } from './real-time.js'
  * handle. If the handle does not support that, the connection uses the 'data' event, which allocates 64 KiB for every
  * read.
  */
-const RECEIVE_BYTES = 262144
+const RECEIVE_BYTES = 256 * 1024
 
 /** A connection yields to other connections after this many bytes. libuv would read it up to 32 times in a row. */
-const TURN_BYTES_MAX = 2097152
+const TURN_BYTES_MAX = 2 * 1024 * 1024
 /** If only one connection is reading, it yields only after this many times TURN_BYTES_MAX. */
 const WINDOWS_ALONE_MAX = 4
 
@@ -36,11 +36,11 @@ const WINDOWS_ALONE_MAX = 4
 const DONES_COMPACTED = 256
 
 /** Responses of at least this size are sent in two parts, the first of WAKING_BYTES, to wake the peer early. */
-const WAKING_BYTES_MIN = 16384
+const WAKING_BYTES_MIN = 16 * 1024
 const WAKING_BYTES = 512
 
 /** `write` returns false when at least this many bytes are waiting. */
-const HIGH_WATER_BYTES = 65536
+const HIGH_WATER_BYTES = 64 * 1024
 
 export interface NodeNetworkOptions {
   /** Whether accepted connections use the shared buffer, if this Node.js supports it; true by default. */
@@ -129,7 +129,7 @@ async function bindAddress(host: string): Promise<string> {
   // A shortcut for the most common name: the first call of `isIP` or `lookup` with a name takes 10 ms.
   if (host === 'localhost') return '127.0.0.1'
   if (host === '' || net.isIP(host) !== 0) return host
-  const addresses = await allAddressesOf(host)
+  const addresses = await lookUpAllAddresses(host)
   return (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address
 }
 
@@ -254,7 +254,7 @@ class NodeConnection implements Connection {
   #head = 0
   #wantsDrain = false
   /** Measures how quickly the peer sends its next request. Null until `expectRequest` was called. */
-  #pace: AskingPace | null = null
+  #pace: RequestPace | null = null
   #expects = false
   /** Sends file ranges; created on first use. While it is busy, all writes go through it, to keep their order. */
   #files: FileSender | null = null
@@ -414,7 +414,7 @@ class NodeConnection implements Connection {
 
   #expectRequest(): void {
     this.#expects = false
-    this.#pace ??= new AskingPace()
+    this.#pace ??= new RequestPace()
     const answeredAt = this.#shared.now()
     if (this.#pace.answered(answeredAt)) this.#shared.poll.extend(answeredAt)
   }

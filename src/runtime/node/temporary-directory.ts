@@ -46,7 +46,7 @@ export function makeTemporaryDirectory(): TemporaryDirectory {
   const path = join(root, 'data')
   const pidSpace = currentPidSpace()
   if (pidSpace !== null) {
-    const owner: Owner = { pid: process.pid, startTime: startTimeOf(process.pid), pidSpace }
+    const owner: Owner = { pid: process.pid, startTime: readStartTime(process.pid), pidSpace }
     writeFileSync(join(root, OWNER_FILE), JSON.stringify(owner))
   }
   mkdirSync(path)
@@ -98,12 +98,12 @@ function isRunning({ pid, startTime }: Owner): boolean {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ESRCH'
   }
-  const current = startTimeOf(pid)
+  const current = readStartTime(pid)
   return startTime === null || current === null || current === startTime
 }
 
 /** Field 22 of /proc/<pid>/stat: clock ticks between the boot and the start of the process. */
-function startTimeOf(pid: number): string | null {
+function readStartTime(pid: number): string | null {
   try {
     // The name of the program, in parentheses, may contain spaces.
     return (

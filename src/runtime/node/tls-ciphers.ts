@@ -10,9 +10,9 @@ import type { TlsSettings } from '../ports.js'
 const BUN_SUITES = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256']
 
 /** The options that limit the cipher suites. Throws if this runtime would ignore the limit. */
-export function cipherOptionsOf({ cipherSuites, maxVersion }: TlsSettings): tls.SecureContextOptions {
+export function buildCipherOptions({ cipherSuites, maxVersion }: TlsSettings): tls.SecureContextOptions {
   if (cipherSuites.length === 0) return {}
-  const ciphers = ciphersOf(cipherSuites)
+  const ciphers = buildCipherList(cipherSuites)
   if (process.versions.deno !== undefined) {
     throw new Error('Deno cannot limit the cipher suites; remove ssl.cipher.suites, or run Ottla on Node.js')
   }
@@ -28,7 +28,7 @@ export function cipherOptionsOf({ cipherSuites, maxVersion }: TlsSettings): tls.
 }
 
 /** Builds OpenSSL's cipher list. Unknown suites are left out, because they could make the whole list fail. */
-function ciphersOf(suites: readonly string[]): string {
+function buildCipherList(suites: readonly string[]): string {
   const known = suites.filter(name => name.startsWith('TLS_') || tls.getCiphers().includes(name.toLowerCase()))
   return (known.length === 0 ? suites : known).join(':')
 }

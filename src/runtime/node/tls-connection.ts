@@ -9,10 +9,10 @@ import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
  * Bytes that are encrypted at once. Node.js encrypts a whole write into a buffer, and keeps that buffer until the
  * connection closes. Slices bound this memory, and the peer decrypts one slice while the next is encrypted.
  */
-const SLICE_BYTES = 262144
+const SLICE_BYTES = 256 * 1024
 
 /** `write` returns false when at least this many bytes are waiting. A write counts until its callback has run. */
-const HIGH_WATER_BYTES = 65536
+const HIGH_WATER_BYTES = 64 * 1024
 
 /** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, or else destroys the result with an error. */
 export type Handshake = (plain: Socket, onSecure: (peerCertificate: Buffer | null) => void) => TLSSocket

@@ -7,12 +7,12 @@ import {
   CertificateRefusal,
   isSelfIssued,
   nameOf,
-  parsedOf,
   readCertificate,
+  toX509,
 } from '../x509/certificate.js'
 import { coversHost } from '../x509/host-name.js'
 import { checkCertificate } from '../x509/path-rules.js'
-import { checkPurposes, type Role } from '../x509/purposes.js'
+import { type CertificateRole, checkPurposes } from '../x509/purposes.js'
 import { CHAIN_LENGTH_MAX, NO_ISSUER, TrustStore } from '../x509/trust-store.js'
 import { wallTime } from './real-time.js'
 import { reasonOfCode } from './tls-errors.js'
@@ -42,7 +42,7 @@ export class PeerVerifier {
   verifyClient(socket: TLSSocket, verdict: Error | null = verdictOf(socket)): Buffer | null {
     const { clientAuth } = this.#settings
     if (clientAuth === 'none') return null
-    const certificate = certificateOf(socket)
+    const certificate = readPeerCertificate(socket)
     if (certificate === null && clientAuth === 'requested') return null
     if (certificate === null) throw new Error('the client sent no certificate, but ssl.client.auth is required')
     this.#verify(socket, certificate, 'client', verdict)
@@ -51,17 +51,17 @@ export class PeerVerifier {
 
   /** Checks the server's certificate chain and host name. Throws if the server is refused. */
   verifyServer(socket: TLSSocket, host: string): void {
-    const certificate = certificateOf(socket)
+    const certificate = readPeerCertificate(socket)
     if (certificate === null) throw new Error('the server sent no certificate')
     const role = socket.getCipher()?.standardName?.startsWith('TLS_RSA_') ? 'decryptingServer' : 'server'
     this.#verify(socket, certificate, role, verdictOf(socket))
     if (!this.#settings.checksHost || coversHost(certificate, host)) return
-    const names = printable(parsedOf(certificate).subjectAltName?.slice(0, NAMES_LENGTH_MAX) ?? 'no alternative names')
+    const names = printable(toX509(certificate).subjectAltName?.slice(0, NAMES_LENGTH_MAX) ?? 'no alternative names')
     const problem = `the certificate ${nameOf(certificate)} (${names}) does not cover the host ${printable(host)}`
     throw new CertificateRefusal('ERR_TLS_CERT_ALTNAME_INVALID', problem)
   }
 
-  #verify(socket: TLSSocket, certificate: Certificate, role: Role, verdict: Error | null): void {
+  #verify(socket: TLSSocket, certificate: Certificate, role: CertificateRole, verdict: Error | null): void {
     const { trusted } = this.#settings
     if (trusted === null) {
       if (verdict !== null) throw verdict
@@ -76,7 +76,7 @@ export class PeerVerifier {
   }
 
   #verifyChain(store: TrustStore, socket: TLSSocket, certificate: Certificate, verdict: Error | null): void {
-    const linked = linkedChainOf(socket, certificate)
+    const linked = readLinkedChain(socket, certificate)
     const digest = createHash('sha256')
       .update(Buffer.concat(linked.map(({ raw }) => raw)))
       .digest('base64')
@@ -89,7 +89,7 @@ export class PeerVerifier {
       if (verdict !== null || !(error instanceof CertificateRefusal) || error.code !== NO_ISSUER) throw error
       // OpenSSL found a path and we did not, so Node.js may have hidden part of the chain. Try again with the chain as
       // it was sent. If Node.js shows no issuer at all, rely on OpenSSL for the issuers.
-      const sent = sentChainOf(socket, certificate)
+      const sent = readSentChain(socket, certificate)
       if (sent.length > 1 || linked.length > 1 || isSelfIssued(certificate)) store.verify(sent, wallTime())
       else checkCertificate(certificate, false, wallTime())
     }
@@ -104,7 +104,7 @@ function verdictOf({ authorized, authorizationError }: TLSSocket): Error | null 
   return new CertificateRefusal(code, reasonOfCode(code) ?? "the peer's certificate is not valid")
 }
 
-function certificateOf(socket: TLSSocket): Certificate | null {
+function readPeerCertificate(socket: TLSSocket): Certificate | null {
   const raw = socket.getPeerCertificate()?.raw
   return raw === undefined ? null : readCertificate(Buffer.from(raw))
 }
@@ -113,7 +113,7 @@ function certificateOf(socket: TLSSocket): Certificate | null {
  * All certificates that the peer has sent. This is the last resort, because `getPeerX509Certificate` takes them out of
  * the connection, and some versions of Node.js never free them.
  */
-function sentChainOf(socket: TLSSocket, certificate: Certificate): Certificate[] {
+function readSentChain(socket: TLSSocket, certificate: Certificate): Certificate[] {
   const chain = [certificate]
   let next = socket.getPeerX509Certificate()?.issuerCertificate
   for (; next !== undefined && chain.length < CHAIN_LENGTH_MAX; next = next.issuerCertificate) {
@@ -123,7 +123,7 @@ function sentChainOf(socket: TLSSocket, certificate: Certificate): Certificate[]
 }
 
 /** The peer's certificate and its possible issuers. Node.js may miss some if the peer sent them out of order. */
-function linkedChainOf(socket: TLSSocket, certificate: Certificate): Certificate[] {
+function readLinkedChain(socket: TLSSocket, certificate: Certificate): Certificate[] {
   const chain = [certificate]
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true)?.issuerCertificate
   for (; next?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX; next = next.issuerCertificate) {

@@ -3,8 +3,8 @@ import type { ConnectionHandler } from '../ports.js'
 import { soon } from './real-time.js'
 
 /** The most plaintext in one TLS record. */
-const RECORD_BYTES = 16384
-const STAGE_BYTES = 262144
+const RECORD_BYTES = 16 * 1024
+const STAGE_BYTES = 256 * 1024
 
 /**
  * Shared by the TLS connections of one network.

@@ -3,21 +3,21 @@ import net from 'node:net'
 import tls from 'node:tls'
 import type { Connection, Millis, TlsEngine, TlsSettings } from '../ports.js'
 import { startTimer } from './real-time.js'
-import { cipherOptionsOf } from './tls-ciphers.js'
+import { buildCipherOptions } from './tls-ciphers.js'
 import { type Handshake, TlsConnection } from './tls-connection.js'
 import { handshakeError, tlsReason } from './tls-errors.js'
 import { PeerVerifier } from './tls-peer.js'
 import { TlsReadBuffers } from './tls-reader.js'
 
 /** The options of `tls.createSecureContext` for these settings. */
-export function tlsOptionsOf(settings: TlsSettings): tls.SecureContextOptions {
+export function buildTlsOptions(settings: TlsSettings): tls.SecureContextOptions {
   const { identities, trusted, minVersion, maxVersion } = settings
   return {
     key: identities.map(({ key }) => key),
     cert: identities.map(({ chain }) => chain),
     // Java trusts every certificate of a trust store, also one that is not a root.
     ...(trusted === null ? {} : { ca: [...trusted], allowPartialTrustChain: true }),
-    ...cipherOptionsOf(settings),
+    ...buildCipherOptions(settings),
     minVersion,
     maxVersion,
     honorCipherOrder: true,
@@ -57,7 +57,7 @@ export function createTlsEngine(socketOf: (connection: Connection) => net.Socket
   return {
     cipherSuites: new Set(tls.getCiphers().map(name => name.toUpperCase())),
     createContext: settings => {
-      const secureContext = secureContextOf(settings)
+      const secureContext = createSecureContext(settings)
       const verifier = new PeerVerifier(settings)
       const asServer = serverHandshake(secureContext, settings, verifier)
       return {
@@ -72,9 +72,9 @@ export function createTlsEngine(socketOf: (connection: Connection) => net.Socket
   }
 }
 
-function secureContextOf(settings: TlsSettings): tls.SecureContext {
+function createSecureContext(settings: TlsSettings): tls.SecureContext {
   try {
-    return tls.createSecureContext(tlsOptionsOf(settings))
+    return tls.createSecureContext(buildTlsOptions(settings))
   } catch (cause) {
     throw new Error(tlsReason(cause as Error), { cause })
   }

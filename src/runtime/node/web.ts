@@ -17,7 +17,7 @@ function isConnecting(socket: Socket | null): boolean {
 
 /** Opens a TLS connection, and resolves only after the server is verified, as requests may carry credentials. */
 async function connectTls({ url, signal, connectTimeoutMs }: WebRequest, settings: TlsSettings): Promise<Socket> {
-  const { connectVerified, tlsOptionsOf } = await import('./tls.js')
+  const { connectVerified, buildTlsOptions } = await import('./tls.js')
   const { PeerVerifier } = await import('./tls-peer.js')
   const address = { host: url.hostname.replace(/^\[(.*)\]$/, '$1'), port: Number(url.port || HTTPS_PORT) }
   signal.throwIfAborted()
@@ -27,7 +27,7 @@ async function connectTls({ url, signal, connectTimeoutMs }: WebRequest, setting
       isWaiting: () => isConnecting(socket),
       abort: why => socket.destroy(new Error(why)),
     })
-    const options = { ...tlsOptionsOf(settings), ...address, lookup }
+    const options = { ...buildTlsOptions(settings), ...address, lookup }
     const socket: Socket = connectVerified(options, new PeerVerifier(settings), () => resolve(socket))
     socket.on('error', reject)
     const abort = () => socket.destroy(new Error('the request was aborted'))

@@ -3,7 +3,7 @@ import type { Millis } from '../ports.js'
 import { printable } from '../text.js'
 import { childOf, childrenOf, type Element, integerOf, isTrue, octetsOf, oidOf, readElement, TAG } from './der.js'
 import { canonicalName, distinguishedName } from './distinguished-name.js'
-import { timeOf } from './validity.js'
+import { decodeTime } from './validity.js'
 
 /** The object identifiers of extensions. */
 export const EXTENSION = {
@@ -44,10 +44,10 @@ export function subjectOf(der: Buffer): Element {
 
 export function validityOf({ raw }: { readonly raw: Buffer }): { readonly from: Millis; readonly until: Millis } {
   const validity = fieldsOf(raw)[3]
-  return { from: timeOf(childOf(validity, 0)), until: timeOf(childOf(validity, 1)) }
+  return { from: decodeTime(childOf(validity, 0)), until: decodeTime(childOf(validity, 1)) }
 }
 
-export interface Extension {
+export interface CertificateExtension {
   readonly isCritical: boolean
   /** The encoded value. */
   readonly bytes: Buffer
@@ -63,14 +63,14 @@ export interface Certificate {
   readonly issuer: Element
   readonly subject: Element
   readonly keyAlgorithm: Element
-  readonly extensions: ReadonlyMap<string, Extension>
+  readonly extensions: ReadonlyMap<string, CertificateExtension>
 }
 
 export function readCertificate(raw: Buffer): Certificate {
   const fields = fieldsOf(raw)
   const version = childOf(childOf(readElement(raw), 0), 0)
   const list = fields.find(({ tag }) => tag === TAG.explicit + 3)
-  const extensions = new Map<string, Extension>()
+  const extensions = new Map<string, CertificateExtension>()
   for (const extension of list === undefined ? [] : childrenOf(childOf(list, 0))) {
     const [id, ...rest] = childrenOf(extension)
     if (extensions.has(oidOf(id))) throw new Error('a certificate has the same extension twice')
@@ -91,7 +91,7 @@ export function readCertificate(raw: Buffer): Certificate {
 const parsed = new WeakMap<Certificate, X509Certificate>()
 
 /** Returns the certificate as an X509Certificate of Node.js, which has the public key and verifies signatures. */
-export function parsedOf(certificate: Certificate): X509Certificate {
+export function toX509(certificate: Certificate): X509Certificate {
   if (!parsed.has(certificate)) parsed.set(certificate, parseCertificate(certificate.raw))
   return parsed.get(certificate)!
 }
@@ -135,10 +135,10 @@ export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate
 }
 
 /** Builds a chain from `certificate` towards a root, with issuers taken from `others`. */
-export function chainOf(certificate: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
+export function buildChain(certificate: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
   const rest = others.filter(other => !other.raw.equals(certificate.raw))
   const issuer = rest.find(other => isIssuedBy(certificate, other))
-  return issuer === undefined ? [certificate] : [certificate, ...chainOf(issuer, rest)]
+  return issuer === undefined ? [certificate] : [certificate, ...buildChain(issuer, rest)]
 }
 
 /** Why a certificate is not accepted. `code` is the one that Node.js has for this kind of problem. */

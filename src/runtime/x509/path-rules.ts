@@ -7,7 +7,7 @@ import {
   entriesOf,
   isSelfIssued,
   nameOf,
-  parsedOf,
+  toX509,
   validityOf,
 } from './certificate.js'
 import { integerOf, isTrue } from './der.js'
@@ -59,7 +59,7 @@ export function checkPath(path: readonly Certificate[], now: Millis): boolean {
 export function checkCertificate(certificate: Certificate, isTrusted: boolean, now: Millis): boolean {
   checkForm(certificate)
   checkDates(certificate, isTrusted, now)
-  const hasStrongKey = checkKeyStrength(certificate, parsedOf(certificate).publicKey)
+  const hasStrongKey = checkKeyStrength(certificate, toX509(certificate).publicKey)
   if (isTrusted) return hasStrongKey
   checkCriticalExtensions(certificate)
   return checkSignatureStrength(certificate) && hasStrongKey
@@ -68,7 +68,7 @@ export function checkCertificate(certificate: Certificate, isTrusted: boolean, n
 function checkDates(certificate: Certificate, isTrusted: boolean, now: Millis): void {
   const { from, until } = validityOf(certificate)
   if (now >= from && now <= until) return
-  const { validFrom, validTo } = parsedOf(certificate)
+  const { validFrom, validTo } = toX509(certificate)
   const name = `the certificate ${nameOf(certificate)}${isTrusted ? ' in the trust store' : ''}`
   const hint = isTrusted ? '; unlike Java, Ottla checks the dates of trusted certificates, so renew it' : ''
   if (now < from) throw new CertificateRefusal('CERT_NOT_YET_VALID', `${name} is not valid before ${validFrom}${hint}`)

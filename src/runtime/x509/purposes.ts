@@ -26,10 +26,10 @@ const ROLES = {
   decryptingServer: { usage: 'keyEncipherment', ...SERVER },
 } as const
 
-export type Role = keyof typeof ROLES
+export type CertificateRole = keyof typeof ROLES
 
 /** Throws a CertificateRefusal if the certificate must not be used in this role. */
-export function checkPurposes(certificate: Certificate, role: Role): void {
+export function checkPurposes(certificate: Certificate, role: CertificateRole): void {
   const { usage, purposes, purposeName, netscapeBit } = ROLES[role]
   const refuse = (what: string, lacks: string): never => {
     throw new CertificateRefusal(

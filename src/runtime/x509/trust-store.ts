@@ -7,8 +7,8 @@ import {
   extensionOf,
   nameOf,
   nameText,
-  parsedOf,
   readCertificate,
+  toX509,
 } from './certificate.js'
 import { TAG } from './der.js'
 import { canonicalName } from './distinguished-name.js'
@@ -118,7 +118,7 @@ function hasIssuer(certificate: Certificate, issuer: Certificate): boolean {
 
 function isSignedBy(certificate: Certificate, issuer: Certificate): boolean {
   try {
-    return parsedOf(certificate).verify(parsedOf(issuer).publicKey)
+    return toX509(certificate).verify(toX509(issuer).publicKey)
   } catch {
     // The key has an algorithm that this runtime does not know.
     return false

@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
-import { chainOf, parseCertificate } from '../../runtime/x509/certificate.js'
+import { buildChain, parseCertificate } from '../../runtime/x509/certificate.js'
 import { childOf, childrenOf, type Element, octetsOf, oidOf, readElement } from '../../runtime/x509/der.js'
 import { decrypt, decryptKey, verifyMac } from './password-ciphers.js'
 import type { KeyEntry, Store } from './stores.js'
@@ -47,7 +47,7 @@ export function readPkcs12(bytes: Buffer, password: string | null): Store {
         bag.keyId === null ? alias === bag.alias : keyId === bag.keyId,
       )
       if (own === undefined) throw new Error('a private key has no certificate')
-      return { alias: bag.alias ?? '1', chain: chainOf(own.certificate, all), unlock: secret => unlock(bag, secret) }
+      return { alias: bag.alias ?? '1', chain: buildChain(own.certificate, all), unlock: secret => unlock(bag, secret) }
     })
   const marked = certificates.filter(({ isTrusted }) => isTrusted).map(({ certificate }) => certificate)
   // `openssl pkcs12 -nokeys` does not mark certificates, but such a file can only be meant as a trust store.

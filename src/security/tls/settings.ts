@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TlsSettings, TlsVersion } from '../../runtime/ports.js'
-import { chainOf, isSelfIssued, readCertificate } from '../../runtime/x509/certificate.js'
+import { buildChain, isSelfIssued, readCertificate } from '../../runtime/x509/certificate.js'
 import { checkKeyStrength, checkSignatureStrength } from '../../runtime/x509/strength.js'
 import { keyText } from './pem.js'
 import type { SslValues } from './ssl-values.js'
@@ -80,7 +80,7 @@ function sentChain({ chain }: Identity, { trusted }: Stores): readonly X509Certi
     if (!isSelfIssued(certificate)) checkSignatureStrength(certificate)
   }
   // OpenSSL would complete a single certificate from the trust store by name, and might pick the wrong authority.
-  return chain.length === 1 ? chainOf(chain[0]!, trusted ?? []) : chain
+  return chain.length === 1 ? buildChain(chain[0]!, trusted ?? []) : chain
 }
 
 /** The first working key of each algorithm. */

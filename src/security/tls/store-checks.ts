@@ -1,6 +1,13 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Millis } from '../../runtime/ports.js'
-import { chainOf, isIssuedBy, nameOf, readCertificate, subjectOf, validityOf } from '../../runtime/x509/certificate.js'
+import {
+  buildChain,
+  isIssuedBy,
+  nameOf,
+  readCertificate,
+  subjectOf,
+  validityOf,
+} from '../../runtime/x509/certificate.js'
 import { distinguishedName } from '../../runtime/x509/distinguished-name.js'
 import { coversHost } from '../../runtime/x509/host-name.js'
 import { DAY_MS } from '../../runtime/x509/validity.js'
@@ -24,7 +31,7 @@ function mismatch(identity: Identity): string | null {
 /** Warnings about the dates of the own certificates and their issuers. */
 export function expiryWarnings(stores: Stores, now: Millis): string[] {
   return usedIdentities(stores)
-    .flatMap(({ chain }) => chainOf(chain[0]!, [...(stores.trusted ?? []), ...chain]))
+    .flatMap(({ chain }) => buildChain(chain[0]!, [...(stores.trusted ?? []), ...chain]))
     .flatMap(certificate => {
       const { from, until } = validityOf(certificate)
       const isSoon = until - now < Math.min(SOON_MS, (until - from) / 4)
@@ -49,7 +56,7 @@ export function identityWarnings({ identities }: Stores, advertisedHost: string 
 export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
   if (trusted === null) return true
   return usedIdentities(own).every(({ chain }) =>
-    chainOf(chain[0]!, chain).some(link =>
+    buildChain(chain[0]!, chain).some(link =>
       trusted.some(anchor => anchor.raw.equals(link.raw) || isIssuedBy(link, anchor)),
     ),
   )

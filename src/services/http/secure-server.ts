@@ -2,7 +2,7 @@ import type { RequestListener, Server, ServerOptions } from 'node:http'
 import { createServer } from 'node:https'
 import type { TLSSocket } from 'node:tls'
 import { startTimer } from '../../runtime/node/real-time.js'
-import { tlsOptionsOf } from '../../runtime/node/tls.js'
+import { buildTlsOptions } from '../../runtime/node/tls.js'
 import { handshakeError } from '../../runtime/node/tls-errors.js'
 import { PeerVerifier } from '../../runtime/node/tls-peer.js'
 import type { Logger, TlsSettings } from '../../runtime/ports.js'
@@ -53,7 +53,7 @@ export function createSecureServer(
   const applySettings = (): void => {
     const settings = tls.settings()
     if (settings === null || settings === applied?.settings) return
-    server.setSecureContext(tlsOptionsOf(settings))
+    server.setSecureContext(buildTlsOptions(settings))
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }
   server.prependListener('connection', applySettings)

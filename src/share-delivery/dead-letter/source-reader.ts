@@ -1,4 +1,4 @@
-import { compressionCode, currentMagic, lastOffset, magic } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, compressionCode, lastOffset, magic } from '#protocol/records/batch.js'
 import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'
@@ -45,7 +45,7 @@ export class SourceReader {
     this.#to = -1
     const batch = await this.#read(offset)
     if (batch === null) return
-    const isLegacy = magic(batch, 0) < currentMagic
+    const isLegacy = magic(batch, 0) < CURRENT_MAGIC
     if (!isLegacy) await loadCompression(compressionTypeOf(compressionCode(batch, 0)))
     this.#to = isLegacy ? legacyLastOffset(batch, 0) : lastOffset(batch, 0)
     this.#records = readRecords(batch, 0, INFLATED_BYTES_MAX)

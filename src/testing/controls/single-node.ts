@@ -1,4 +1,4 @@
-import { startErrorOf } from '../../base/errors.js'
+import { toStartError } from '../../base/errors.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
@@ -98,7 +98,7 @@ export class SingleNode implements NodeSet {
       await this.save()()
     } catch (error) {
       await this.#stop()
-      throw startErrorOf(error)
+      throw toStartError(error)
     }
   }
 

@@ -204,7 +204,7 @@ export class LogCopy implements TopicPartition {
     let end = 0
     let maxTimestamp = -1
     for (const at of batch.batchPositions(bytes)) {
-      const isLegacy = batch.magic(bytes, at) < batch.currentMagic
+      const isLegacy = batch.magic(bytes, at) < batch.CURRENT_MAGIC
       const found = describeBatch(bytes, at)
       if (found.endOffset <= this.fetchOffset) continue
       const history = this.#check(found)

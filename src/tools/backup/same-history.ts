@@ -56,7 +56,7 @@ export function compareHistory(
 /** The offset field of a message with magic 0 or 1 is that of its last record. */
 export function describeBatch(bytes: Uint8Array, at: number): SourceBatch {
   const baseOffset = batch.baseOffset(bytes, at)
-  if (batch.magic(bytes, at) < batch.currentMagic) {
+  if (batch.magic(bytes, at) < batch.CURRENT_MAGIC) {
     const crc = batch.readInt32(bytes, at + 12) >>> 0
     return { baseOffset, endOffset: baseOffset + 1, leaderEpoch: -1, crc, isRewritten: true }
   }

@@ -1,7 +1,7 @@
 /** Ottla's verdict on a chain, in a real handshake, because the verdict of OpenSSL is a part of it. */
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
-import { tlsOptionsOf, verifyError } from '#src/runtime/node/tls.js'
+import { buildTlsOptions, verifyError } from '#src/runtime/node/tls.js'
 import { PeerVerifier } from '#src/runtime/node/tls-peer.js'
 import type { TlsSettings } from '#src/runtime/ports.js'
 import { clientTlsSettings } from '#src/security/tls/client-settings.js'
@@ -23,7 +23,7 @@ export function createJudge({ role, trusted }: Chain): (chain: Chain) => Promise
   return async ({ key, sent }) => {
     const peer = { key: key.pem, cert: sent.map(toPem).join(''), ca: [], ciphers: 'DEFAULT:@SECLEVEL=0' }
     const [clientOptions, serverOptions] =
-      role === 'client' ? [peer, tlsOptionsOf(settings)] : [tlsOptionsOf(settings), peer]
+      role === 'client' ? [peer, buildTlsOptions(settings)] : [buildTlsOptions(settings), peer]
     const ends: Duplex[] = [1, 0].map(
       other =>
         new Duplex({

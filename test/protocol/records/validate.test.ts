@@ -426,7 +426,7 @@ test('the event loop leaves a batch to a job if it would take long', () => {
   assert.equal(isLeft(buildBatch({ records: many })), true)
   // Without its end mark, the frame is refused before its size is known.
   const cut = Buffer.from(buildBatch({ records: records(9, 'k', MIB), compression: 'lz4' }).subarray(0, -4))
-  batch.writeInt32(cut, 8, cut.length - batch.logOverheadBytes)
+  batch.writeInt32(cut, 8, cut.length - batch.LOG_OVERHEAD_BYTES)
   batch.stampCrc(cut, 0)
   assert.equal(isLeft(cut), true)
 })
@@ -475,10 +475,10 @@ test('a batch that is checked in pieces gives the same result as one that is che
 
 test('damaged compressed records are refused with the errors of Kafka', () => {
   const good = buildBatch({ records: records(40), compression: 'gzip' })
-  const plain = buildBatch({ records: records(40) }).subarray(batch.batchHeaderBytes)
+  const plain = buildBatch({ records: records(40) }).subarray(batch.BATCH_HEADER_BYTES)
   const kindOf = (compressed: Uint8Array) => {
-    const bytes = Buffer.concat([good.subarray(0, batch.batchHeaderBytes), compressed])
-    batch.writeInt32(bytes, 8, bytes.length - batch.logOverheadBytes)
+    const bytes = Buffer.concat([good.subarray(0, batch.BATCH_HEADER_BYTES), compressed])
+    batch.writeInt32(bytes, 8, bytes.length - batch.LOG_OVERHEAD_BYTES)
     batch.stampCrc(bytes, 0)
     return refusal(() => append(bytes)).kind
   }

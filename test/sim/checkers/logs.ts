@@ -381,9 +381,9 @@ export class LogWatcher {
     const all = file.rest.length === 0 ? bytes : Buffer.concat([file.rest, bytes])
     file.size += bytes.length
     let at = 0
-    while (at + batch.batchHeaderBytes <= all.length) {
+    while (at + batch.BATCH_HEADER_BYTES <= all.length) {
       const size = batch.sizeInBytes(all, at)
-      if (size < batch.batchHeaderBytes || at + size > all.length) break
+      if (size < batch.BATCH_HEADER_BYTES || at + size > all.length) break
       if (batch.storedCrc(all, at) !== batch.computedCrc(all, at)) break
       const found = batchAt(all, at, start + at + size)
       file.batches.push(found)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { atPatiently } from '#src/runtime/pause.js'
+import { atAfterPendingInput } from '#src/runtime/pause.js'
 import type { Clock } from '#src/runtime/ports.js'
 
 /** The loop of a process that can be held up: its timer goes off, then what came in meanwhile has its turns. */
@@ -18,7 +18,7 @@ function setting(deadline: number) {
     soon: wake => void turns.push(wake),
   }
   const events: string[] = []
-  const timer = atPatiently(clock, deadline, () => events.push('deadline'))
+  const timer = atAfterPendingInput(clock, deadline, () => events.push('deadline'))
   const turn = () => {
     for (const wake of turns.splice(0)) wake()
   }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { named, printable } from '#src/runtime/text.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LogRange } from '#storage/log/log-range.js'
+import { LogFileRange } from '#storage/log/log-range.js'
 import { readLocation } from '#storage/log/reader.js'
 import { put, rig, startMs } from '../support.js'
 
@@ -10,7 +10,7 @@ function located(options: Parameters<typeof rig>[0] = {}) {
   put(log, ['b'])
   const location = readLocation()
   log.locate(0, 1000, 2, true, location)
-  return { log, directory, range: new LogRange(log, location), bytes: log.read(0, 1000, 2, true)!.buffer }
+  return { log, directory, range: new LogFileRange(log, location), bytes: log.read(0, 1000, 2, true)!.buffer }
 }
 
 test('a range fails after a truncation, also if the log has grown again or a read has begun', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ThreadShare } from '#storage/queue/thread-share.js'
-import { Lane, WriteQueue } from '#storage/queue/write-queue.js'
+import { FolderLane, WriteQueue } from '#storage/queue/write-queue.js'
 
 /** A queue with one thread, and the names of its operations in the order in which they ran. */
 function rig() {
@@ -12,7 +12,7 @@ function rig() {
   const fill = (
     name: string,
     operations: number,
-    lane = new Lane({ write: share, read: share, sync: share }, false),
+    lane = new FolderLane({ write: share, read: share, sync: share }, false),
   ) => {
     for (let count = 0; count < operations; count++)
       queue.add(lane, { kind: 'write', run: async () => order.push(name) })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { indexSuffix } from '#storage/file-names.js'
-import { PageCache } from '#storage/segment/index-page-cache.js'
+import { IndexPageCache } from '#storage/segment/index-page-cache.js'
 import { OffsetIndex } from '#storage/segment/offset-index.js'
 import { TimeIndex } from '#storage/segment/time-index.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
@@ -9,7 +9,7 @@ import { SimDisk } from '../../support/disks/sim-disk.js'
 function home() {
   const disk = new SimDisk()
   disk.makeDirectory('/data')
-  return { disk, pages: new PageCache(3), pathOf: (suffix: string) => `/data/0${suffix}` }
+  return { disk, pages: new IndexPageCache(3), pathOf: (suffix: string) => `/data/0${suffix}` }
 }
 
 /** An index with an entry for every tenth offset. */
@@ -69,7 +69,10 @@ test('a tail of zeros does not count, and goes when entries are written', () => 
   const { disk, index } = filled(300)
   index.file.flush()
   disk.open('/data/0.index').append([Buffer.alloc(100_000)])
-  const again = new OffsetIndex({ disk, pages: new PageCache(3), pathOf: (suffix: string) => `/data/0${suffix}` }, 1000)
+  const again = new OffsetIndex(
+    { disk, pages: new IndexPageCache(3), pathOf: (suffix: string) => `/data/0${suffix}` },
+    1000,
+  )
   assert.equal(again.count, 300)
   again.append(9000, 8888)
   again.file.flush()
@@ -79,11 +82,11 @@ test('a tail of zeros does not count, and goes when entries are written', () => 
 
 test('what cannot be an entry ends those that count', () => {
   const { index } = filled(20)
-  assert.equal(index.countSound(9e9, 1e6), 20)
-  assert.equal(index.countSound(1100, 1e6), 9)
-  assert.equal(index.countSound(9e9, 70), 9)
+  assert.equal(index.countValid(9e9, 1e6), 20)
+  assert.equal(index.countValid(1100, 1e6), 9)
+  assert.equal(index.countValid(9e9, 70), 9)
   index.append(1150, 500)
-  assert.equal(index.countSound(9e9, 1e6), 20)
+  assert.equal(index.countValid(9e9, 1e6), 20)
 })
 
 test('times ascend, and are found with the offset that they hold up to', () => {
@@ -103,7 +106,7 @@ test('times ascend, and are found with the offset that they hold up to', () => {
     [-1, 0, 0, 1, 1],
   )
   assert.deepEqual([index.timestampAt(1), index.offsetAt(1)], [70, 104])
-  assert.equal(index.countSound(104), 1)
+  assert.equal(index.countValid(104), 1)
   index.truncateTo(104)
   assert.equal(index.count, 1)
 })

@@ -1,6 +1,6 @@
-import { currentMagic, magic } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, magic } from '#protocol/records/batch.js'
 import type { File } from '#storage/disk.js'
-import { baseOffsetAt, completeSizeAt, headerBytesMax, isIntactAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt } from '#storage/segment/any-batch.js'
 
 const CHUNK_BYTES = 1024 * 1024
 /** A greater size in a header means damage. */
@@ -23,11 +23,11 @@ export function* fileBatches(file: File, baseOffset: number, onDamage: (position
   // Most random bytes fail this test, which spares the search their checksums.
   const isPlausible = (at: number): boolean => {
     const relative = baseOffsetAt(chunk, at) - baseOffset
-    return magic(chunk, at) === currentMagic && relative >= 0 && relative <= RELATIVE_OFFSET_MAX
+    return magic(chunk, at) === CURRENT_MAGIC && relative >= 0 && relative <= RELATIVE_OFFSET_MAX
   }
   let isSearching = false
   for (let position = 0; position < file.size; ) {
-    let at = load(position, headerBytesMax)
+    let at = load(position, HEADER_BYTES_MAX)
     const size = completeSizeAt(chunk, at, file.size - position)
     const isCandidate = size > 0 && size <= BATCH_BYTES_MAX && (!isSearching || isPlausible(at))
     if (isCandidate) at = load(position, size)

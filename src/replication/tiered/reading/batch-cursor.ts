@@ -1,4 +1,4 @@
-import { baseOffsetAt, completeSizeAt, headerBytesMax, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { damaged } from '../objects/damage.js'
 import { positionsAround } from '../objects/indexes.js'
 import type { ChunkLease } from './chunk-lease.js'
@@ -54,7 +54,7 @@ export class BatchCursor {
 
   /** Holds `bytes` from the position on, or as many as the segment has. It must not be at the end. */
   async hold(bytes: number): Promise<void> {
-    const wanted = Math.max(headerBytesMax, bytes + Math.min(this.#slackBytes, Math.max(bytes, this.#readBytesMin)))
+    const wanted = Math.max(HEADER_BYTES_MAX, bytes + Math.min(this.#slackBytes, Math.max(bytes, this.#readBytesMin)))
     const end = Math.min(this.of.log.size, this.position + wanted)
     this.#slackBytes = 0
     this.held = await this.#lease.hold(this.of, this.position, end, this.#readBytesMin)
@@ -66,7 +66,7 @@ export class BatchCursor {
     const { held, position } = this
     const { log, segment } = this.of
     const left = log.size - position
-    if (held === null || left === 0 || position + Math.min(left, headerBytesMax) > held.end) return false
+    if (held === null || left === 0 || position + Math.min(left, HEADER_BYTES_MAX) > held.end) return false
     held.seek(position)
     const { buffer, at } = held
     this.size = completeSizeAt(buffer, at, left)

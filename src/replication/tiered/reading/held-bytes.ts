@@ -1,4 +1,4 @@
-import { headerBytesMax } from '#storage/segment/any-batch.js'
+import { HEADER_BYTES_MAX } from '#storage/segment/any-batch.js'
 
 /** The bytes `[start, end)` of a segment are at the beginning of `buffer`. */
 export interface Piece {
@@ -31,13 +31,13 @@ export class HeldBytes {
     if (position < pieces[this.#index]!.start) this.#index = 0
     while (pieces[this.#index]!.end <= position) this.#index++
     const piece = pieces[this.#index]!
-    if (position + headerBytesMax <= piece.end) {
+    if (position + HEADER_BYTES_MAX <= piece.end) {
       this.buffer = piece.buffer!
       this.at = position - piece.start
       return
     }
-    this.#joined ??= Buffer.alloc(headerBytesMax)
-    this.copy(this.#joined, 0, position, Math.min(headerBytesMax, this.end - position))
+    this.#joined ??= Buffer.alloc(HEADER_BYTES_MAX)
+    this.copy(this.#joined, 0, position, Math.min(HEADER_BYTES_MAX, this.end - position))
     this.buffer = this.#joined
     this.at = 0
   }

@@ -1,7 +1,7 @@
-import { currentMagic, isTransactional, magic, sizeInBytes } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, isTransactional, magic, sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { AbortedTransaction } from '#storage/log/log-types.js'
-import { readRecordsOf } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { LoadWaiter } from '../../fetch/record-load.js'
@@ -137,7 +137,7 @@ export class RemoteLoad implements Portion {
     this.segment = cursor.of.segment
     this.position = cursor.position
     while (cursor.peek() && cursor.lastOffset < endOffset && this.bytes + cursor.size <= bytesMax) {
-      this.#isTransactional ||= magic(held.buffer, held.at) === currentMagic && isTransactional(held.buffer, held.at)
+      this.#isTransactional ||= magic(held.buffer, held.at) === CURRENT_MAGIC && isTransactional(held.buffer, held.at)
       this.bytes += cursor.size
       this.nextOffset = cursor.lastOffset + 1
       cursor.skip()
@@ -146,7 +146,7 @@ export class RemoteLoad implements Portion {
 
   /** Reads one batch, which takes the reader across the gap before the local log. */
   async #readLocal(offset: number): Promise<void> {
-    const result = await readRecordsOf(this.log, offset, 1, this.request.boundOffset)
+    const result = await readRecordsUnblocked(this.log, offset, 1, this.request.boundOffset)
     if (result === null) return
     const { buffer } = result
     this.#held = new HeldBytes([{ start: 0, end: buffer.length, buffer }])

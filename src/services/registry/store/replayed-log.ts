@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
@@ -23,7 +23,7 @@ export class ReplayedLog<S extends ReplayedState> {
   offset = 0
   /** The leader epoch of the last batch. */
   lastEpoch = -1
-  lastProducerId = batch.noProducerId
+  lastProducerId = batch.NO_PRODUCER_ID
   /** The offset for which this node has sent a batch. `write` is the header of the record that was found there. */
   watched: { readonly offset: number; write?: string | null } | null = null
   readonly #logger: Logger
@@ -45,22 +45,22 @@ export class ReplayedLog<S extends ReplayedState> {
     for (const at of batch.batchPositions(bytes)) {
       const end = lastOffsetAt(bytes, at) + 1
       if (end <= this.offset) continue
-      const isCurrent = batch.magic(bytes, at) === batch.currentMagic
+      const isCurrent = batch.magic(bytes, at) === batch.CURRENT_MAGIC
       const records = isCurrent && batch.isControl(bytes, at) ? [] : yield* this.#decode(bytes, at, end)
       for (const record of records) this.state.replay(record)
       this.offset = end
       this.lastEpoch = leaderEpochAt(bytes, at)
-      this.lastProducerId = isCurrent ? batch.producerId(bytes, at) : batch.noProducerId
+      this.lastProducerId = isCurrent ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID
     }
   }
 
   *#decode(bytes: Uint8Array, at: number, end: number): Generator<void, RegistryRecord[], void> {
     const records: RegistryRecord[] = []
-    const isCurrent = batch.magic(bytes, at) === batch.currentMagic
+    const isCurrent = batch.magic(bytes, at) === batch.CURRENT_MAGIC
     let next = isCurrent ? Math.max(this.offset, batch.baseOffset(bytes, at)) : this.offset
     try {
       if (isCurrent && !batch.hasValidCrc(bytes, at)) throw new InvalidRecordError('CORRUPT_MESSAGE', 'wrong checksum')
-      for (const stored of readRecords(bytes, at, inflatedAtOnceBytesMax)) {
+      for (const stored of readRecords(bytes, at, INFLATED_AT_ONCE_BYTES_MAX)) {
         if (stored.offset < next) continue
         next = stored.offset + 1
         const record = this.#recordOf(stored)

@@ -10,7 +10,7 @@
  */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { LATE } from '../../../base/waits.js'
 import { conditionOf, WAITED_HEADER } from '../../../replication/produce/conditional-append.js'
 import type { Clock, Millis, Random } from '../../../runtime/ports.js'
@@ -102,8 +102,8 @@ export class TopicWriter<S extends ReplayedState> {
       (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + RECORD_FRAME_BYTES_MAX,
       0,
     )
-    if (bytes > inflatedAtOnceBytesMax)
-      throw new StoreError('too-large', `The change exceeds ${inflatedAtOnceBytesMax} bytes.`)
+    if (bytes > INFLATED_AT_ONCE_BYTES_MAX)
+      throw new StoreError('too-large', `The change exceeds ${INFLATED_AT_ONCE_BYTES_MAX} bytes.`)
     log.watched = { offset: log.offset }
     const condition = conditionOf(log.offset, log.lastProducerId)
     return { proposal: { log, watched: log.watched, condition, records: encoded, write: random.uuid() }, result }

@@ -3,7 +3,7 @@
  * of a schema in the subject that the topic's strategy names. The rest of it is not read.
  */
 import { readInt32, recordsCount } from '#protocol/records/batch.js'
-import { inflatedAtOnceBytesMax } from '#protocol/records/compression/compression.js'
+import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError, type RecordError } from '#protocol/records/error.js'
 import { openRecords } from '#protocol/records/reader.js'
 import { readRecord, recordCursor } from '#protocol/records/record.js'
@@ -93,7 +93,7 @@ export class SchemaIdCheck implements SchemaCheck {
     const { buffer, position, validation } = batch
     const findings: Findings = { errors: [], unparsed: new Set(), hasUnknownId: false }
     const cursor = recordCursor(buffer, position, position)
-    openRecords(cursor, buffer, position, inflatedAtOnceBytesMax, true)
+    openRecords(cursor, buffer, position, INFLATED_AT_ONCE_BYTES_MAX, true)
     const ofKey = validation.key && this.#checkOf(batch, 'key', cursor.buffer, findings)
     const ofValue = validation.value && this.#checkOf(batch, 'value', cursor.buffer, findings)
     const count = recordsCount(buffer, position)

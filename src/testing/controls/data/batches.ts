@@ -1,4 +1,4 @@
-import { batchHeaderBytes } from '#protocol/records/batch.js'
+import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
 import { buildBatch, varintBytes } from '#protocol/records/build.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
 import { partitionOfKey } from '../../../kafka-client/partitions.js'
@@ -39,7 +39,7 @@ function problemOf(record: InputRecord, partitions: number, config: TopicConfig,
     return `there is no partition ${partition}: the topic has ${counted(partitions, 'partition')}`
   }
   if (key === null && config.cleanupPolicy.compact) return 'a record of a compacted topic needs a key'
-  const bytes = batchHeaderBytes + recordBytes(record)
+  const bytes = BATCH_HEADER_BYTES + recordBytes(record)
   const tooLarge = (option: string, limit: number): string => `needs ${bytes} bytes, but ${option} is ${limit}`
   if (bytes > config.maxMessageBytes) return tooLarge('max.message.bytes', config.maxMessageBytes)
   if (bytes > config.segmentBytes) return tooLarge('segment.bytes', config.segmentBytes)
@@ -71,7 +71,7 @@ export function batchFrom(
   nowMs: Millis,
 ): { readonly batch: Buffer; readonly end: number } {
   // A batch fills only half of the topic's limits, because the topic's compression can enlarge it.
-  let room = Math.min(BATCH_BYTES_MAX, config.maxMessageBytes / 2, config.segmentBytes / 2) - batchHeaderBytes
+  let room = Math.min(BATCH_BYTES_MAX, config.maxMessageBytes / 2, config.segmentBytes / 2) - BATCH_HEADER_BYTES
   let end = start
   for (; end < records.length; end++) {
     room -= recordBytes(records[end]!) + DELTA_BYTES_MAX

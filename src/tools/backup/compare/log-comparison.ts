@@ -95,7 +95,7 @@ export class LogComparison {
 
   /** Whether the records of a batch need no look if the cluster has the same bytes. */
   #isPlain(saved: Buffer, limit: number): boolean {
-    if (!this.#table.isEmpty || batch.magic(saved, 0) < batch.currentMagic || batch.isControl(saved, 0)) return false
+    if (!this.#table.isEmpty || batch.magic(saved, 0) < batch.CURRENT_MAGIC || batch.isControl(saved, 0)) return false
     return batch.baseOffset(saved, 0) >= Math.max(this.#start, this.#live.offset) && batch.lastOffset(saved, 0) < limit
   }
 

@@ -61,7 +61,7 @@ export async function cutAt(
     const scan = entryOf(scans, saved.log, () => ({ endOffset: saved.endOffset, lastMarkerMs: -1, tracks: new Map() }))
     for (const at of batch.batchPositions(bytes)) {
       if (maxTimestampAt(bytes, at) > timeMs) scan.endOffset = Math.min(scan.endOffset, baseOffsetAt(bytes, at))
-      const isTransactional = batch.magic(bytes, at) === batch.currentMagic && batch.isTransactional(bytes, at)
+      const isTransactional = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isTransactional(bytes, at)
       if (isTransactional) track(scan, saved.log, bytes, at)
     }
   }

@@ -1,4 +1,4 @@
-import { batchSizeAt, currentMagic, magic, noTimestamp, recordsCount } from '#protocol/records/batch.js'
+import { batchSizeAt, CURRENT_MAGIC, magic, NO_TIMESTAMP, recordsCount } from '#protocol/records/batch.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
@@ -30,7 +30,7 @@ export function configForRestoring(config: LogConfig): LogConfig {
 }
 
 function hasNoRecords(batches: Buffer, at: number): boolean {
-  return magic(batches, at) === currentMagic && recordsCount(batches, at) === 0
+  return magic(batches, at) === CURRENT_MAGIC && recordsCount(batches, at) === 0
 }
 
 /**
@@ -45,7 +45,7 @@ export class RestoredLogWriter {
   readonly #planned: RestoredPartition
   readonly #timeMs: number
   readonly #producerId: number
-  #lastTimestamp: number = noTimestamp
+  #lastTimestamp: number = NO_TIMESTAMP
   /** Empty until their first offset is known. */
   #logs: readonly PartitionLog[] = []
   #unsyncedBytes = 0

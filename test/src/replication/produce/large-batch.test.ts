@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchHeaderBytes, stampCrc } from '#protocol/records/batch.js'
+import { BATCH_HEADER_BYTES, stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
@@ -56,7 +56,7 @@ test('the rest of a request follows its large batches, and each partition gets i
   const { broker, client, clock } = await replicaSetting()
   broker.createTopic('t', 5)
   const damaged = Buffer.from(largeBatch('gzip'))
-  damaged[batchHeaderBytes + 20_000] = damaged[batchHeaderBytes + 20_000]! ^ 0xff
+  damaged[BATCH_HEADER_BYTES + 20_000] = damaged[BATCH_HEADER_BYTES + 20_000]! ^ 0xff
   stampCrc(damaged, 0)
   const all = [batchOf(['a', 'b']), largeBatch('gzip'), damaged, largeBatch('zstd'), batchOf(['c'])]
   for (const acks of [1, -1]) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchHeaderBytes, stampCrc } from '#protocol/records/batch.js'
+import { BATCH_HEADER_BYTES, stampCrc } from '#protocol/records/batch.js'
 import { compress, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { completeJob } from '#protocol/records/jobs.js'
@@ -49,7 +49,7 @@ for (const [name, threads] of [
     ]
     for (const compression of compressionTypes) {
       const good = batchOf(values, { compression })
-      const damaged = Buffer.from(good).fill(0xff, batchHeaderBytes + 300, batchHeaderBytes + 320)
+      const damaged = Buffer.from(good).fill(0xff, BATCH_HEADER_BYTES + 300, BATCH_HEADER_BYTES + 320)
       stampCrc(damaged, 0)
       for (const bytes of [good, damaged]) {
         for (const policy of changes.map(change => ({ ...defaults, ...change }))) {

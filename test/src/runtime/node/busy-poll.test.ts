@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { AskingPace, BusyPoll } from '#src/runtime/node/busy-poll.js'
+import { BusyPoll, RequestPace } from '#src/runtime/node/busy-poll.js'
 
 test('a peer is quick after eight quick requests, until a slow one', () => {
-  const pace = new AskingPace()
+  const pace = new RequestPace()
   let now = 5
   const round = (ms: number): boolean => {
     const isLikely = pace.answered(now)

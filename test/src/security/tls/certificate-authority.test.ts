@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { isIssuedBy, readCertificate } from '#src/runtime/x509/certificate.js'
 import { readElement } from '#src/runtime/x509/der.js'
 import { coversHost } from '#src/runtime/x509/host-name.js'
-import { DAY_MS, encodeTime, timeOf } from '#src/runtime/x509/validity.js'
+import { DAY_MS, decodeTime, encodeTime } from '#src/runtime/x509/validity.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { authority, fixture, LIFETIME, otherAuthority } from './support.js'
 
@@ -47,6 +47,6 @@ test('times agree with the calendar of JavaScript', () => {
     const element = readElement(encodeTime(time))
     const text = new Date(time).toISOString().replace(/[-T:]|\.000/g, '')
     assert.equal(String(element.content), text < '2050' ? text.slice(2) : text)
-    assert.equal(timeOf(element), time)
+    assert.equal(decodeTime(element), time)
   }
 })

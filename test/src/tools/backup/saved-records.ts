@@ -38,7 +38,7 @@ function committedIn(bytes: Buffer, startOffset: number) {
   const committed: { readonly offset: number; readonly text: string }[] = []
   const open = new Map<number, typeof committed>()
   for (const at of batch.batchPositions(bytes)) {
-    const isCurrent = batch.magic(bytes, at) === batch.currentMagic
+    const isCurrent = batch.magic(bytes, at) === batch.CURRENT_MAGIC
     const id = isCurrent && batch.isTransactional(bytes, at) ? batch.producerId(bytes, at) : null
     if (id !== null && batch.isControl(bytes, at)) {
       if (readControlMarker(bytes, at)?.type === 'COMMIT') committed.push(...(open.get(id) ?? []))

@@ -1,4 +1,4 @@
-import { baseTimestamp, currentMagic } from '#protocol/records/batch.js'
+import { baseTimestamp, CURRENT_MAGIC } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { type BatchDescription, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
@@ -28,7 +28,7 @@ export function* batchRecords(batch: Batch, from: number, to: number): Generator
   const { topic, partition, bytes, header } = batch
   if (!header.isValid) throw new InvalidRecordError('CORRUPT_MESSAGE', 'The checksum is wrong')
   if (header.isControl || header.recordsCount === 0) return
-  if (header.magic < currentMagic) {
+  if (header.magic < CURRENT_MAGIC) {
     for (const record of readRecords(bytes, header.position, INFLATED_BYTES_MAX)) {
       if (record.offset >= from && record.offset < to) yield { ...record, topic, partition, headerCount: 0 }
     }
