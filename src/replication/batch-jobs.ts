@@ -3,8 +3,8 @@ import type { BatchThreads, Logger } from '../runtime/ports.js'
 import type { WorkBudget } from '../runtime/work-budget.js'
 
 /**
- * Returns the function that runs jobs on the threads. Without threads, as in the simulator, or if they fail, the steps
- * of a job run on the event loop within the budget.
+ * Returns a function that runs batch jobs on the worker threads. If the threads fail or there are none, as in the
+ * simulator, the job runs on the event loop in slices that `budget` allows.
  */
 export function batchJobRunner(threads: BatchThreads | undefined, budget: WorkBudget, logger: Logger): RunBatchJob {
   let hasWarned = false

@@ -11,7 +11,7 @@ export interface BrokerView {
   hasDirectory(brokerId: number, directoryId: string): boolean
 }
 
-/** Reads the latest metadata at each call. `image` returns null before the first metadata. */
+/** Creates a view that reads the latest metadata at each call. `image` returns null before the first metadata. */
 export function brokerViewOf(image: () => MetadataImage | null): BrokerView {
   return {
     liveEpochOf: brokerId => {

@@ -8,15 +8,15 @@ import type { Standings } from './health/standings.js'
  * (`onMetadata`).
  */
 export interface ClusterLink {
-  /** For connections to leaders, one per leader and fetcher. */
+  /** Opens the connections to leaders: one for each leader and fetcher. */
   readonly network: Network
-  /** For AlterPartition, AssignReplicasToDirs and ElectLeaders. */
+  /** Sends AlterPartition, AssignReplicasToDirs and ElectLeaders to the controller. */
   readonly controller: ControllerChannel
   /** The epoch of this broker's registration. It is -1 before the registration, and then nothing is fetched. */
   readonly brokerEpoch: () => number
   /** The listener of other brokers to connect to (`inter.broker.listener.name`), in capitals. */
   readonly interBrokerListener: string
-  /** Without it, the replicas of a stalled log directory are not handed over. */
+  /** Enables handing over the replicas of a stalled log directory to other brokers. */
   readonly stalls?: StallLink
 }
 

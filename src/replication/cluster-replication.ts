@@ -33,11 +33,11 @@ export interface ClusterReplicationParts {
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
   readonly tier: () => Tier | null
-  /** This broker stopped leading a partition before its metadata said so. */
+  /** Called when this broker stops leading a partition before the metadata shows the change. */
   readonly onResigned: (partition: Partition) => void
 }
 
-/** The new directory of a moving replica, which the controller has not confirmed yet or must be told again. */
+/** The target directory of a moving replica, kept so that it can be reported to the controller again. */
 interface Announcement {
   readonly directory: LogDirectory
   done: (() => void) | undefined
@@ -47,7 +47,7 @@ interface Announcement {
 export class ClusterReplication {
   readonly fetchers: FetcherManager
   readonly isrManager: IsrManager
-  /** Null if this broker keeps the replicas of stalled directories. */
+  /** Hands the replicas of stalled log directories over to other brokers. Null if that feature is off. */
   readonly handOver: HandOver | null
   readonly #reporter: DirectoryReporter
   readonly #announcements = new WeakMap<Partition, Announcement>()
@@ -113,7 +113,7 @@ export class ClusterReplication {
 
   /** Makes replicas fetch from their current leader, except those that must not rejoin the ISR yet. */
   follow(partitions: readonly Partition[], image: MetadataImage): void {
-    // A replica that has resigned still has this broker as its leader.
+    // After a leader resigns, the metadata names it as leader for a while. It must not fetch from itself.
     const waits = (partition: Partition): boolean =>
       this.handOver?.isPaused(partition) === true || (partition.leaderId === this.#nodeId && !partition.isLeader)
     this.fetchers.update(
@@ -132,7 +132,7 @@ export class ClusterReplication {
     if (this.handOver?.isAway(partition) !== true) this.#report(partition, announcement)
   }
 
-  /** `onEnd` is also called if the report is refused or replaced. */
+  /** Sends a replica's directory to the controller. Calls `onEnd` when the report is accepted, refused or replaced. */
   #report({ topic, index }: Partition, announcement: Announcement, onEnd?: () => void): void {
     const end = (isKnown: boolean): void => {
       const { done } = announcement
@@ -156,7 +156,8 @@ export class ClusterReplication {
     if (isOffline) return
     const assigned = directoryOfReplica(image, this.#nodeId)
     if (directory.metaProperties?.directoryId === assigned) return
-    // FutureReplicas reports a replica that is moving, unless that report may have been refused.
+    // Leave a moving replica to FutureReplicas. The exception is a replica whose assigned directory is gone, because
+    // the controller may then have refused the report of the move.
     if (future !== null && !isDirectoryGone(this.#image()!.cluster, image, this.#nodeId)) return
     const announced = this.#announcements.get(partition)
     if (announced === undefined || announced.directory !== future?.directory) this.reportDirectory(partition, directory)
@@ -171,7 +172,7 @@ export class ClusterReplication {
   }
 }
 
-/** Versions by metadata.version level. Every broker that supports the level supports the version. */
+/** Pairs of a metadata.version level and the API version that all brokers at that level support. */
 const FETCH_VERSIONS: readonly (readonly [number, number])[] = [
   [27, 18],
   [21, 17],

@@ -45,8 +45,9 @@ export function alignLeftCopy(copy: PartitionLog, log: PartitionLog, cause: SetA
 }
 
 /**
- * Whether an aligned copy has to begin anew at the first local segment of a tiered log: its next records are only in
- * the object store, or it starts later than the log, so that the leader would delete remote segments after the move.
+ * Whether the copy of a tiered log must restart at the log's first local segment. It must if its next records are only
+ * in the object store. It also must if it starts later than the log: after the move, the leader would delete the remote
+ * segments before that start.
  */
 export function missesRemotePart(copy: PartitionLog, log: PartitionLog): boolean {
   if (!log.state.hasRemotePart) return false

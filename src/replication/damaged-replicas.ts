@@ -31,7 +31,7 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }
       if (endOffset >= highWatermark) continue
-      // Without a checkpoint, the broker may have ended before it created the log. That is no reason for a warning.
+      // Warn only if a checkpoint proves a loss. Otherwise the broker may have stopped before it created the log.
       if (highWatermark > 0) shortened.push(name)
       if (highWatermark > 0 || replicas.length > 1) damaged.push({ topicId: topic.id, partition })
     }

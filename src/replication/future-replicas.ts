@@ -24,7 +24,7 @@ export interface FutureReplicasOptions {
   readonly logger: Logger
   /** `replica.alter.log.dirs.io.max.bytes.per.second`; Infinity for no limit. */
   readonly bytesPerSecondMax: () => number
-  /** The copy replaced the log. */
+  /** Called when the copy has replaced the log. `from` is the old directory. */
   readonly onPromoted: (partition: Partition, from: LogDirectory) => void
   /**
    * Tells the controller which log directory a replica is in, or will be in, and calls `done` when the controller
@@ -55,19 +55,19 @@ export class FutureReplicas {
   #queue: Partition[] = []
   /** Whether the controller was told the new directory (asked) and has confirmed it (known). */
   readonly #announced = new WeakMap<Future, 'asked' | 'known'>()
-  /** Copies that once had all records and were synced at that time. */
+  /** Copies that have caught up with their log and have been synced once. */
   readonly #isSynced = new WeakSet<Future>()
   /** Number of failures of a copy. */
   readonly #failures = new WeakMap<Future, number>()
-  /** The routes on which a move waits for a disk. One move per route bounds the memory and the load of the disks. */
+  /** Pairs of source and target directory on which a move waits for I/O. Other moves on such a route wait too. */
   readonly #waitingRoutes = new Set<string>()
   /** The old logs of moved replicas, until they may be deleted. */
   readonly #replaced = new Map<Partition, Future>()
-  /** The replicas whose old log is deleted, but would return after a power failure. */
+  /** Replicas whose old log is deleted, until that deletion is synced to the disk. */
   readonly #deleting = new Set<Partition>()
   #isRunning = false
   #isClosed = false
-  /** The copied bytes that the rate limit has not allowed yet, and when that was computed. */
+  /** The bytes copied ahead of the rate limit, as of the time `#excessAt`. */
   #excessBytes = 0
   #excessAt: Millis = 0
 
@@ -94,8 +94,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Continues a copy, also after a restart. Removes records first that the log lost in a crash, or truncated while the
-   * directory of the copy was offline. Throws LogError.
+   * Continues to fill a copy. First removes the records that the log no longer has: the log may have lost them in a
+   * crash, or truncated them while the copy's directory was offline. Throws LogError.
    */
   resume(partition: Partition, directory: LogDirectory, log: PartitionLog): void {
     alignLeftCopy(log, partition.log, this.#leftCopyCause())
@@ -142,8 +142,8 @@ export class FutureReplicas {
   }
 
   /**
-   * As in Kafka, the failure of the target directory cancels the move, and the log stays. After a failure of the log's
-   * own directory the copy stays as it is. After a restart the controller decides which of the two is the replica.
+   * Handles the failure of a log directory during a move. If the target fails, the move is cancelled, as in Kafka. If
+   * the source fails, the copy is kept, and after a restart the metadata decides whether the log or the copy is used.
    */
   onDirectoryFailure(partition: Partition, failed: LogDirectory): void {
     const { future, directory } = partition
@@ -226,7 +226,7 @@ export class FutureReplicas {
     return !this.#waitingRoutes.has(routeOf(partition, future))
   }
 
-  /** Pauses the moves on the route of this one until `work` has ended. */
+  /** Pauses all moves between the same two directories until `work` has finished. */
   #wait(partition: Partition, future: Future, work: Promise<void>): void {
     const route = routeOf(partition, future)
     this.#waitingRoutes.add(route)
@@ -244,8 +244,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Retries after an error that is not a failure of a log directory: a log that cannot be copied. Kafka also retries
-   * without a limit.
+   * Logs a failed copy step and retries after a pause, without a limit as in Kafka. Does nothing if the move has ended
+   * or a log directory has failed.
    */
   #onFailure(partition: Partition, future: Future | null, error: unknown): void {
     if (future === null || partition.future !== future || partition.isRemoved || partition.isOffline) return
@@ -263,8 +263,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Moves may be one second ahead of the rate limit. A chunk can be larger than that, and is then paid for in the
-   * following seconds. No pause is longer than a second, so that a new limit takes effect soon.
+   * Computes the pause that the rate limit requires before the next chunk. Moves may run one second ahead of the limit.
+   * A pause lasts at most one second, so that a changed limit takes effect soon.
    */
   #pauseMs(): Millis {
     const { clock, bytesPerSecondMax } = this.#options
@@ -299,7 +299,7 @@ export class FutureReplicas {
     return true
   }
 
-  /** The copy of a tiered log gets only the local segments. The log has all that it needs, without the store. */
+  /** Restarts the copy of a tiered log at the first local segment. This needs no access to the object store. */
   #skipRemotePart(partition: Partition, future: Future): void {
     const { log } = partition
     const { cuts } = log.state
@@ -324,7 +324,7 @@ export class FutureReplicas {
     const { cuts } = from.state
     const appendIfCurrent = (loaded: ReadResult | null): void => {
       const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
-      // After a truncation, the log may have other records at these offsets.
+      // Discard the chunk if the log was truncated during the read: these offsets may hold other records now.
       if (!isOver && from.state.cuts === cuts && to.logEndOffset === offset) this.#append(from, to, loaded)
     }
     this.#wait(partition, future, read.then(appendIfCurrent))
@@ -409,7 +409,7 @@ function routeOf(partition: Partition, future: Future): string {
   return `${partition.directory.path}\0${future.directory.path}`
 }
 
-/** A copy takes one chunk at a time, to leave the queue of its directory to the producers. Null if it is ready. */
+/** Waits until the last chunk is written, so that a move cannot fill the write queue. Returns null if it is ready. */
 function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
   if (!copy.isWritten) return copy.whenWritten()
   return copy.io.isFull ? copy.io.whenRoom() : null
@@ -417,7 +417,7 @@ function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
 
 type Future = NonNullable<Partition['future']>
 
-/** Accepts batches of every leader epoch. */
+/** The highest leader epoch, with which an append accepts batches of every epoch. */
 const EVERY_EPOCH = 0x7fffffff
 
 /** Size of the complete batches at the start of `buffer`. */

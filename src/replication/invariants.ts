@@ -9,7 +9,7 @@ interface Known {
   readonly leaderEpoch: number
 }
 
-/** New metadata has a later leader epoch, or the same epoch with the same leader. */
+/** Asserts that new metadata has a later leader epoch, or the same epoch with the same leader. */
 export function expectSuccession({ name, leaderId, leaderEpoch }: Known, next: PartitionImage): void {
   const isNewEpoch = next.leaderEpoch > leaderEpoch
   if (isNewEpoch || (next.leaderEpoch === leaderEpoch && next.leader === leaderId)) return
@@ -36,7 +36,7 @@ export function expectOrderedOffsets(
   )
 }
 
-/** Only followers truncate their logs. */
+/** Asserts that a replica is a follower, because a leader must never truncate its log. */
 export function expectFollower({ name, isLeader }: { readonly name: string; readonly isLeader: boolean }): void {
   assert(!isLeader, `the high watermark never decreases: the leader of ${name} must not truncate its log`)
 }

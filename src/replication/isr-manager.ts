@@ -18,7 +18,7 @@ export interface IsrManagerParts {
   readonly controller: ControllerChannel
   readonly clock: Clock
   readonly logger: Logger
-  /** The ISR of a partition changed, or a proposed change was rejected. */
+  /** Called when the controller has accepted or rejected an ISR change. */
   readonly onSettled: (partition: Partition) => void
 }
 
@@ -38,7 +38,7 @@ export class IsrManager {
   readonly #retries = new Set<Timer>()
   #timer: Timer | null = null
   #isClosed = false
-  /** For metrics. */
+  /** Counts of ISR changes, for metrics. */
   shrinks = 0
   expands = 0
   failedUpdates = 0

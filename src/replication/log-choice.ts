@@ -1,19 +1,19 @@
-/** Chooses the replica among several logs of one partition. storage/log/log-generation.ts says how they come about. */
+/** Chooses the log to use if several directories have the same partition. See storage/log/log-generation.ts. */
 import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration } from '#storage/log/log-generation.js'
 
 /**
- * `named` is the log in the directory that the metadata names. The metadata names none if the replica was handed over,
- * or has begun another move. Throws LogError.
+ * Returns the log that becomes the replica. `named` is the log in the directory that the metadata assigns. It is
+ * undefined if the replica was handed over or has begun another move. Throws LogError.
  */
 export function chooseLog(logs: readonly PartitionLog[], named: PartitionLog | undefined): PartitionLog {
   const newest = named ?? logs.reduce((best, other) => (isNewer(other, best) ? other : best))
-  // A copy had all records of its predecessor. So those that it lacks now were truncated, and must not return.
+  // A moved log wins even if it is shorter. It once had all records, so the missing ones were truncated on purpose.
   if (readGeneration(newest).isCopy) return newest
   return logs.reduce((best, other) => (continues(other, best) ? other : best), newest)
 }
 
-/** The records decide only between logs that Kafka or an older release has moved, which have no generation. */
+/** Compares two logs by generation. Logs moved by Kafka or an older release have none, so their records decide. */
 function isNewer(log: PartitionLog, other: PartitionLog): boolean {
   const lead = readGeneration(log).number - readGeneration(other).number
   if (lead !== 0) return lead > 0
@@ -22,7 +22,7 @@ function isNewer(log: PartitionLog, other: PartitionLog): boolean {
   return log.logEndOffset > other.logEndOffset
 }
 
-/** Whether `log` has more records than `other`, and the same ones up to the end of that. */
+/** Whether `log` has all records of `other`, followed by more. */
 function continues(log: PartitionLog, other: PartitionLog): boolean {
   const { logEndOffset } = other
   if (log.logEndOffset <= logEndOffset) return false
@@ -30,7 +30,7 @@ function continues(log: PartitionLog, other: PartitionLog): boolean {
   return epoch === undefined || log.epochOf(logEndOffset - 1) === epoch
 }
 
-/** Undefined for an empty log. `latestEpoch` would not do, because a leader notes its epoch before it has a record. */
+/** The epoch of the last batch, or undefined for an empty log. Unlike `latestEpoch`, it ignores empty epochs. */
 function lastBatchEpoch(log: PartitionLog): number | undefined {
   return log.epochEntries().findLast(([, startOffset]) => startOffset < log.logEndOffset)?.[0]
 }

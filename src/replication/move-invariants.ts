@@ -3,12 +3,12 @@ import { strict as assert } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 
-/** A move truncates only its copy. */
+/** Asserts that the log which a move truncates is the copy, and not the replica. */
 export function expectCopy(copy: PartitionLog): void {
   if (copy.state.hasPlainName) assert.fail(`moves complete: ${copy.directoryPath} is a replica, and not a copy`)
 }
 
-/** A copy replaces a log only if it belongs to the same partition, and ends with the same offset. */
+/** Asserts that a copy belongs to the same partition as the log that it replaces, and ends at the same offset. */
 export function expectCompleteCopy(copy: PartitionLog, log: PartitionLog): void {
   const isSame = copy.topicId === log.topicId && copy.partition === log.partition
   if (isSame && copy.logEndOffset === log.logEndOffset && log.gatheredBytes === 0) return
@@ -16,7 +16,7 @@ export function expectCompleteCopy(copy: PartitionLog, log: PartitionLog): void 
   assert.fail(`moves complete: ${to} cannot replace ${from}`)
 }
 
-/** A move deletes a log only while a directory has another one as the replica. */
+/** Asserts that the replica has another log before a move deletes `spare`. */
 export function expectSpareLog(
   replica: { readonly log: PartitionLog; readonly directory: LogDirectory },
   spare: PartitionLog,

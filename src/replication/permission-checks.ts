@@ -7,9 +7,9 @@ export interface ProduceChecks {
 }
 
 export interface FetchChecks {
-  /** For consumers. */
+  /** READ on the topic, which consumers need. */
   readonly topic: RepeatedCheck
-  /** For followers. */
+  /** CLUSTER_ACTION on the cluster, which followers need. */
   readonly cluster: RepeatedCheck
 }
 

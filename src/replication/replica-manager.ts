@@ -61,17 +61,17 @@ export interface ReplicaManagerOptions {
   readonly config: ReplicationConfig
   /** The current options of a topic. */
   readonly configOf: (topic: string) => PartitionConfig
-  /** Asks transaction coordinators. Without it, transactional records are rejected. */
+  /** Verifies transactions with their coordinators. Without a verifier, transactional records are rejected. */
   readonly verifier?: PartitionVerifier
-  /** Checks Produce and Fetch requests. Without it, all are allowed. */
+  /** Authorizes Produce and Fetch requests. Without an authorizer, all requests are allowed. */
   readonly authorizer?: Authorizer | null
-  /** Without it, all directories count as healthy. */
+  /** Reports the health of the log directories. By default, all directories count as healthy. */
   readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
-  /** Whether `cordoned.log.dirs` names a directory. Without it, none is cordoned. */
+  /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
   readonly isCordoned?: (directory: LogDirectory) => boolean
   /** Connects to the other brokers and the controller; null or missing without other brokers. */
   readonly cluster?: ClusterLink | null
-  /** This broker became leader of a partition, also again in a new epoch, or stopped being leader. */
+  /** Called when this broker starts or stops leading a partition, and when it keeps leading in a new epoch. */
   readonly onLeadership?: (partition: Partition, isLeader: boolean) => void
 }
 
@@ -102,9 +102,9 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly cleaner: BackgroundCleaner
   readonly retention: LogRetention
   readonly futures: FutureReplicas
-  /** Set by the schema registry when it opens. */
+  /** Validates the schema ids of produced records. The schema registry sets it when it opens. */
   schemaCheck: SchemaCheck | null = null
-  /** Set before the first metadata if this broker has tiered storage. */
+  /** The broker's tiered storage, or null. It is set before the first metadata arrives. */
   tier: Tier | null = null
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
@@ -113,11 +113,11 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly #deletions: DelayedDeletions
   readonly #placement: ReplicaPlacement
   readonly #cluster: ClusterReplication | null
-  /** Partitions whose waiting fetches look again at the end of the turn. */
+  /** Partitions whose waiting fetches are woken at the end of the turn. */
   #waking: Partition[] = []
   /** Partitions whose high watermark moved since the last checkpoint. */
   readonly #movedHighWatermarks: Partition[] = []
-  /** Directories with such partitions, whose checkpoint has not begun yet. */
+  /** Log directories that need a new checkpoint, because a high watermark in them has moved. */
   readonly #movedDirectories = new Set<LogDirectory>()
   #isHalted = false
 
@@ -265,7 +265,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     }
   }
 
-  /** The replicas that exist now, except those that are removed or go offline before their turn. */
+  /** Iterates over the current replicas, and skips a replica that is removed or offline when it is reached. */
   *onlinePartitions(): Generator<Partition, void, void> {
     for (const partition of [...this.partitions()]) {
       if (!partition.isRemoved && !partition.isOffline) yield partition
@@ -307,7 +307,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   /* ---- Changes from the metadata and from log directories ---- */
 
-  /** Returns a promise if it creates or removes many replicas: their files take time, and other work runs meanwhile. */
+  /** Applies new metadata to the replicas. Returns a promise if that takes more than one time slice. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void | Promise<void> {
     const { clock } = this.#options
     const isFirst = this.#image === null
@@ -316,7 +316,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     return inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isHalted })
   }
 
-  /** A replica moved to another log directory. */
+  /** Updates the counts, the fetcher and the checkpoint after a replica has moved to another log directory. */
   #onPromoted(partition: Partition, from: LogDirectory): void {
     this.#placement.count(from, -1)
     this.#placement.count(partition.directory, 1)
@@ -347,7 +347,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void {
-    // Replacing or deleting a log ends its syncs with an error.
+    // Ignore the error if the log was replaced or deleted, which makes its pending syncs fail.
     if (partition.log !== log || partition.isRemoved) return
     this.#onWriteFailure(partition, error)
     // Fails the requests that wait for the sync.
@@ -419,7 +419,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#deletions.onMoved(partition)
   }
 
-  /** Retention raised the log start offset of a replica. */
+  /** Notifies the waiting requests and the fetcher after retention has raised a replica's log start offset. */
   onLogStartMoved(partition: Partition): void {
     partition.onLogStartMoved()
     if (partition.isLeader) this.#deletions.onMoved(partition)

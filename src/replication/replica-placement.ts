@@ -14,11 +14,11 @@ export interface PlacementParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
-  /** Whether `cordoned.log.dirs` names a directory. Without it, none is cordoned. */
+  /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
   readonly isCordoned?: (directory: LogDirectory) => boolean
 }
 
-/** The most replicas whose directories are remembered before they exist. The oldest wish is dropped first. */
+/** The most preferred directories to remember for replicas that do not exist yet. The oldest is dropped first. */
 const WISHES_MAX = 10_000
 
 export interface PlacedReplica {
@@ -38,7 +38,7 @@ export class ReplicaPlacement {
   readonly #counts = new Map<LogDirectory, number>()
   /** The directories that AlterReplicaLogDirs has named for replicas that this broker does not have yet. */
   readonly #wishes = new Map<string, LogDirectory>()
-  /** The ids of the missing directories that the log has warned of. */
+  /** The ids of the missing directories for which a warning was already logged. */
   readonly #missed = new Set<string>()
 
   constructor(parts: PlacementParts) {
@@ -53,7 +53,7 @@ export class ReplicaPlacement {
     return this.#parts.isCordoned?.(directory) === true
   }
 
-  /** If this broker gets the replica before it restarts, it creates it in this directory. */
+  /** Sets the directory for a replica that this broker may get later. The preference is lost at a restart. */
   wish(topic: string, index: number, directory: LogDirectory): void {
     const name = `${topic}-${index}`
     this.#wishes.delete(name)
@@ -127,9 +127,9 @@ export class ReplicaPlacement {
   }
 
   /**
-   * Returns the directory that has the log, otherwise the one that the metadata names, otherwise the one that was
-   * wished for or has the fewest replicas, if possible one that is neither stalled nor cordoned. Returns null if the
-   * replica must stay offline. Throws LogError.
+   * Chooses the directory of a replica. In order of priority, that is the directory which has its log, the directory in
+   * the metadata, the preferred directory, or the directory with the fewest replicas. The last two choices avoid
+   * stalled and cordoned directories. Returns null if the replica must stay offline. Throws LogError.
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
@@ -153,13 +153,13 @@ export class ReplicaPlacement {
     return best
   }
 
-  /** Gives the log a new generation if a missing directory may return with an older one. Throws LogError. */
+  /** Raises the log's generation if a missing directory may come back with an older log. Throws LogError. */
   succeedMissingLog(directory: LogDirectory, log: PartitionLog, replica: PlacedReplica): void {
     const isKnown = directory.metaProperties?.directoryId === replica.assigned && log.logEndOffset > 0
     if (this.#isMissing(replica.assigned) || (this.#isAnyOffline && !isKnown)) this.#succeed(log, replica)
   }
 
-  /** Each change of the directory raises the partition epoch, so no earlier log has a generation above that. */
+  /** Makes the log outrank all earlier logs. Their generations are at most the partition epoch, which moves raise. */
   #succeed(log: PartitionLog, { partitionEpoch }: PlacedReplica): void {
     writeGeneration(log, { number: Math.max(readGeneration(log).number, partitionEpoch + 1), isCopy: false })
   }
@@ -174,15 +174,15 @@ export class ReplicaPlacement {
   }
 
   /**
-   * Whether the records may be in an offline directory, so that neither an empty nor an older log may take their place.
-   * A directory that is gone is different, because it may have been replaced. Its replicas are created again, and the
-   * controller does not elect them before they have caught up.
+   * Whether the replica must stay offline, because its records may be in an offline directory. An empty or older log
+   * must not take their place. This does not apply to a directory that is gone, whose disk may have been replaced: its
+   * replicas are created again, and the controller does not elect them before they have caught up.
    */
   #mustWait({ assigned, isExpected }: PlacedReplica, hasLog: boolean): boolean {
     if (!this.#isAnyOffline) return false
     const isMissing = this.#isMissing(assigned)
     if (hasLog) return isMissing && isExpected
-    // A replica that was handed over does not say in which directory it is.
+    // The metadata has LOST for a replica that was handed over, so its log may be in the offline directory.
     return isMissing || isExpected || assigned === DirectoryId.LOST
   }
 
@@ -205,22 +205,23 @@ export class ReplicaPlacement {
   }
 
   /**
-   * The log is gone, so the copy of an interrupted move has the last records on this broker. It becomes the log if the
-   * controller knows that it is complete. Otherwise it becomes stray, because the move would truncate it.
+   * Handles the copies that an interrupted move has left, if the original log is gone. A copy in the directory that the
+   * metadata names is complete, and becomes the log. Any other copy is kept as a stray, because resuming the move would
+   * truncate the last records on this broker.
    */
   #settleCopies(wanted: LogDirectory | undefined, replica: PlacedReplica): void {
     for (const directory of this.online()) {
       const copy = directory.getFuture(replica.topic, replica.index)
       if (copy?.topicId !== replica.topicId) continue
       if (directory === wanted) {
-        // The log may have got further records, and may return.
+        // Give the copy a new generation, because the original log may come back, perhaps with more records.
         this.#succeed(copy, replica)
         directory.promoteFuture(copy, this.#parts.clock.wallTime())
       } else if (copy.size > 0) this.#markStray(directory, copy, 'it is the copy of a log that is gone')
     }
   }
 
-  /** The logs that are not chosen stay on the disk as strays, because they may have records that no other log has. */
+  /** Chooses one of a replica's logs. The other logs are kept as strays, because they may have unique records. */
   #keepOne(
     holders: readonly LogDirectory[],
     wanted: LogDirectory | undefined,
@@ -242,7 +243,7 @@ export class ReplicaPlacement {
   }
 }
 
-/** Ignores LogError. The log directory is offline then, and its failure is logged already. */
+/** Calls `run` and ignores a LogError, after which the log directory is offline and has logged its failure. */
 export function guard(run: () => void): void {
   try {
     run()

@@ -24,7 +24,7 @@ export interface ReplicaUpdaterParts {
   readonly cluster: ClusterReplication | null
   /** The current options of a topic. */
   readonly configOf: (topic: string) => PartitionConfig
-  /** This broker became leader, also again in a new epoch, or stopped being leader. */
+  /** Called when this broker starts or stops leading a partition, and when it keeps leading in a new epoch. */
   readonly onLeadership: (partition: Partition, isLeader: boolean) => void
 }
 
@@ -45,7 +45,7 @@ export class ReplicaUpdater {
   readonly #changed = new Set<Partition>()
   /** Replicas that the current delta assigns to this broker, and that do not exist yet. */
   readonly #missing: MissingReplica[] = []
-  /** The first metadata is being applied: replicas in it that this broker had before the restart have a log already. */
+  /** True for the first metadata after a start, when the replicas from before the restart should have logs. */
   #isFirst = false
   /** The metadata that is being applied. */
   #step: { readonly image: MetadataImage; readonly isFromSnapshot: boolean } | null = null
@@ -55,8 +55,8 @@ export class ReplicaUpdater {
   }
 
   /**
-   * Yields between replicas that it creates or removes, because their files take time. Everything else happens in one
-   * step, so that requests never see a part of it.
+   * Applies a metadata change. Yields after each removed topic and each created replica, because file operations take
+   * time. All other changes happen in one step, so that requests never see them half applied.
    */
   *apply(delta: MetadataDelta, image: MetadataImage, isFirst: boolean): Generator<void, void, void> {
     const { placement } = this.#parts
@@ -94,7 +94,7 @@ export class ReplicaUpdater {
     if (brokers.size === 0) return
     const { cluster, deletions, topics } = this.#parts
     cluster?.fetchers.brokersChanged(image)
-    // Neither DeleteRecords nor Produce waits for a broker that is fenced now.
+    // Recheck the waiting DeleteRecords and Produce requests, which need not wait for a broker that is now fenced.
     deletions.onAllMoved()
     for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
@@ -169,7 +169,7 @@ export class ReplicaUpdater {
     else this.#changeReplica(partition, missing.image, true)
   }
 
-  /** Returns null if the log directory of the replica is offline. */
+  /** Creates a replica and opens or creates its log. Returns null if its log directory is offline. */
   #createReplica({ topic, index, image }: MissingReplica): Partition | null {
     const { host, placement, clock, futures, cluster, logger, configOf } = this.#parts
     const config = configOf(topic.name)

@@ -2,7 +2,7 @@ import { ApiError, ErrorCode, type ErrorName } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '#storage/log/log-error.js'
 
-/** The error code for a client after an error of a log, of record validation or of a handler. */
+/** Translates an error of a log, of record validation or of a handler into the error code for the client. */
 export function errorCodeOf(error: unknown): ErrorCode {
   if (error instanceof ApiError) return error.code
   if (error instanceof InvalidRecordError) return ErrorCode[error.kind]
@@ -11,7 +11,7 @@ export function errorCodeOf(error: unknown): ErrorCode {
   return ErrorCode.UNKNOWN_SERVER_ERROR
 }
 
-/** Whether the error is a response to a client, not a bug. */
+/** Whether the error is a normal failure that is reported to the client, as opposed to a bug. */
 export function isExpectedError(error: unknown): boolean {
   return error instanceof ApiError || error instanceof InvalidRecordError || error instanceof LogError
 }

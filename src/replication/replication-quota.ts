@@ -8,7 +8,7 @@ export class ThrottledReplicas {
     this.#pairs = pairs
   }
 
-  /** Returns null if no replica is throttled, so that the check costs nothing. */
+  /** Parses the entries of the option. Returns null for an empty list, so that callers can skip the check. */
   static of(entries: readonly string[]): ThrottledReplicas | null {
     if (entries.length === 0) return null
     return new ThrottledReplicas(entries.includes('*') ? 'all' : new Set(entries))

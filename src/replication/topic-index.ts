@@ -16,7 +16,7 @@ export interface HostedTopic {
   /** Partitions assigned to this broker whose log directory is offline. */
   readonly offline: Set<number>
   readonly traffic: TopicTraffic
-  /** The topic was deleted. Whoever kept this object must look the topic up again. */
+  /** True once the topic is deleted. Code that has cached this object must then look the topic up again. */
   isRemoved: boolean
 }
 
@@ -31,7 +31,7 @@ export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name)
 }
 
-/** Why this broker has no replica of a partition: unknown partition, other brokers, or an offline log directory. */
+/** The error code for a partition without a replica here: it is unknown, offline, or on other brokers. */
 export function absenceCode(topic: HostedTopic, partition: number): ErrorCode {
   if (partition < 0 || partition >= topic.partitionCount) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return topic.offline.has(partition) ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -44,7 +44,7 @@ const CACHE_SIZE = 1024
 /** The longest topic name. */
 const NAME_BYTES_MAX = 249
 
-/** Indexed by the low bits of the hash. A new entry replaces the old one. */
+/** A hash table with one entry per slot. After a collision, the new entry replaces the old entry. */
 type Cache = (CacheEntry | undefined)[]
 
 interface CacheEntry {
@@ -57,7 +57,7 @@ interface CacheEntry {
  * string on the hot path.
  */
 export class TopicIndex {
-  /** The sum of all deleted topics, so that the totals of the broker never decrease. */
+  /** The summed traffic of all deleted topics, so that the totals of the broker never decrease. */
   readonly removedTraffic = new TopicTraffic()
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()

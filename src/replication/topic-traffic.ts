@@ -1,11 +1,11 @@
-/** What this broker has written to and read from a topic. Plain numbers, because the data path updates them. */
+/** The traffic counters of one topic on this broker. They are plain numbers, because the data path updates them. */
 export class TopicTraffic {
   recordsIn = 0
   bytesIn = 0
   bytesOut = 0
   replicationBytesIn = 0
   replicationBytesOut = 0
-  /** These count once for each partition of a request. */
+  /** Request counters. A request counts once for each of its partitions. */
   produces = 0
   failedProduces = 0
   fetches = 0

@@ -31,7 +31,7 @@ export interface AdvertisedApi {
 
 const PRODUCE_KEY = 0
 
-/** The highest version that is served. The latest one may be unstable, and is then served only on request. */
+/** The highest version of an API that is served. An unstable version is served only with `unstableVersions`. */
 export function versionMaxOf(api: Api, unstableVersions: boolean): number {
   return api.latestVersionUnstable && !unstableVersions ? api.versions.to - 1 : api.versions.to
 }
@@ -53,9 +53,7 @@ export function advertisedApis<Services>(
     .sort((a, b) => a.apiKey - b.apiKey)
 }
 
-/**
- * The table by API key. Throws for an API that is listed twice, or that Kafka does not serve on this kind of listener.
- */
+/** Indexes handlers by API key. Throws if an API is listed twice, or does not belong on this kind of listener. */
 export function servedApis<Services>(
   table: readonly AnyHandler<Services>[],
   kind: ListenerKind,

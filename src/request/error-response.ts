@@ -27,7 +27,7 @@ interface Failure {
 
 // biome-ignore lint/suspicious/noExplicitAny: decoded requests of all APIs
 type Items = any
-/** Returns undefined if this version has the code at the top. */
+/** Builds the error response of one API. Returns undefined if this version only needs a top-level error code. */
 type Shape = (request: Items, failure: Failure) => object | undefined
 
 const described: Shape = (q, { code, message }) => ({

@@ -71,7 +71,7 @@ export function requireCluster(permissions: Permissions, { name }: Pick<Api, 'na
   throw new ApiError(errorCode, isPlain ? errorMessage : `Request ${name} needs ${operation} permission.`)
 }
 
-/** Every handler uses the service `authorizer`, so none has to declare it. */
+/** Returns the authorizer among the services, or null. All handlers use it, so their types do not declare it. */
 export function authorizerOf(services: unknown): Authorizer | null {
   return (services as Partial<AuthorizerServices> | undefined)?.authorizer ?? null
 }

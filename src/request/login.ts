@@ -9,17 +9,15 @@ const SASL_HANDSHAKE_KEY = 17
 const API_VERSIONS_KEY = 18
 const SASL_AUTHENTICATE_KEY = 36
 
-/** Requests of one login. No mechanism needs more than five. */
+/** The most requests that one login may take. No mechanism needs more than five. */
 const REQUESTS_MAX = 16
 /** The shortest time between two re-authentications, as in Kafka. */
 const REAUTHENTICATION_MS_MIN: Millis = 1000
-/**
- * The longest name of a mechanism (RFC 4422). Names are cut to this length for the log, which remembers its messages.
- */
+/** The longest name of a mechanism (RFC 4422). Longer names from clients are truncated in log messages. */
 const MECHANISM_LENGTH_MAX = 20
 const NO_BYTES = Buffer.alloc(0)
 
-/** What a login does with its connection. */
+/** The settings and callbacks that a login needs from its connection. */
 export interface LoginHost {
   /** Returns the current mechanisms, which change with the dynamic options. */
   readonly mechanisms: () => ListenerMechanisms
@@ -52,9 +50,9 @@ export class Login {
   #mechanism = ''
   #sessionMsMax: Millis = Infinity
   #exchange: ServerLogin | null = null
-  /** After SaslHandshake 0, messages have a size but no header. */
+  /** True after SaslHandshake version 0, whose SASL messages have a size but no request header. */
   #isBare = false
-  /** Null until the first login is complete. */
+  /** The authenticated user; null until the first login is complete. */
   #principal: Principal | null = null
   #expiresAt: Millis = Infinity
   #renewedAt: Millis = -Infinity
@@ -71,7 +69,7 @@ export class Login {
     return this.#isBare && this.isExchanging
   }
 
-  /** Called for every request. Returns why it is not allowed now, or null. */
+  /** Checks a request against the state of the login. Returns the reason to refuse it, or null if it is allowed. */
   refusalOf({ key, name }: { readonly key: number; readonly name: string }, now: Millis): string | null {
     const state = this.#state
     if (state === 'complete') {
@@ -85,12 +83,12 @@ export class Login {
     return `the client sent ${name} without logging in; this listener requires SASL`
   }
 
-  /** ApiVersions was answered without an error. As in Kafka, the client may not ask again before its login. */
+  /** Records a successful ApiVersions request. As in Kafka, the client may not send another before its login. */
   onVersions(): void {
     if (this.#state === 'versions') this.#state = 'handshake'
   }
 
-  /** Returns null if the client has logged in and may not do so again now. */
+  /** Handles SaslHandshake. Returns null if the client is logged in and may not re-authenticate now. */
   handshake(mechanism: string, version: number): SaslHandshakeResponse | Promise<SaslHandshakeResponse> | null {
     const mechanisms = this.#host.mechanisms()
     if (this.#state === 'complete') {
@@ -171,7 +169,7 @@ export class Login {
     return { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: NO_BYTES }
   }
 
-  /** Ends the login. Resolves when the last response may be sent. */
+  /** Marks the login as failed. Resolves after the failure delay, when the error response may be sent. */
   fail(reason: string): Promise<void> {
     this.#state = 'failed'
     this.#exchange = null

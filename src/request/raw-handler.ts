@@ -41,7 +41,7 @@ export interface RawRequest {
   readonly clientIdAt: number
   readonly clientIdBytes: number
   readonly channel: Channel
-  /** Creates the context. */
+  /** Creates the RequestContext of this request, which stays valid after the handler returns. */
   context(): RequestContext
 }
 
@@ -59,19 +59,18 @@ export interface Channel {
   /** Closes the connection; `why` is for the log. */
   refuse(why: string): void
   /**
-   * A hint: the client will probably send its next request as soon as it has the next response. Returns whether it did
-   * so recently.
+   * Hints that the client will probably send another request as soon as it has the response. Returns whether the client
+   * has recently done so.
    */
   expectRequest?(): boolean
-  /** The client is a follower: its Fetch requests have priority over those of consumers when memory is short. */
+  /** Marks the client as a follower, whose fetches have priority over consumers when memory is short. */
   expectReplication?(): void
   /**
-   * Keeps `buffer`, that of the current request, valid until the returned function is called. It still counts as a
-   * request buffer, so further large requests stay in their sockets if too many are kept. Returns null if the request
-   * has no buffer of its own.
+   * Keeps the buffer of the current request valid until the returned function is called. Meanwhile it counts towards
+   * the memory limit for requests. Returns null if the request is in the shared receive buffer, which cannot be kept.
    */
   keepBuffer?(buffer: Buffer): (() => void) | null
-  /** A hint: whether the request has so many partitions that it pays to read as many requests as possible at once. */
+  /** Set by Produce if the client's requests have many partitions. The connection then reads into a larger buffer. */
   hasWideRequests?: boolean
   /** Whether requests or responses of any connection have to wait for memory. */
   readonly isMemoryShort?: boolean
@@ -84,7 +83,7 @@ export interface Responses {
   readonly at: number
   /** Makes room for a response of at most `bytes`. Write it into `buffer` from `at` on, then call `commit`. */
   reserve(bytes: number): void
-  /** The response is `buffer[at, end)`. It may be changed until the end of the turn. */
+  /** Queues the response in `buffer[at, end)`. Its bytes may still be changed until the end of the turn. */
   commit(end: number): void
   /**
    * Queues a whole response. With `release`, the caller accounts for the memory of the chunks; `release` is called when
@@ -108,9 +107,9 @@ export interface Response {
   readonly isClosed: boolean
   /** Sends the response, a whole frame. For `release` see `Responses.send`. */
   send(chunks: readonly Uint8Array[], release?: () => void): void
-  /** This request has no response (Produce with acks=0). */
+  /** Completes a request that has no response, such as Produce with acks=0. */
   sendNothing(): void
-  /** The request has had its effects and keeps no memory any more, so later requests may start before its response. */
+  /** Lets later requests start before this response is sent. The request must have taken effect and hold no memory. */
   allowNext?(): void
 }
 

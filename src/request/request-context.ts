@@ -19,7 +19,7 @@ export interface RequestContext {
   readonly clientId: string | null
   /** The name of the listener on which the request came, as in `listeners`. */
   readonly listenerName: string
-  /** Which kind of listener that is. */
+  /** Whether the request came on a broker listener or a controller listener. */
   readonly listenerKind: 'broker' | 'controller'
   /** The client's address without a port: '127.0.0.1', '::1'. For a forwarded request, it is the original client's. */
   readonly clientAddress: string
@@ -31,11 +31,11 @@ export interface RequestContext {
   readonly connection?: ClientConnection
   /** The request came inside an Envelope. */
   readonly isForwarded: boolean
-  /** A number that no other connection of this process has had; OWN_PROCESS for a request of this process. */
+  /** The id of the connection, unique within this process; OWN_PROCESS for a request that a node sends to itself. */
   readonly connectionId: number
   /**
-   * Calls `forget` once when the connection is closed, so that whatever waits for it can be dropped. Returns a function
-   * that cancels this. `isByClient`: the connection was not closed by this node.
+   * Calls `forget` once when the connection is closed, and returns a function that unsubscribes. `isByClient` is false
+   * if this node closed the connection.
    */
   onClose(forget: (isByClient?: boolean) => void): () => void
 }

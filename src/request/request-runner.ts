@@ -26,7 +26,7 @@ export class RequestRunner {
     this.#logger = logger
   }
 
-  /** Returns the response, or a promise of it that never rejects. */
+  /** Calls the handler and returns its response, or a promise of it. A failure becomes an error response. */
   run<Services>(
     { api, handler }: ServedApi<Services>,
     services: Services,
@@ -55,7 +55,7 @@ export class RequestRunner {
   #failure(api: ServedApi<unknown>['api'], body: unknown, context: RequestContext, error: unknown): object {
     const { apiVersion: version, clientAddress: client } = context
     if (error instanceof ApiError) {
-      // An error that says no more than its name has no message on the wire, as in Kafka.
+      // As in Kafka, leave out a message that only repeats the name of the error.
       const message = error.message === errorName(error.code) ? null : error.message
       return errorResponse(api, version, body, error.code, message)
     }

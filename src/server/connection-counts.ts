@@ -37,7 +37,7 @@ export class ConnectionCounts {
     return (this.#ofAddress[kind].get(address) ?? 0) < addressLimit(limits, address)
   }
 
-  /** Whether there is a place for another connection; otherwise it has to wait. */
+  /** Whether the limits of the listener and of the node allow another connection. If not, the connection waits. */
   hasPlace({ kind, listener }: CountedConnection, limits: ConnectionCountLimits): boolean {
     const { connectionsMax, connectionsMaxByListener, protectedListener } = limits
     const ofListener = this.#ofListener.get(listener) ?? 0
@@ -45,7 +45,7 @@ export class ConnectionCounts {
     return listener === protectedListener || this.#ofKind[kind] < connectionsMax
   }
 
-  /** By how many connections a kind exceeds its limit. */
+  /** The number of broker or controller connections above `max.connections`. */
   excess(kind: ListenerKind, { connectionsMax }: ConnectionCountLimits): number {
     return Math.max(0, this.#ofKind[kind] - connectionsMax)
   }

@@ -20,13 +20,13 @@ export interface ConnectionLimits {
   /** The maximum number of requests in progress. */
   readonly inFlightRequestsMax: number
   /**
-   * `queued.max.requests`, for all connections together: requests in progress whose connection waits for an earlier
-   * response. Kafka never reads a second request of a connection, so one of each connection is always allowed.
+   * `queued.max.requests`: limits the pipelined requests of all connections together. The first request in progress on
+   * each connection does not count and is always allowed.
    */
   readonly queuedRequestsMax: number
   /** The maximum memory that requests in progress may keep. */
   readonly inFlightBytesMax: number
-  /** While more bytes of responses than this wait for the client to read them, none of its requests starts. */
+  /** No new request starts while the client has more than this many bytes of unread responses. */
   readonly unsentBytesMax: number
 }
 
@@ -46,18 +46,18 @@ export interface ConnectionHost {
   readonly wideBuffer: Buffer
   /** The time, exact to a few seconds. */
   readonly coarseNow: Millis
-  /** The connection has responses to send: `responses.flush` is called in the stage 'response'. */
+  /** Schedules `connection.responses.flush` for the end of the turn. */
   flushLater(connection: ServerConnection): void
-  /** Requests that the connection held may start: `resume` is called in the stage 'input'. */
+  /** Schedules `connection.resume` for the end of the turn. */
   resumeLater(connection: ServerConnection): void
   /**
-   * Gives the buffer back when the records in it have been written: `requestBytes` to the request buffers, or, if that
-   * is 0, the length of the buffer to the budget.
+   * Frees a request's buffer after its records have been written. `requestBytes` is returned to `buffers`. If it is 0,
+   * the buffer was charged to `budget`, which gets its length back.
    */
   releaseAfterWrites(frame: Buffer, requestBytes: number): void
   /**
-   * The connection is about to be closed because of what its client sent. `protocol`: what the client speaks instead of
-   * Kafka's protocol, or null.
+   * Called before a connection is closed because of invalid input. `protocol` names the protocol that the client speaks
+   * by mistake, such as HTTP, or is null.
    */
   onRefused(connection: ServerConnection, why: string, protocol: string | null): void
   onClosed(connection: ServerConnection, error: Error | null): void
@@ -67,7 +67,7 @@ export interface ConnectionHost {
 export interface FrameHandler {
   /** When a request of this API may start. */
   orderOf(kind: ListenerKind, apiKey: number): RequestOrder
-  /** One request, without its size, in `buffer[start, end)`. The bytes stay valid until records have been written. */
+  /** Handles the request in `buffer[start, end)`. The bytes stay valid until the records of this turn are written. */
   onFrame(connection: ServerConnection, buffer: Buffer, start: number, end: number): void
 }
 
@@ -78,13 +78,12 @@ export interface FrameHandler {
 const FIRST_BYTES = 65536
 /** When at least this much of a frame is missing, the next read goes straight into its buffer. */
 const DIRECT_BYTES_MIN = 32768
-/** After a frame of this size, the next read uses the small peek buffer: it learns the next size and copies little. */
+/** After a frame of this size, the next read is kept small, so that little of the next large frame must be copied. */
 const LARGE_FRAME_BYTES = 262144
 const PEEK_BYTES = 8192
 /**
- * A Produce request with small batches for many partitions takes most of its time for one write to each of them. The
- * batches of one read share these writes. So such a connection reads into a buffer for several requests, even though it
- * then has to copy the parts of incomplete ones.
+ * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
+ * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
  */
 const WIDE_BYTES = 1048576
 /**
@@ -222,7 +221,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return buffers.isShort || budget.leftForConsumers === 0
   }
 
-  /** Starts no new request for a while, and takes no buffer for one. Requests in progress continue. */
+  /** Throttles the client: no new request is read for `durationMs`. Requests in progress continue. */
   mute(durationMs: Millis): void {
     const { clock } = this.#host
     const until = clock.now() + durationMs
@@ -315,7 +314,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#direct = null
     if (this.#paused) return null
     const isWide = this.hasWideRequests && Math.max(this.#lastFrameBytes, this.#frameSize) <= WIDE_BYTES / 2
-    // TLS gathers its records in a buffer of its own, but would pass them on one by one into this one.
+    // Do not use the wide buffer with TLS, which would then deliver its records one by one instead of in bulk.
     if (isWide && !this.#isSecure) return this.#host.wideBuffer
     if (frame === null) return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? this.#host.peekBuffer : null
     if (this.#frameSize - this.#filled < DIRECT_BYTES_MIN || this.#filled === frame.length) return null
@@ -379,7 +378,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#held = NO_BYTES
     for (const forget of this.#closeListeners) forget()
     this.#closeListeners.clear()
-    // If this connection was woken for memory and has not taken any, the next waiter may have the memory.
+    // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
     budget.pass()
   }
 
@@ -470,8 +469,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   #takeFirst(bytes: number): boolean {
     const { pool, budget } = this.#host
-    // The pool is not used before the login: only the announced size is limited then, and its buffers can be far
-    // larger.
+    // Before the login, allocate the exact size. Only that size is limited, and a pooled buffer can be far larger.
     const frame = this.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
     if (!budget.tryTake(frame.length)) {
       pool.give(frame)
@@ -526,7 +524,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       const order = this.#orderOf(buffer, at, size)
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
     }
-    // A request with a buffer of its own gives memory back by being handled, so it never waits for memory.
+    // A request in its own large buffer never waits for memory, because handling it frees that buffer.
     if (budget.leftForConsumers > 0 || this.#requestBytes > 0) return true
     if (!this.#isFollower && this.#orderOf(buffer, at, size) === 'alone') {
       budget.waitAsConsumer(this)
@@ -566,7 +564,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#host.turn.request()
   }
 
-  /** Continues with the held bytes. Reads on when all of their requests have started. */
+  /** Processes the bytes that were held back. Resumes reading from the socket once all their requests have started. */
   resume(): void {
     if (!this.#paused || this.closed) return
     if (this.#refused) {
@@ -580,7 +578,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#isResuming = false
     if (this.closed) return
     if (!this.#paused) {
-      // Records of these requests may be gathered and not written yet. They keep the buffer until the end of the turn.
+      // Drop the held bytes. Batches that are not written yet keep their own reference to that buffer.
       budget.give(this.#held.length)
       this.#held = NO_BYTES
       this.#heldAt = 0
@@ -614,7 +612,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     budget.give(this.#held.length)
     this.#held = NO_BYTES
     this.#heldAt = 0
-    // If this connection was woken for memory and has not taken any, the next waiter may have the memory.
+    // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
     budget.pass()
     this.#closeIfDone()
   }

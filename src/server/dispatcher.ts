@@ -26,15 +26,15 @@ const WRITE_TXN_MARKERS_KEY = 27
 /** Only brokers send AddPartitionsToTxn in this version or later. */
 const VERIFICATION_FROM = 4
 
-/** A larger request in the middle of a login is not even decoded. */
+/** An unexpected request during a login gets an error response only up to this size. A larger one is not decoded. */
 const UNEXPECTED_BYTES_MAX = 4096
 
 /** Limits the array elements in one request, because each becomes an object, and most of them add to the response. */
 const ELEMENTS_MAX = 500_000
-/** The same limit before the login. It is so low that a decoded request is hardly larger than its frame. */
+/** Limits the array elements in a request before the login, so that anonymous clients cannot use much memory. */
 const LOGIN_ELEMENTS_MAX = 100
 
-/** A decoded request of at least this size counts as memory in use, at this many bytes per byte of its frame. */
+/** A decoded request of at least this size is charged to the budget, at DECODED_BYTES_PER_BYTE times its size. */
 const LARGE_FRAME_BYTES = 262144
 const DECODED_BYTES_PER_BYTE = 8
 
@@ -54,8 +54,8 @@ export interface DispatcherOptions<Services> {
    */
   readonly writeGathered: () => void
   /**
-   * While this is true, a request for leaders or coordinators closes its connection. Clients then ask another broker,
-   * whereas after an error they may ask this one for ever.
+   * While this returns true, Metadata and FindCoordinator requests close their connection. That makes clients ask
+   * another broker, whereas after an error response they might keep asking this broker.
    */
   readonly isMetadataOutdated?: () => boolean
 }
@@ -165,7 +165,7 @@ export class Dispatcher<Services> implements FrameHandler {
     }
   }
 
-  /** Closes the connection. As in Kafka, only a request in the middle of a login gets a response first. */
+  /** Closes a connection that is not logged in. As in Kafka, a request during the SASL exchange first gets an error. */
   #refuseWithoutLogin(entry: Entry<Services>, request: CurrentRequest, why: string): void {
     const { channel, apiVersion, correlationId } = request
     const login = channel.login!
@@ -214,7 +214,7 @@ export class Dispatcher<Services> implements FrameHandler {
     if ('handleRaw' in handler) this.#runRaw(entry, handler, request)
     else if (namesLeaders(entry) && this.#isMetadataOutdated?.() === true) request.channel.closeAfterResponses()
     else this.#runDecoded(entry, request)
-    // Later responses are counted by `onResponse`.
+    // Count only an immediate response here. `onResponse` counts deferred responses.
     const bytes = responses.totalBytes - before
     if (bytes === 0) return
     counters.responseBytes += bytes
@@ -288,7 +288,7 @@ export class Dispatcher<Services> implements FrameHandler {
     try {
       let { buffer, start, end } = request
       if (entry.hasByteFields) {
-        // Byte fields are views, and the frame is valid only during this call.
+        // Copy the frame: decoded byte fields are views of it, and the receive buffer is valid only during this call.
         buffer = Buffer.from(buffer.subarray(start, end))
         start = 0
         end = buffer.length
@@ -341,7 +341,7 @@ function namesLeaders({ api }: Pick<ServedApi<unknown>, 'api'>): boolean {
   return api.key === METADATA_KEY || api.key === FIND_COORDINATOR_KEY
 }
 
-/** Requests that no quota delays, because the transactions of all clients wait for them. */
+/** Whether this is a transaction request between brokers. Quotas skip these, because all clients depend on them. */
 function isBetweenBrokers({ api }: Pick<ServedApi<unknown>, 'api'>, { apiVersion }: Facts): boolean {
   return api.key === WRITE_TXN_MARKERS_KEY || (api.key === ADD_PARTITIONS_TO_TXN_KEY && apiVersion >= VERIFICATION_FROM)
 }

@@ -11,7 +11,7 @@ import { PendingLogins, pendingBytesMax } from './pending-logins.js'
 
 export interface ListenerTls {
   accept(transport: Connection): Connection
-  /** Throws if no rule of `ssl.principal.mapping.rules` applies. */
+  /** Maps a client certificate to a principal. Throws if no rule of `ssl.principal.mapping.rules` applies. */
   principalOf(certificate: Buffer | null): Principal
 }
 
@@ -49,7 +49,7 @@ export class Gate {
     return this.#security.tls?.accept(accepted) ?? accepted
   }
 
-  /** Call it before the connection starts to read. */
+  /** Starts the authentication of a connection. Call this before the connection starts to read. */
   enter(connection: ServerConnection): void {
     const { protocol, mechanisms, messageBytesMax } = this.#security
     connection.gate = this
@@ -67,7 +67,7 @@ export class Gate {
     })
   }
 
-  /** With SASL, the login decides who the client is, even if it has a certificate. */
+  /** Authenticates a client by its certificate after the TLS handshake, unless the listener uses SASL. */
   onSecure(connection: ServerConnection, certificate: Buffer | null): void {
     if (connection.login !== null) return
     try {
@@ -77,15 +77,15 @@ export class Gate {
     }
   }
 
-  /** Counts memory that the connection is about to take. This may close it. */
+  /** Counts memory that an unauthenticated connection will take. Exceeding the limit may close the connection. */
   charge(connection: ServerConnection, bytes: number): void {
     this.#pending.charge(connection, bytes)
   }
 
-  /** The connection was closed before it had a session. */
+  /** Forgets a connection that was closed before it had authenticated. */
   onClosed(connection: ServerConnection, error: Error | null): void {
     this.#pending.remove(connection)
-    // Errors of the socket have a code. Health checks cause them all the time.
+    // Do not log socket errors, which have a `code`: health checks cause them all the time.
     if (error !== null && !('code' in error)) this.logFailure(connection, error.message)
   }
 
@@ -102,8 +102,7 @@ export class Gate {
 
   async #failLater(connection: ServerConnection, reason: string): Promise<void> {
     this.logFailure(connection, reason)
-    // End the delay if the connection closes: the request keeps its memory during the delay, and no limit counts a
-    // closed connection.
+    // End the delay early if the connection closes. Otherwise its request would hold memory that no limit counts.
     const closed = new Promise<void>(resolve => connection.onceClosed(resolve))
     await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs, closed)
     connection.closeAfterResponses()

@@ -20,7 +20,7 @@ export interface HandledRequestsParts<Services extends { readonly controller: Co
   readonly handlers: readonly AnyHandler<Services>[]
   /** The kind of listener whose APIs are handled; 'controller' by default. */
   readonly kind?: ListenerKind
-  /** This is a function, because the services contain this object and are created after it. */
+  /** Returns the services. It is a function because the services contain this object and are created after it. */
   readonly services: () => Services
   readonly unstableVersions: boolean
   /** The listener name in the context of requests from this process. */
@@ -29,7 +29,7 @@ export interface HandledRequestsParts<Services extends { readonly controller: Co
 }
 
 const HEADER_MIN_BYTES = 8
-/** APIs whose sender and handler set all fields and keep none of them. This process need not copy their messages. */
+/** APIs whose in-process messages need no copy, because both sides set all fields and keep no reference to them. */
 const UNCOPIED_KEYS: ReadonlySet<number> = new Set([WriteTxnMarkers.key])
 
 /**

@@ -1,4 +1,4 @@
-/** The first four bytes of protocols that clients speak by mistake, where Kafka has the size of a request. */
+/** The first four bytes of other protocols, which clients may send to a Kafka port by mistake. */
 const OPENINGS: Readonly<Record<string, string>> = {
   'GET ': 'HTTP',
   HEAD: 'HTTP',
@@ -21,7 +21,7 @@ const OPENINGS: Readonly<Record<string, string>> = {
 const TLS_HANDSHAKE = 0x16
 const TLS_MAJOR_VERSION = 3
 
-/** The protocol of a client whose first bytes, read as the size of a request, are this number; null: unknown. */
+/** Recognizes another protocol from the four bytes that were read as a request size. Returns null if unknown. */
 export function otherProtocol(size: number): string | null {
   const bytes = [size >>> 24, (size >>> 16) & 0xff, (size >>> 8) & 0xff, size & 0xff] as const
   if (bytes[0] === TLS_HANDSHAKE && bytes[1] === TLS_MAJOR_VERSION) return 'TLS'

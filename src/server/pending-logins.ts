@@ -2,17 +2,15 @@ import type { Clock, Millis, Timer } from '../runtime/ports.js'
 
 /** Time for the TLS handshake and the SASL login together. */
 export const LOGIN_MS_MAX: Millis = 30_000
-/**
- * Limits the connections of one listener that have not logged in, and the bytes that they announce or send together.
- */
+/** The limits of one listener for connections that have not logged in: their number, and their total bytes. */
 export const PENDING_LOGINS_MAX = 2000
 export const PENDING_BYTES_MAX = 16 * 1048576
-/** The limit on a small node, as a share of its memory budget. The rest stays free for clients that have logged in. */
+/** Connections that have not logged in may use at most this share of the memory budget. */
 const PENDING_SHARE = 1 / 16
 
 /**
- * The limit on these bytes. `messageBytesMax` is `sasl.server.max.receive.size`. One login with messages of that size
- * always fits.
+ * Computes the memory limit for connections that have not logged in. It always allows one login with messages of
+ * `messageBytesMax` (`sasl.server.max.receive.size`).
  */
 export function pendingBytesMax(budgetBytes: number, messageBytesMax: number): number {
   return Math.max(Math.min(PENDING_BYTES_MAX, budgetBytes * PENDING_SHARE), 4 * messageBytesMax)

@@ -3,8 +3,8 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 const SECOND_MS = 1000
 
 /**
- * Log lines that any client can cause. Writes a limited number per second, and adds the number of omitted lines to the
- * next one.
+ * A logger for messages that any client can trigger. It writes a limited number of lines per second, and reports the
+ * number of omitted lines with the next line.
  */
 export class RateLimitedLog {
   readonly #clock: Clock
@@ -24,7 +24,7 @@ export class RateLimitedLog {
     if (this.#mayWrite()) this.#logger.info(this.#counted(fields), message)
   }
 
-  /** Returns whether the line was written. */
+  /** Logs a warning, unless the rate limit is reached. Returns whether it was logged. */
   warn(fields: object, message: string): boolean {
     if (!this.#mayWrite()) return false
     this.#logger.warn(this.#counted(fields), message)

@@ -11,19 +11,18 @@ interface Lane {
   readonly waiting: Map<BufferWaiter, number>
 }
 
-/** A request larger than this part of the usual lane uses the lane for large requests. */
+/** A request is large if it needs more than this share of a size class's memory. */
 const LARGE_SHARE = 1 / 4
 
 /**
- * The memory for requests that are being received in a buffer of their own. A request gets memory for all of its bytes
- * or for none, so two requests can never hold a part each and wait for the rest. Large requests have a lane of their
- * own, and one that exceeds the whole lane is admitted alone. So any size is possible, and a large request that is sent
- * slowly does not hold up the usual ones.
+ * The memory for requests that are received into a buffer of their own. A request gets all of its memory at once, so
+ * two requests cannot deadlock while each holds a part. Usual and large requests are separate size classes with their
+ * own limits, so a large, slow request does not block usual requests. A request above the limit is admitted alone.
  */
 export class RequestBuffers {
   /**
-   * `queued.max.request.bytes`: once requests use this much, none gets a buffer until another is done. The last one may
-   * exceed it, as in Kafka.
+   * `queued.max.request.bytes`: once requests use this much memory, further requests wait. As in Kafka, the last
+   * admitted request may exceed the limit.
    */
   queuedBytesMax = Infinity
   readonly #usual: Lane
@@ -47,7 +46,7 @@ export class RequestBuffers {
     return this.#usual.waiting.has(waiter) || this.#large.waiting.has(waiter)
   }
 
-  /** Takes the memory for a request, or makes the waiter wait for it: `onBuffer` follows. */
+  /** Takes the memory for a request. Returns false if the waiter must wait; `onBuffer` is called when it is granted. */
   take(waiter: BufferWaiter, bytes: number): boolean {
     const lane = this.#laneOf(bytes)
     if (lane.waiting.size === 0 && this.#hasRoom(lane, bytes)) {

@@ -13,7 +13,7 @@ export interface ApiCounters {
   /** Total time from receiving requests to having their responses, ms. */
   timeMs: Millis
   timeMsMax: Millis
-  /** Set while metrics are on, for percentiles. */
+  /** Receives the response times for the percentiles; null while metrics are off. */
   onTime: ((elapsed: Millis, responses: number) => void) | null
 }
 

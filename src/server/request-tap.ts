@@ -2,9 +2,9 @@ import type { MetadataImage } from '../metadata/image.js'
 import type { Turn } from '../runtime/turn.js'
 import type { FrameHandler } from './connection.js'
 
-/** What a tap may use of its node. */
+/** The parts of a node that a RequestTap may use. */
 export interface TappedNode {
-  /** The dispatcher. */
+  /** The node's dispatcher, to which the tap passes requests on. */
   readonly frames: FrameHandler
   readonly turn: Turn
   readonly image: () => MetadataImage

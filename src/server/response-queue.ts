@@ -16,13 +16,13 @@ const SLOTS_COMPACTED = 256
 export type ResponseOutput = Pick<Connection, 'write' | 'bytesWaiting' | 'takesFiles' | 'writeFiles'>
 
 export interface ResponseQueueEvents {
-  /** There is something to send: call `flush` at the end of the turn. */
+  /** Called when there are responses to send. The owner must call `flush` at the end of the turn. */
   onReady(): void
-  /** Something was sent, or a request has its response: requests that wait may start. */
+  /** Called when a response is complete or has been sent, so that waiting requests may start. */
   onRoom(): void
 }
 
-/** Counts, over all connections, the requests in progress whose connection waits for an earlier response. */
+/** Counts the pipelined requests of all connections: every request in progress except the first of its connection. */
 export interface QueuedRequests {
   count: number
 }
@@ -47,12 +47,12 @@ export class ResponseQueue implements Responses {
   /** After `reserve`, the response is written here from `at` on. */
   buffer: Buffer = NO_BYTES
   at = 0
-  /** Deferred requests without a response, those of them that are serial or alone, and the memory that they keep. */
+  /** The number of deferred requests without a response: in all, and by their RequestOrder. */
   pending = 0
   pendingSerial = 0
   pendingAlone = 0
   keptBytes = 0
-  /** These two are set before each request is handled. If the request is deferred, its slot keeps their values. */
+  /** The metrics observer and the start time of the current request. `defer` copies both into the request's slot. */
   observer: ResponseObserver | null = null
   startedAt = 0
   /** Bytes of all responses so far. */
@@ -119,7 +119,7 @@ export class ResponseQueue implements Responses {
     this.at = this.#outEnd
   }
 
-  /** The response is `buffer[at, end)`. It may be changed until the end of the turn. */
+  /** Queues the response in `buffer[at, end)`. Its bytes may still be changed until the end of the turn. */
   commit(end: number): void {
     if (this.#closed) return
     const bytes = end - this.at
@@ -147,7 +147,10 @@ export class ResponseQueue implements Responses {
     this.#queue(chunks, bytes, release)
   }
 
-  /** A tap needs the bytes. An earlier response that is ready may acknowledge records that are not written yet. */
+  /**
+   * Whether `sendFiles` may be called. It may not if `onWrite` needs the bytes, or if an earlier response is unsent.
+   * That response cannot be flushed early, because it may acknowledge records that are not written yet.
+   */
   takesFiles(place: Response | null): boolean {
     if (this.#closed || this.onWrite !== null || this.#readyBytes > 0) return false
     return (this.#slots[this.#head] ?? null) === place && this.#transport.takesFiles?.() === true
@@ -225,7 +228,7 @@ export class ResponseQueue implements Responses {
     this.#budget.give(keptBytes)
   }
 
-  /** A slot has its response. */
+  /** Accounts for the response of a deferred request, and queues it if all earlier responses are ready. */
   onSettled(slot: Slot, bytes: number): void {
     if (--this.pending > 0 && !this.#closed) this.#queued.count--
     this.#free(slot)
@@ -329,7 +332,7 @@ function lengthOf(chunks: readonly { readonly length: number }[]): number {
 class Slot implements Response {
   order: RequestOrder
   keptBytes: number
-  /** Null until there is a response. */
+  /** The bytes of the response; null while the request is in progress. */
   chunks: readonly Uint8Array[] | null = null
   bytes = 0
   release: (() => void) | undefined = undefined
@@ -371,7 +374,7 @@ class Slot implements Response {
     this.#queue.allowNext(this)
   }
 
-  /** The response went to the connection directly, so the queue has nothing to send for this slot. */
+  /** Completes a slot whose response `sendFiles` has written directly to the connection. */
   onSentPast(bytes: number): void {
     this.settle(NO_CHUNKS, 0, undefined)
     this.#observer?.onResponse(bytes, this.#startedAt)

@@ -28,7 +28,7 @@ export interface ServerLimits extends ConnectionLimits, ConnectionCountLimits {
   readonly idleMs: Millis
   /** `queued.max.request.bytes`; Infinity for no limit. */
   readonly queuedBytesMax: number
-  /** New connections of this kind wait, unread, until this changes: the node is not ready for them. */
+  /** The kind of listener that the node is not ready to serve. Its new connections wait without being read. */
   readonly closedTo?: ListenerKind | null
 }
 
@@ -50,11 +50,11 @@ export interface ListenerOptions {
   readonly name: string
   readonly kind: ListenerKind
   readonly host: string
-  /** 0: any free port. */
+  /** The port to listen on; 0 chooses a free port. */
   readonly port: number
   /** `socket.listen.backlog.size`. */
   readonly backlog: number
-  /** Null for PLAINTEXT. */
+  /** The TLS and SASL settings; null for PLAINTEXT. */
   readonly security?: ListenerSecurity | null
 }
 
@@ -62,9 +62,9 @@ export interface ListenerOptions {
 export interface ConnectionCounters {
   open: number
   accepted: number
-  /** `max.connections.per.ip` was reached. */
+  /** Connections that were closed because of `max.connections.per.ip`. */
   refusedByIp: number
-  /** `max.connections` was reached. */
+  /** Connections that were closed because of `max.connections`. */
   refusedByCount: number
   closedIdle: number
   /** Connections that were closed because they held memory that others waited for, and made no progress. */
@@ -86,7 +86,7 @@ const SWEEP_MS_MAX = 5000
 const SWEEP_MS_MIN = 50
 /** While memory is short, a connection that holds some and has made no progress for this long is closed, ms. */
 const STALLED_MS = 10_000
-/** Each lane of the request buffers may use this share of the memory budget's size, in addition to the budget. */
+/** The limit of each size class of RequestBuffers, as a share of the memory budget. It is on top of that budget. */
 const REQUEST_BUFFERS_SHARE = 1 / 2
 /** Log lines about refused connections, per second. */
 const REFUSALS_PER_SECOND = 5
@@ -99,7 +99,7 @@ export class Server implements ConnectionHost {
   readonly clock: Clock
   readonly queued = { count: 0 }
   readonly turn: Turn
-  /** Handles the requests. While a timeline records, it puts its own handler in front of this one. */
+  /** Handles the requests. The console's timeline replaces it with a wrapper while it is recording. */
   frames: FrameHandler
   readonly peekBuffer = newPeekBuffer()
   coarseNow: Millis = 0
@@ -118,7 +118,7 @@ export class Server implements ConnectionHost {
   readonly #refusals: RateLimitedLog
   readonly #mistakes: OnceLog
   readonly #rates: ConnectionRates | null
-  /** By the name of the listener. */
+  /** The gate of each listener with TLS or SASL, by listener name. */
   readonly #gates = new Map<string, Gate>()
   /** Connections over `connection_creation_rate`, and the timers that close them. */
   readonly #throttled = new Map<Connection, Timer>()
@@ -284,7 +284,7 @@ export class Server implements ConnectionHost {
     transport.destroy()
   }
 
-  /** Starts a connection for which there is a place, unless its address has too many. */
+  /** Starts to serve a connection, or closes it if its address has reached `max.connections.per.ip`. */
   #admit(transport: Connection, options: ListenerOptions): void {
     const counted = countedOf(transport, options)
     if (!this.#counts.mayHave(counted, this.#limits)) {
@@ -326,7 +326,7 @@ export class Server implements ConnectionHost {
       else if (longestIdle === null || connection.lastActive < longestIdle.lastActive) longestIdle = connection
     }
     const needed = excess - closing
-    // The usual case after a new connection. Do not sort: there may be many connections, and many new ones.
+    // Usually only one connection must go. Avoid sorting all connections in that case.
     if (needed === 1 && longestIdle !== null) this.#closeForRoom(longestIdle)
     if (needed <= 1) return
     const open = [...this.#connections].filter(each => !each.closed && this.#mayMakeRoom(each, kind))
@@ -369,7 +369,7 @@ export class Server implements ConnectionHost {
     this.turn.request()
   }
 
-  /** The stage 'response': the records of this turn have been written. */
+  /** Frees request buffers and sends the responses. It runs after the records of this turn have been written. */
   #sendResponses(): void {
     if (this.#written.length > 0) this.#releaseWritten()
     if (this.#toFlush.length === 0) return
@@ -395,7 +395,7 @@ export class Server implements ConnectionHost {
     }
   }
 
-  /** The stage 'input': connections continue with requests that they held. */
+  /** Resumes the paused connections whose requests may now start. It runs at the end of the turn. */
   #resumeConnections(): void {
     if (this.#toResume.length === 0) return
     const toResume = this.#toResume
@@ -443,7 +443,7 @@ export class Server implements ConnectionHost {
     this.#sweepTimer = this.clock.at(this.coarseNow, () => this.#sweep())
   }
 
-  /** Closes idle connections and, while memory is short, those that hold some and make no progress. */
+  /** Closes idle connections. While memory is short, also closes connections that hold memory but make no progress. */
   #sweep(): void {
     const now = this.clock.now()
     const idleBefore = now - this.#limits.idleMs
@@ -460,8 +460,8 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Closes connections without progress until memory is no longer short. Those that do not wait for memory themselves
-   * and hold the most of it come first.
+   * Closes connections without progress until memory is no longer short. The largest holders of memory go first, but
+   * connections that are themselves waiting for memory go last.
    */
   #closeStalled(now: Millis): void {
     const stalled = [...this.#connections]

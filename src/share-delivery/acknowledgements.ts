@@ -14,7 +14,7 @@ const NOT_LOADED: StateResult = {
   errorMessage: 'This server does not host this topic-partition.',
 }
 
-/** The most repeated partitions in one request. Each repetition may take a pass over all records in flight. */
+/** Limits how often a request may repeat partitions, because each repetition can scan all records in flight. */
 const REPEATS_MAX = 100
 
 /** The member that sent a request. */

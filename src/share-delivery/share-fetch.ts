@@ -38,7 +38,7 @@ export interface FetchedPartition {
   readonly asked: SessionPartition
   share: SharePartition | null
   errorCode: ErrorCode
-  /** The fetch could have acquired records here. */
+  /** True if the partition was ready for this fetch to acquire records, whether or not it had any. */
   isTried: boolean
   records: Buffer | null
   acquired: readonly AcquiredRange[]
@@ -128,7 +128,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
         led.push(fetched)
       }
     }
-    // Each request begins with another partition, so that a full one does not starve the others.
+    // Rotate the first partition with each request, so that a busy partition does not starve the others.
     const first = session.fetches++ % led.length
     this.#led = first > 0 ? led.slice(first).concat(led.slice(0, first)) : led
   }
@@ -149,10 +149,10 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
         const location = share.partition.log.io.withoutWaiting(() => locateAvailable(share, config, missing))
         if (location === null) continue
         missing -= location.length
-        // A read stops at the end of its segment. If that is not the active one, waiting would not add records.
+        // A read stops at the end of its segment. If the segment is closed, waiting cannot add more records.
         if (missing <= 0 || location.segment !== share.partition.log.state.active) return true
       } catch (error) {
-        // Cold records are old, so waiting would not add to them.
+        // Do not wait for `minBytes` after a ColdRead: records that have left the page cache are a backlog.
         if (!(error instanceof ColdRead)) this.#fail(fetched, error)
         return true
       }
@@ -162,7 +162,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
 
   onChanged(share: SharePartition): void {
     if (this.parkedAt === -1) return
-    // After a failed load the fetch keeps waiting. Otherwise the client would repeat it without a pause.
+    // Keep waiting if the share partition failed to load. Otherwise the client would retry in a busy loop.
     const isLost = share.errorCode !== ErrorCode.NONE && share.inFlight !== null
     const mayHelp = this.#request.minBytes <= 0 || share.hasRecords(this.config)
     if (isLost || (mayHelp && this.#isReady())) this.onDeadline()
@@ -206,7 +206,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     this.#done()
   }
 
-  /** Returns false or throws ColdRead, and acquires nothing, if the records have probably left the page cache. */
+  /** Reads and acquires records from the page cache. Returns false or throws ColdRead if they need a disk read. */
   #readCached(fetched: FetchedPartition): boolean {
     const share = fetched.share!
     if (!share.canAcquire(this.config)) return true
@@ -228,7 +228,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     return true
   }
 
-  /** Never waits for the store: a fetch that gets nothing here is woken when the records have arrived. */
+  /** Acquires remote records if they are loaded. Otherwise starts their load, which wakes the waiting fetches later. */
   #readRemote(fetched: FetchedPartition): void {
     const share = fetched.share!
     const inFlight = share.inFlight!
@@ -255,8 +255,8 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   }
 
   /**
-   * Reads off the event loop, and calls `proceed` when that has ended or takes too long. Until it has ended, other
-   * fetches skip the partition, so a stalled directory delays only one of them.
+   * Reads records from the disk in the background. Calls `proceed` when the read has finished or takes too long. Other
+   * fetches skip the partition meanwhile, so a stalled directory delays only one fetch.
    */
   async #waitForRead(fetched: FetchedPartition, proceed: () => void): Promise<void> {
     const share = fetched.share!
@@ -298,7 +298,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     }
   }
 
-  /** The bytes to read for this fetch; null if there are none. It is safe to repeat after a cold read. */
+  /** Locates the bytes to read for this fetch; null if there are none. It may be called again after a ColdRead. */
   #locate(share: SharePartition): ReadLocation | null {
     const bytesMax = this.#partitionBytesMax
     const location = locateAvailable(share, this.config, bytesMax)
@@ -341,7 +341,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   #fail(fetched: FetchedPartition, error: unknown): void {
     if (!isExpectedError(error)) this.#options.logger.error({ err: error }, 'unexpected error in ShareFetch')
     const errorCode = errorCodeOf(error)
-    // The segment was deleted during the read. The next fetch continues after it.
+    // OFFSET_OUT_OF_RANGE means that the segment was deleted during the read. The next fetch continues after it.
     if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) fetched.errorCode = errorCode
   }
 
@@ -368,7 +368,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     }
   }
 
-  /** The response has been sent. */
+  /** Frees the buffers of the records. Call this when the response has been sent. */
   releaseBuffers(): void {
     for (const buffer of this.#buffers.splice(0)) this.#release(buffer)
   }

@@ -82,7 +82,7 @@ export class ShareLeader {
     return deliveryConfigOf(this.#cluster.optionsOf(groupId), this.#options.deadLetters.isEnabled(groupId))
   }
 
-  /** The checks of both APIs. Throws ApiError. */
+  /** Runs the checks that ShareFetch and ShareAcknowledge have in common. Throws ApiError. */
   #check({ groupId, memberId }: Pick<ShareFetchRequest, 'groupId' | 'memberId'>, permissions: Permissions): void {
     if (this.#cluster.levelOf('share') < 1) {
       this.#shares.closeAll()
@@ -158,7 +158,7 @@ export class ShareLeader {
 
   #send(response: Response, chunks: readonly Uint8Array[], operation: ShareFetchOperation): void {
     const { budget } = this.#options
-    // The operation has accounted for the records.
+    // Charge only the rest of the response to the budget. The operation has already charged the records.
     const bytes = Math.max(0, chunks.reduce((sum, { length }) => sum + length, 0) - operation.bytes)
     budget.take(bytes)
     response.send(chunks, () => {
@@ -226,7 +226,7 @@ export class ShareLeader {
     return response.message(errorCode, operation.config.lockDurationMs, throttleMs)
   }
 
-  /** Whether the share partition is loaded on this broker, so that the group gets all records from now on. */
+  /** Whether the share partition is loaded on this broker, so that its start offset is fixed. */
   hasStartOffset({ groupId, topicId, partition }: ShareKey): boolean {
     return this.#shares.find(groupId, this.#options.replicas.topics.byId(topicId)?.hosted[partition])?.inFlight != null
   }
@@ -238,11 +238,11 @@ export class ShareLeader {
   }
 }
 
-/** Adds a partition to the response. After the first response of a session, only partitions with news are listed. */
+/** Adds a partition to the response. After the first response of a session, unchanged partitions are left out. */
 function report(fetched: FetchedPartition, isFirst: boolean, response: ShareResponse): void {
   const { asked, errorCode, share } = fetched
   const hasError = errorCode !== ErrorCode.NONE
-  // The acknowledgements of this request may have shown that the state in memory was outdated.
+  // Send no records if the share partition has closed: a failed acknowledgement can reveal that its state was stale.
   const records = share?.isOpen === true ? fetched.records : null
   if (!hasError && !(fetched.isTried && (isFirst || asked.mustReport || records !== null))) return
   asked.mustReport = hasError && !isFirst

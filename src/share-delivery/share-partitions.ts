@@ -6,13 +6,13 @@ import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from '
 interface Group {
   readonly shares: Map<Partition, SharePartition>
   users: number
-  /** How many of the users are sessions. The other users are connections. */
+  /** The number of share sessions among `users`, which counts sessions and connections. */
   sessions: number
 }
 
 /**
- * The share partitions in memory. Those of a group are dropped when its last member has gone, because the offsets of an
- * empty group may be changed or deleted.
+ * The share partitions that are loaded on this broker. A group's share partitions are dropped when its last member has
+ * gone, because the offsets of an empty group may be changed or deleted.
  */
 export class SharePartitions {
   readonly #host: SharePartitionHost
@@ -46,7 +46,7 @@ export class SharePartitions {
     this.release(groupId)
   }
 
-  /** Like `retain`. While the group had no session, its offsets may have changed, so they are read again. */
+  /** Retains a group for a new session. The first session rereads the offsets, which may have been reset meanwhile. */
   addSession(groupId: string): void {
     this.retain(groupId)
     const group = this.#groups.get(groupId)!

@@ -10,7 +10,7 @@ import type { OffsetRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 
-/** Clients allow 50 MB, but acquire few records at a time. */
+/** The size of a remote read: far below the 50 MB that clients allow, because they acquire few records at once. */
 const REMOTE_BYTES = 1048576
 
 /** A batch in `buffer[start, end)`. */
@@ -47,8 +47,8 @@ export function isRemote(share: SharePartition): boolean {
 }
 
 /**
- * The finished load of the first available records, which are remote. If it is null because the load is still running,
- * the share partition wakes its fetches later. Throws ApiError.
+ * Returns the finished remote read of the first available records, or null. If the read is still running, the share
+ * partition wakes its fetches when it finishes. Throws ApiError.
  */
 export function loadAvailable(share: SharePartition, config: DeliveryConfig): RemoteLoad | null {
   const { partition } = share
@@ -74,7 +74,7 @@ function isOldFormat(log: PartitionLog, location: ReadLocation): boolean {
   return batch.magic(header, 0) !== batch.CURRENT_MAGIC
 }
 
-/** Shortens a location to the batches that the member can get. Clients allow 50 MB, but ask for 500 records. */
+/** Shortens a read to the batches that the member can acquire. Its record limit is usually far below its byte limit. */
 export function trimToDemand(location: ReadLocation, share: SharePartition, demand: Demand, config: DeliveryConfig) {
   const { log } = share.partition
   const offset = lastWantedOffset(share.inFlight!, demand, config)

@@ -6,10 +6,10 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import type { AcquiredRange } from './partition/acquire.js'
 
 const NO_RECORDS = new Uint8Array(0)
-/** Kafka leaves the fields at 0 unless the client must go to another broker. */
+/** The `currentLeader` of a partition without a leader hint. Kafka sends zeros here. */
 const NO_LEADER = { leaderId: 0, leaderEpoch: 0 }
 
-/** Has the fields of both responses. */
+/** The result of one partition, with the fields of both ShareFetch and ShareAcknowledge. */
 export interface PartitionResult {
   readonly partitionIndex: number
   errorCode: number

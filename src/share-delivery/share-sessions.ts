@@ -9,9 +9,9 @@ export const OPEN_EPOCH = 0
 export const CLOSE_EPOCH = -1
 const EPOCH_MAX = 2 ** 31 - 1
 
-/** The most partitions in one session. A client can also add partitions that do not exist. */
+/** The most partitions in one session. A limit is needed because a client can add partitions that do not exist. */
 const PARTITIONS_MAX = 100_000
-/** Estimates of memory. */
+/** The estimated memory of a session, and of each of its partitions. */
 const SESSION_BYTES = 600
 const PARTITION_BYTES = 200
 
@@ -20,7 +20,7 @@ export interface SessionPartition {
   readonly index: number
   /** The topic, or undefined as long as its id is unknown. */
   topic: HostedTopic | undefined
-  /** The next response lists it even without records: it is new, or had an error. */
+  /** True if the next response must list the partition even without records, because it is new or had an error. */
   mustReport: boolean
 }
 
@@ -38,7 +38,7 @@ export interface ShareSession {
 
 interface SessionConnection {
   readonly sessions: Set<ShareSession>
-  /** The group of its latest session. It stays in memory, because a client may close a session and open another. */
+  /** The group of the connection's latest session. It stays loaded, because the client may open another session. */
   groupId: string
 }
 
@@ -58,7 +58,7 @@ export class ShareSessions {
     this.#sessionsMax = sessionsMax
   }
 
-  /** Replaces the member's session; the member keeps its locks. Returns null if there are too many sessions. */
+  /** Opens a session, replacing the member's old session but keeping its locks. Returns null if a limit is reached. */
   open(groupId: string, memberId: string, channel: SessionChannel): ShareSession | null {
     const key = sessionKeyOf(groupId, memberId)
     const old = this.#sessions.get(key)
@@ -92,7 +92,7 @@ export class ShareSessions {
     return connection
   }
 
-  /** Finds the session of a later request and counts the request. Throws ApiError. */
+  /** Finds the session of a request, and checks and increments its epoch. Throws ApiError. */
   advance(groupId: string, memberId: string, epoch: number): ShareSession {
     if (epoch === OPEN_EPOCH) throw new ApiError(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
     const session = this.#sessions.get(sessionKeyOf(groupId, memberId))

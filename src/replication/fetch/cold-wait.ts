@@ -3,22 +3,22 @@ import type { FetchPass } from './fetch-pass.js'
 import type { Load, LoadWaiter } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
-/** A consumer's records that are ready wait this long for those of loads that are moving. */
+/** How long a consumer's fetch that has enough records still waits for disk reads that are making progress. */
 const LINGER_MS: Millis = 50
-/** A fetch without records waits this long for its loads even with a shorter `maxWaitMs`, as it would in Kafka. */
+/** A fetch without records waits this long for its disk reads, even if its `maxWaitMs` is shorter. */
 const EMPTY_WAIT_MS: Millis = 500
 
 export interface ColdWaitTerms {
   readonly startedAt: Millis
-  /** When `maxWaitMs` is over. */
+  /** The time at which the request's `maxWaitMs` expires. */
   readonly waitsUntil: Millis
   readonly minBytes: number
-  /** Producers may be waiting for the records of a follower's fetch, so these never linger. */
+  /** The records for a follower are sent without lingering, because producers may be waiting for replication. */
   readonly isFollower: boolean
 }
 
 /**
- * Decides how long a fetch waits for its loads:
+ * Decides how long a fetch waits for its loads, the background reads of records that are not in the page cache:
  *
  *   no records          until `maxWaitMs` is over, but a consumer at least EMPTY_WAIT_MS
  *   too few records     until `maxWaitMs` is over
@@ -36,17 +36,17 @@ export class ColdWait {
   readonly #waiter: LoadWaiter
   readonly #movedSince: Millis
   readonly #lingersUntil: Millis
-  /** The loads of the last pass, how many of them have not ended, and the moving ones among these. */
+  /** The loads that the fetch waits for. `#pending` counts the unfinished loads. */
   #loads: readonly Load[] = []
   #pending = 0
   readonly #moving = new Set<Load>()
   #bytes = 0
   #loadedBytes = 0
   #remoteBytes = 0
-  /** Until when the loads are worth waiting for without records, and how many of the moving ones are remote. */
+  /** The time until which a fetch without any records waits for its loads. */
   #emptyUntil: Millis = -Infinity
   #movingRemote = 0
-  /** A load has failed, or a load of a follower has ended. */
+  /** True if the fetch must stop waiting: a load has failed, or a load for a follower has finished. */
   #hasNews = false
 
   constructor(terms: ColdWaitTerms, waiter: LoadWaiter, lanes: RecordLoads, now: Millis) {
@@ -61,7 +61,7 @@ export class ColdWait {
     return this.#pending > 0
   }
 
-  /** Waits for the loads of this pass instead of those of the last one. */
+  /** Starts to wait for the pending loads of `pass`, and stops waiting for the loads of the previous pass. */
   watch(pass: FetchPass): void {
     this.leave()
     this.#loads = pass.pending
@@ -81,9 +81,9 @@ export class ColdWait {
 
   #emptyUntilFor(load: Load): Millis {
     const { startedAt, waitsUntil, isFollower } = this.#terms
-    // A follower asks for a short wait while it stores other records, and producers wait for its next fetch.
+    // Never extend a follower's wait. It asks for a short wait when producers depend on its next fetch.
     if (!load.isRemote) return isFollower && waitsUntil > startedAt ? waitsUntil : startedAt + EMPTY_WAIT_MS
-    // A client without a wait of its own would repeat its fetch without a pause.
+    // With `maxWaitMs` 0, count from the start of this fetch. Otherwise the client would poll in a busy loop.
     const since = waitsUntil > startedAt ? Math.min(startedAt, load.askedAt!) : startedAt
     return since + load.request.partition.remote.fetchWaitMs
   }
@@ -105,7 +105,7 @@ export class ColdWait {
     const moving = this.#moving.size - (this.#bytes > this.#remoteBytes ? this.#movingRemote : 0)
     const lingersUntil = moving > 0 ? this.#lingersUntil : -Infinity
     if (this.#remoteBytes > 0) return lingersUntil
-    // A lane holds little more than this for all fetches, so it is useless to wait for a larger `minBytes`.
+    // Half of a load queue's memory counts as enough, because the loads might never reach a larger `minBytes`.
     const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#lanes.laneBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
   }

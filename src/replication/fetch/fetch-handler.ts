@@ -57,7 +57,7 @@ export interface FetchHandlerOptions {
   /** `fetch.max.bytes`. */
   readonly maxBytes: () => number
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
-  /** A follower fetched, so the high watermark and the ISR may change. */
+  /** Called for each partition that a follower fetches, to update the high watermark and the ISR. */
   readonly onFollowerFetch: (asked: FetchPartition, parameters: FetchParameters) => void
   readonly image: () => MetadataImage | null
   readonly nodeId: number
@@ -67,13 +67,13 @@ export interface FetchHandlerOptions {
 
 /** A consumer whose response has this size is catching up and will fetch again at once. */
 const CATCHING_UP_BYTES = 32_768
-/** Copying fewer bytes of a partition costs less than the two system calls that send them from their file. */
+/** Records below this size are copied into the response, which is cheaper than sending them from their file. */
 const RANGE_BYTES_MIN = 32_768
 
 /**
  * Handles Fetch requests. Records go from the page cache directly into the buffers of the response, or to the socket.
- * What is not in the page cache is loaded off the event loop (see FetchPass). A fetch with too few records waits in the
- * lists of its partitions until they change, its loads end, or `maxWaitMs` is over.
+ * Uncached records are read off the event loop (see FetchPass). A fetch with too few records waits until one of its
+ * partitions changes, its disk reads finish, or `maxWaitMs` expires.
  */
 export class FetchHandler {
   readonly parking: ParkingPlace
@@ -111,7 +111,7 @@ export class FetchHandler {
     return this.#waitMsMax >= 0 ? Math.min(maxWaitMs, this.#waitMsMax) : maxWaitMs
   }
 
-  /** Throws ProtocolError if the request is malformed. */
+  /** Responds to a Fetch request, or parks it until there are records. Throws ProtocolError if it is malformed. */
   handle(raw: RawRequest): void {
     const { topics, sessions, clock, checks } = this.#options
     const { apiVersion: version } = raw
@@ -134,7 +134,7 @@ export class FetchHandler {
     this.#respondOrPark(operation, pass, false, operation.startedAt)
   }
 
-  /** Makes another pass for a fetch that was waiting. For `isWoken`, see FetchOperation.deadlineAfter. */
+  /** Reads the partitions of a waiting fetch again. For `isWoken`, see FetchOperation.deadlineAfter. */
   resume(operation: FetchOperation, isWoken: boolean): void {
     this.#refresh(operation)
     this.#respondOrPark(operation, this.#readAll(operation), isWoken, this.clock.now())
@@ -225,7 +225,7 @@ export class FetchHandler {
     return { known, unknown }
   }
 
-  /** Updates the partitions of a follower's fetch to those that changed meanwhile. */
+  /** Makes a follower's fetch include the partitions of its session that changed while it was waiting. */
   #refresh(operation: FetchOperation): void {
     const { followerSession, version, channel, parameters } = operation
     if (followerSession === null) return
@@ -277,7 +277,7 @@ export class FetchHandler {
     const preferred =
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
     pass.read(asked, partition, preferred === -1 && !this.isThrottled(partition, parameters))
-    // Like the records, the preferred replica has to wait until the fetch offset was checked.
+    // Name a preferred replica only after the fetch offset has been validated.
     if (asked.errorCode === ErrorCode.NONE && !asked.isUnchecked) asked.preferredReadReplica = preferred
   }
 
@@ -291,7 +291,7 @@ export class FetchHandler {
     if (version < LEADER_FROM || asked.topic === undefined) return
     if (code === ErrorCode.NOT_LEADER_OR_FOLLOWER || code === ErrorCode.FENCED_LEADER_EPOCH) {
       const hint = this.#options.leaderHint(asked.topic, asked.index, channel.listenerName)
-      // Followers have the addresses of leaders in their metadata.
+      // Leave out the leader's address for a follower, which finds it in its own metadata.
       asked.hint = hint !== null && operation.parameters.replicaId >= 0 ? { ...hint, endpoint: null } : hint
     }
   }
@@ -317,7 +317,7 @@ export class FetchHandler {
       log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, location))
       return Math.min(location.length, asked.maxBytes)
     } catch (error) {
-      // The pass that completes the fetch reports any other error.
+      // Estimate the size of uncached records. Ignore other errors here: the final read of the fetch reports them.
       return error instanceof ColdRead ? Math.min(probableBytes(asked, partition), asked.maxBytes) : 0
     }
   }
@@ -346,7 +346,7 @@ export class FetchHandler {
     this.#sendResponse(operation, response, this.#takeLoads(partitions))
   }
 
-  /** Returns the loads that the response uses; null for none. Those of a throttled consumer stay for its next fetch. */
+  /** Claims the finished loads whose records are in the response. Returns the local loads, or null for none. */
   #takeLoads(partitions: readonly FetchPartition[]): RecordLoad[] | null {
     let taken: RecordLoad[] | null = null
     for (const { load, remote, bytes, remoteNextOffset } of partitions) {
@@ -359,7 +359,7 @@ export class FetchHandler {
     return taken
   }
 
-  /** Copies the records into the response. Returns false if some partitions had to give up theirs. */
+  /** Copies the records into the response. Returns false if the records of a partition could not be read. */
   #fill(operation: FetchOperation, response: FetchResponse): boolean {
     let isComplete = true
     for (const piece of response.pieces) {
@@ -376,7 +376,7 @@ export class FetchHandler {
     return isComplete
   }
 
-  /** Located records have left the page cache, or the disk has failed. The client fetches them again. */
+  /** Removes a partition's records from the result, because they have left the page cache or the disk has failed. */
   #withdraw(operation: FetchOperation, asked: FetchPartition, error: unknown): void {
     if (error instanceof ColdRead) {
       asked.bytes = 0
@@ -389,7 +389,7 @@ export class FetchHandler {
     this.#addLeaderHint(operation, asked)
   }
 
-  /** A throttled consumer gets no partitions, and no new session. Followers have the replication quota instead. */
+  /** Chooses the partitions and the session of the response. A throttled consumer gets no partitions or new session. */
   #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation): FetchOutcome {
     const throttleMs = parameters.replicaId >= 0 ? 0 : (channel.throttle?.onFetch(totalBytes(partitions)) ?? 0)
     const results = throttleMs > 0 ? [] : [...partitions, ...unknown]
@@ -420,7 +420,7 @@ export class FetchHandler {
     return from === 0 && length === location.length && this.#ahead.take(location, target, at)
   }
 
-  /** Reads ahead for consumers that fetch one partition, whose records are in one piece. */
+  /** Schedules a read-ahead if the response has a single range of records, which came from the page cache. */
   #readAhead(pieces: readonly RecordPiece[]): void {
     const [piece, ...others] = pieces
     if (piece === undefined || others.length > 0 || piece.partition.load !== null) return
@@ -441,11 +441,12 @@ export class FetchHandler {
 }
 
 /**
- * Whether large slices go from the page cache to the socket without a copy. The socket refers to their pages until the
- * peer has read them. So only consumers get them, because the uncommitted records of a follower may be overwritten.
+ * Whether the response sends large ranges from the page cache to the socket without a copy. Only consumers qualify. The
+ * socket refers to the pages until the peer has read them, and followers also fetch uncommitted records, whose pages
+ * may be overwritten after a truncation.
  */
 function sendsFiles({ parameters, response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
-  // A small response is sent sooner from a buffer that was filled ahead.
+  // Small responses are faster from the read-ahead buffer than from the file.
   if (!isConsumer(parameters.replicaId) || totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
   return (
     partitions.some(({ bytes, load, remote }) => bytes >= RANGE_BYTES_MIN && load === null && remote === null) &&

@@ -24,9 +24,9 @@ let lastNumber = 0
 /** One Fetch request, from its arrival to its response. */
 export class FetchOperation implements Parkable, LoadWaiter {
   readonly startedAt: Millis
-  /** When `maxWaitMs` is over. */
+  /** The time at which the request's `maxWaitMs` expires. */
   readonly waitsUntil: Millis
-  /** When the parked fetch responds. Loads can make that earlier or later than `waitsUntil`. */
+  /** When the parked fetch responds. Pending disk reads can move this before or after `waitsUntil`. */
   deadline: Millis
   parkedAt = -1
   readonly version: number
@@ -43,12 +43,12 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** Contents and session of the response, determined once. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
-  /** Identifies the present wait of the fetch in the counts that partitions keep (`countedBy`). */
+  /** A unique number for each wait of this fetch. `FetchPartition.countedBy` uses it to detect stale byte counts. */
   #number = 0
   #forgetClose: (() => void) | null = null
   /** Readable bytes of all partitions at their last change; -1 before the first count. */
   #bytesReadable = -1
-  /** Null until the fetch needs a load. */
+  /** Decides how long to wait for disk reads and remote reads. Null until the fetch needs such a read. */
   #cold: ColdWait | null = null
 
   constructor(
@@ -74,8 +74,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   }
 
   /**
-   * When to respond, given the results of a pass. `isWoken`: something has happened that the client should learn, so
-   * only loads are worth waiting for.
+   * Computes when the fetch should respond, from the results of a pass over its partitions. With `isWoken`, the fetch
+   * no longer waits for new records, but only for pending disk reads and remote reads.
    */
   deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
     const { startedAt, waitsUntil, parameters, partitions } = this
@@ -89,7 +89,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     return this.#cold.deadline
   }
 
-  /** Waits for records and loads. Returns false if too many requests are waiting. */
+  /** Parks the fetch until it has records or `deadline` passes. Returns false if too many requests are parked. */
   park(deadline: Millis): boolean {
     this.deadline = deadline
     this.#number = ++lastNumber
@@ -128,7 +128,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     cold.onLoaded(load)
     const { deadline } = cold
     if (!cold.isPending || deadline <= clock.now()) {
-      // The progress of a follower is recorded when a fetch arrives and is checked, so it may have to fetch again.
+      // Answer a follower even without records: the leader records its progress only when a new fetch arrives.
       this.#finish(this.parameters.replicaId >= 0)
     } else if (deadline !== this.deadline) {
       parking.leave(this)
@@ -183,7 +183,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     this.#handler.resume(this, isWoken)
   }
 
-  /** The fetch responds, or makes another pass. */
+  /** Stops waiting for background reads. Call this before the fetch responds or reads its partitions again. */
   leaveLoads(): void {
     this.#cold?.leave()
   }
@@ -205,7 +205,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     }
   }
 
-  /** The client closed the connection. */
+  /** Drops the fetch because the client has closed the connection. */
   #abandon(): void {
     this.#leave()
     this.response?.sendNothing()

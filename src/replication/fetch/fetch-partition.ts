@@ -11,15 +11,15 @@ import type { RecordLoad } from './record-load.js'
 
 /** One partition of a fetch: the request, the state in the fetch session, and the result. */
 export class FetchPartition implements WaitingFetch {
-  /** '' if the request contains an unknown topic id. */
+  /** The name of the topic, or '' if the request has an unknown topic id. */
   topicName: string
-  /** The zero uuid if the request contains topic names. */
+  /** The id of the topic, or the zero uuid if the request identifies topics by name. */
   readonly topicId: string
   readonly index: number
-  /** The topic at the last lookup. */
+  /** The cached result of looking up the topic; undefined if it did not exist. */
   topic: HostedTopic | undefined
 
-  /** -1 for any epoch. */
+  /** The leader epoch that the client expects; -1 accepts any epoch. */
   currentLeaderEpoch = -1
   fetchOffset = 0
   lastFetchedEpoch = -1
@@ -48,20 +48,20 @@ export class FetchPartition implements WaitingFetch {
   location: ReadLocation | null = null
   /** The log that `location` belongs to. */
   log: PartitionLog | null = null
-  /** The finished load that has the records, instead of `location`. Valid only until the end of the turn. */
+  /** The finished background read that holds the records, if `location` is not used. Valid only in this turn. */
   load: RecordLoad | null = null
-  /** The same for records of the remote storage, and the offset behind them. */
+  /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
   remote: RemoteLoad | null = null
   remoteNextOffset = -1
-  /** The result has no records because they are remote, or a load is still reading them or the history of the log. */
+  /** True if the records come from the remote storage, or the fetch waits for a background read of this log. */
   isLoading = false
-  /** The history of the log was not loaded, so the fetch offset was not checked, and some offsets are unknown. */
+  /** True if the fetch offset is not validated yet, because the log's epochs and producer state are not loaded. */
   isUnchecked = false
   /** The read limit: only records before this offset are readable. */
   boundOffset = -1
 
   operation: FetchOperation | null = null
-  /** The fetch that counted this partition last (see FetchOperation), and its count. */
+  /** The number of the FetchOperation that last counted the readable bytes here, and the bytes that it counted. */
   countedBy = 0
   countedBytes = 0
   /** The follower's fetch session that contains this partition. */

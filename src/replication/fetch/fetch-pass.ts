@@ -9,26 +9,26 @@ import { locateRecords, readOffsets, requireReader } from './fetch-reading.js'
 import type { Load, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
-/** One pass locates this many partitions, which takes some tens of milliseconds. Loads locate the others. */
+/** A pass looks up at most this many partitions on the event loop. The remaining lookups run in the background. */
 const LOCATES_MAX = 2000
 const HISTORY_LOCATES = 10
-/** A load asks for at least this much, however little its partition seems to have. */
+/** The smallest size of a background read, even for a log that is smaller. */
 const LOAD_BYTES_MIN = 16384
 
 /**
- * One pass over the partitions of a fetch, in their order. It determines the result of each without waiting for a
- * device. A partition whose records are not at hand gets none, and a load fetches them for a later pass.
+ * One pass over the partitions of a fetch. It computes the result of each partition without waiting for a disk. If the
+ * records are not in the page cache, the pass starts a load (a background read), whose records a later pass picks up.
  *
- * Loads take no room in the response from the records that are ready, so a stalled directory cannot crowd out the
- * others. Instead, each directory loads only as much as would fit.
+ * Pending loads reserve no room in the response, so a stalled directory cannot displace the records of healthy
+ * directories. Instead, each directory loads at most as much as would still fit into the response.
  */
 export class FetchPass {
-  /** The loads that this fetch needs and that have not ended. */
+  /** The unfinished background reads that this fetch needs. */
   readonly pending: Load[] = []
-  /** The bytes of all records so far, and the part of them that loads have read. */
+  /** The size of all records found so far. `loadedBytes` of them came from background reads of the disk. */
   bytes = 0
   loadedBytes = 0
-  /** The part that is from the remote storage, and the most that the pending remote loads bring. */
+  /** The size of the remote records found so far, and an upper limit for the remote records still to come. */
   remoteBytes = 0
   #expectedRemoteBytes = 0
   readonly #loads: RecordLoads
@@ -37,7 +37,7 @@ export class FetchPass {
   readonly #onUnexpected: (error: unknown) => void
   #room: number
   #locates = 0
-  /** For each directory, the probable size of the records that its loads bring but that are not in the response. */
+  /** For each log directory, the estimated bytes that are being loaded for a later response. */
   #expected: Map<DirectoryIo, number> | null = null
 
   /** `bytesMax` limits the response, except for its first batch. `onUnexpected` receives errors that are bugs. */
@@ -74,7 +74,7 @@ export class FetchPass {
 
   #hasHistory(log: PartitionLog): boolean {
     if (log.isHistoryLoaded) return true
-    // A history is read from several files, so it counts as much as several searches.
+    // Loading the epochs and the producer state reads several files, so it counts as several lookups.
     this.#locates += HISTORY_LOCATES
     return this.#locates <= LOCATES_MAX && atHand(log, () => loadHistory(log))
   }
@@ -102,7 +102,7 @@ export class FetchPass {
 
   #limitOf(asked: FetchPartition): number {
     const limit = Math.min(asked.maxBytes, this.#room)
-    // Kafka responds with this error if there are records to read.
+    // Kafka answers a negative size limit with this error, but only if there are records to read.
     if (limit < 0) throw apiError('UNKNOWN_SERVER_ERROR', `a fetch of ${limit} bytes`)
     return limit
   }
@@ -116,7 +116,7 @@ export class FetchPass {
       return
     }
     if (!wantsRecords) return
-    // Records that are appended meanwhile are no reason to respond.
+    // Mark the partition as loading, so that new appends to the local log do not wake this fetch.
     asked.isLoading = true
     const limit = this.#limitOf(asked)
     const minOneBatch = this.bytes === 0
@@ -177,7 +177,7 @@ export class FetchPass {
     this.loadedBytes += asked.bytes
   }
 
-  /** Drops a finished load that is of no use, and throws its error if it has one. */
+  /** Drops a finished load that this fetch cannot use. If the load has failed, throws its error. */
   #discard(load: RecordLoad): void {
     this.#loads.drop(load)
     if (load.error !== null) throw load.error
@@ -226,13 +226,13 @@ export function startLoad(
   partition: Partition,
   parameters: FetchParameters,
 ): RecordLoad | null {
-  // The log has no more than its size. Small loads reserve little memory, so that many of them can run.
+  // Ask for no more than the size of the log. Small loads reserve little memory, so more of them can run at once.
   const available = Math.max(LOAD_BYTES_MIN, partition.log.size)
   const bytesMax = Math.max(1, Math.min(asked.maxBytes, parameters.maxBytes, loads.loadBytesMax, available))
   return loads.start({ partition, parameters, fetchOffset: asked.fetchOffset, bytesMax })
 }
 
-/** The bytes from the fetch offset to the end of the log, if all of its records had the same size. */
+/** Estimates the bytes from the fetch offset to the end of the log, from the average size of a record. */
 export function probableBytes({ fetchOffset }: FetchPartition, { log }: Partition): number {
   const { localStartOffset, logEndOffset } = log
   return Math.ceil((log.size * Math.max(0, logEndOffset - fetchOffset)) / Math.max(1, logEndOffset - localStartOffset))

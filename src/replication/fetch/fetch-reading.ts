@@ -37,13 +37,13 @@ function requireReplica(
 }
 
 /**
- * Sets the offsets of the result, and returns whether there are records to read. The history of the log must be
- * loaded. Throws OFFSET_OUT_OF_RANGE.
+ * Sets the high watermark and the other offsets of the result. Returns whether there are records to read.
+ * `log.loadHistory()` must have run. Throws OFFSET_OUT_OF_RANGE.
  */
 export function readOffsets(asked: FetchPartition, partition: Partition, parameters: FetchParameters): boolean {
   const { log } = partition
   const { fetchOffset } = asked
-  // Read these before the records, so that a follower at the log end counts as caught up.
+  // Read the offsets before the records, so that a follower at the log end counts as caught up.
   const { highWatermark } = partition
   const lastStableOffset = log.lastStableOffset(highWatermark)
   const { logStartOffset } = log
@@ -63,9 +63,8 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
 }
 
 /**
- * Finds the position of the records, without reading them. They have at most `limit` bytes, except that `minOneBatch`
- * allows a larger first batch. Returns false if they are not in the page cache. The result stays without records then,
- * and also after a ColdRead.
+ * Finds the position of up to `limit` bytes of records, without reading them. `minOneBatch` allows a larger first
+ * batch. If the data is not in the page cache, returns false or throws ColdRead, and leaves the result without records.
  */
 export function locateRecords(
   asked: FetchPartition,
@@ -104,7 +103,7 @@ function compareHistories(asked: FetchPartition, partition: Partition): void {
   }
 }
 
-/** A part of a located range. */
+/** Narrows a location to `length` bytes, starting `from` bytes after its start. */
 export function partOf(location: ReadLocation, from: number, length: number): ReadLocation {
   return { ...location, position: location.position + from, length }
 }

@@ -17,7 +17,7 @@ const LEADER_FROM = 16
 
 /** Size of the buffers for records. A larger response has several buffers. */
 const CHUNK_BYTES = 1048576
-/** Fewer records of a load are copied, because each buffer of a write has a cost too. */
+/** Loaded records below this size are copied into the response, which is cheaper than sending a separate buffer. */
 const LOADED_BYTES_MIN = 16384
 /** Maximum size of the fields of one partition, without records and aborted transactions. */
 const PARTITION_BYTES = 80
@@ -45,7 +45,7 @@ export interface FetchResponseHead {
 /** A range of records that the caller reads into a buffer. */
 export interface RecordPiece {
   readonly partition: FetchPartition
-  /** Offset in the partition's records. */
+  /** The position of this range within the partition's records, in bytes. */
   readonly from: number
   readonly length: number
   readonly target: Buffer
@@ -59,9 +59,9 @@ export interface RecordPiece {
  *   chunk 1  [..records..|partition|..records..|tagged fields]
  *
  * The constructor writes everything but the records, and `pieces` lists the records to read and their place. So the
- * operating system copies a record only once, from the page cache. The records of a partition get no space if they have
- * at least `rangeBytesMin` bytes and are still in their file: `parts` has the range of the file in their place.
- * Neither do large records of a load or of the remote cache, whose buffers are sent as they are.
+ * operating system copies a record only once, from the page cache. Large ranges of records are not copied at all.
+ * `parts` inserts them between the chunks: as a file range (from `rangeBytesMin` bytes on), or as the buffer of a
+ * background read or of the remote cache.
  */
 export class FetchResponse {
   readonly chunks: Buffer[] = []
@@ -76,7 +76,7 @@ export class FetchResponse {
   readonly #ends: number[] = []
   readonly #rangeBytesMin: number
   #loans: Loans | null
-  /** The records that have no space in the chunks, and where they belong. */
+  /** Records that are sent from their own buffer or file, each with its insertion point in `chunks`. */
   readonly #inserts: { readonly records: Buffer | FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
   constructor(
@@ -93,7 +93,7 @@ export class FetchResponse {
     this.#write(head, partitions)
   }
 
-  /** The buffers to send, in order, for a response without ranges. */
+  /** Returns the buffers to send, in order. The response must have no file ranges. */
   frames(): Buffer[] {
     if (this.#inserts.length > 0) return this.parts() as Buffer[]
     return this.chunks.map((chunk, i) => chunk.subarray(0, this.#ends[i]))
@@ -345,7 +345,7 @@ function countTopics(partitions: readonly FetchPartition[]): number {
   return count
 }
 
-/** The large remote records that the cache lends. Null if there are none. */
+/** Borrows large remote records from the cache, so that they need no copy. Returns null if nothing was borrowed. */
 function borrow(partitions: readonly FetchPartition[]): Loans | null {
   let loans: Loans | null = null
   for (const partition of partitions) {
@@ -388,7 +388,7 @@ function bytesMax(
   return bytes
 }
 
-/** The usual case: no partition names its leader. */
+/** A shared empty list for the usual response, which has no leader hints. */
 const NO_LEADERS: readonly LeaderHint[] = []
 
 function leadersOf(partitions: readonly FetchPartition[]): readonly LeaderHint[] {

@@ -22,7 +22,7 @@ export interface FetchSession {
   readonly id: number
   /** Only the owner may use or close the session, because its responses would reveal topic names to other users. */
   readonly owner: Principal
-  /** Sessions of followers are privileged: those of consumers cannot evict them. */
+  /** True for the session of a follower, which a consumer's session cannot evict. */
   readonly isPrivileged: boolean
   readonly usesTopicIds: boolean
   readonly createdAt: Millis
@@ -31,7 +31,7 @@ export interface FetchSession {
   epoch: number
   /** The partitions in the order in which they are read. Those that returned records move to the end. */
   readonly partitions: Map<string, FetchPartition>
-  /** Only sessions of followers have this. It tracks which partitions changed, so a fetch need not check them all. */
+  /** Tracks the changed partitions of a follower, so that a fetch need not check them all. Null for consumers. */
   readonly followerSession: FollowerFetchSession | null
 }
 
@@ -44,7 +44,7 @@ export type FetchContext =
       readonly kind: 'full'
       readonly partitions: readonly FetchPartition[]
       readonly usesTopicIds: boolean
-      /** -1 for consumers. */
+      /** The broker id of a follower; -1 for a consumer. */
       readonly replicaId: number
       readonly owner: Principal
     }
@@ -261,7 +261,7 @@ function nextEpoch(epoch: number): number {
   return epoch === EPOCH_MAX ? 1 : epoch + 1
 }
 
-/** Whether an incremental response must contain the partition. Stores the offsets that it contains. */
+/** Returns whether an incremental response must list the partition, and remembers the offsets that are sent. */
 function mustInclude(session: FetchSession, partition: FetchPartition): boolean {
   if (partition.isUnchecked) return false
   const { highWatermark, logStartOffset, bytes, errorCode } = partition

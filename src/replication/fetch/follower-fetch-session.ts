@@ -23,7 +23,7 @@ export class FollowerFetchSession {
     this.replicaId = replicaId
   }
 
-  /** The follower sent a fetch. */
+  /** Records the time of the follower's latest fetch. */
   onFetch(now: Millis): void {
     this.#fetchedAt = now
   }
@@ -39,12 +39,12 @@ export class FollowerFetchSession {
     this.attach(asked, undefined)
   }
 
-  /** The request contains the partition, perhaps with a new offset. */
+  /** Marks a partition for reading, because the request lists it and may have a new offset for it. */
   touch(asked: FetchPartition): void {
     this.unsettled.add(asked)
   }
 
-  /** Makes the current replica of the partition report its changes. */
+  /** Subscribes `asked` to the changes of `partition`, and ends its previous subscription. */
   attach(asked: FetchPartition, partition: Partition | undefined): void {
     if (asked.waitsAt === (partition ?? null)) return
     asked.waitsAt?.removeWaiting(asked)
@@ -52,17 +52,17 @@ export class FollowerFetchSession {
     partition?.addWaiting(asked)
   }
 
-  /** The log, the high watermark or the leadership of the partition changed. */
+  /** Marks a partition for reading, because its log, its high watermark or its leader has changed. */
   onMoved(asked: FetchPartition): void {
     if (!this.unsettled.has(asked)) {
       this.unsettled.add(asked)
-      // Every fetch up to now found the follower caught up.
+      // The partition was idle until now, so the follower was still caught up at its last fetch.
       asked.waitsAt?.leader?.onIdleFollower(this.replicaId, this.#fetchedAt)
     }
     this.operation?.onMoved(asked)
   }
 
-  /** Called after the response is sent. Later fetches skip the partition if it is settled. */
+  /** Updates a partition after a response. If the follower is up to date, later fetches skip the partition. */
   settle(asked: FetchPartition): void {
     if (this.#isSettled(asked)) this.unsettled.delete(asked)
     else if (asked.bytes > 0) {

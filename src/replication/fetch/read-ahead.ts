@@ -8,9 +8,9 @@ import type { Clock } from '../../runtime/ports.js'
 
 /** Larger responses are not read ahead. This is also the memory that ReadAhead uses. */
 export const AHEAD_BYTES_MAX = 131_072
-/** Reading ahead pauses after this many reads that no consumer used, as happens when several consumers take turns. */
+/** Reading ahead pauses after this many unused reads in a row. That happens when several consumers alternate. */
 const VAIN_MAX = 4
-/** Number of responses without reading ahead during the pause. */
+/** The length of a pause in reading ahead, counted in responses. */
 const PASSED_OVER = 64
 
 /**
@@ -43,8 +43,8 @@ export class ReadAhead {
   }
 
   /**
-   * Schedules a read of the records after `location`, of the same size, starting with the first batch that is not
-   * complete in it. The located records are in `buffer` at `at`.
+   * Schedules a read of the range that follows `location`, with the same size. The range starts after the last complete
+   * batch of `location`, whose bytes are in `buffer` at `at`.
    */
   follow(log: PartitionLog, location: ReadLocation, buffer: Buffer, at: number): void {
     if (location.length > AHEAD_BYTES_MAX) return

@@ -12,7 +12,7 @@ import { readBound } from './fetch-reading.js'
 export type Load = RecordLoad | RemoteLoad
 
 export interface LoadWaiter {
-  /** The load has ended, with or without records. */
+  /** Called when the load has finished, with or without records. */
   onLoaded(load: Load): void
 }
 
@@ -20,14 +20,14 @@ export interface LoadRequest {
   readonly partition: Partition
   readonly parameters: FetchParameters
   readonly fetchOffset: number
-  /** The first batch is read even if it is larger. With 0, the load reads only the history of the log. */
+  /** The size limit, which the first batch may exceed. With 0, only the log's epochs and producer state are read. */
   readonly bytesMax: number
 }
 
 /**
- * What one fetch needs of one partition and cannot get without waiting for the device: the history of the log (see
- * PartitionLog.loadHistory), the position of the records, their aborted transactions, and their bytes. A load does not
- * belong to a request. If the fetch is answered without it, the next fetch of the same offset finds it.
+ * A background read of one partition, for a fetch whose data is not in the page cache. It reads the log's epochs and
+ * producer state, the indexes and the records. A load outlives its request: if the fetch is answered first, the next
+ * fetch of the same offset picks up the result.
  */
 export class RecordLoad {
   readonly isRemote = false
@@ -43,7 +43,7 @@ export class RecordLoad {
   /** The records are the first `bytes` of this buffer. */
   buffer: Buffer | null = null
   bytes = 0
-  /** The lane, and the responses that send the buffer. It is freed when the last of them lets go of it. */
+  /** The reference count of `buffer`: one for the load's queue, and one for each response that is sending it. */
   owners = 1
   abortedTransactions: readonly AbortedTransaction[] = []
   /** Why the load failed; null if it did not. */
@@ -60,7 +60,7 @@ export class RecordLoad {
     this.wantedAt = now
   }
 
-  /** Never rejects. `allocate` returns a buffer of at least that size, which the caller takes back. */
+  /** Reads the records into a buffer from `allocate`, which the caller frees. A failure is stored in `error`. */
   async run(allocate: (bytes: number) => Buffer): Promise<void> {
     const { log } = this
     const location = this.#location
@@ -73,12 +73,12 @@ export class RecordLoad {
       if (read !== location.length) throw shortRead(read, location.length)
       this.bytes = read
     } catch (error) {
-      // If the log has changed meanwhile, the fetch looks at it again and finds out what to answer.
+      // Ignore the error if the log has changed during the read. The fetch then reads the log again.
       if (this.#isIntact) this.error = error
     }
   }
 
-  /** The log may have changed in any way since the load began, and before each repetition of this. */
+  /** Finds the position of the records. Repeats all checks, because the log may change between two attempts. */
   #locate(): boolean {
     const { log } = this
     const { partition, parameters, fetchOffset, bytesMax } = this.request
@@ -96,7 +96,7 @@ export class RecordLoad {
     return isFound
   }
 
-  /** Whether the located bytes are still those of the log. Retention and compaction remove whole segments. */
+  /** Whether the located bytes still belong to the log. Retention, compaction or truncation may have removed them. */
   get #isIntact(): boolean {
     const { segment } = this.#location
     if (this.log.isClosed) return false
@@ -106,7 +106,7 @@ export class RecordLoad {
   /** Whether the finished load is a correct answer to a fetch that may read up to the offset `bound`. */
   answers(bound: number): boolean {
     if (!this.#isIntact) return false
-    // A load finds no records if compaction has removed all of them up to its limit.
+    // An empty result, which compaction can cause, is valid only for the same read limit.
     return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
   }
 

@@ -6,15 +6,15 @@ import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { type FetchParameters, isConsumer } from './fetch-parameters.js'
 import { type LoadRequest, RecordLoad } from './record-load.js'
 
-/** The limits of one lane. Twice as many loads run as a directory has threads for reads, so that none is idle. */
+/** The limits of one LoadQueue. It runs two loads for each read thread of a directory, to keep the threads busy. */
 const RUNNING_MAX = 16
 const LOADS_MAX = 20_000
 const LANE_BYTES_MAX = 32 * 1048576
-/** With little memory, a lane gets this share of it. */
+/** One LoadQueue uses at most this share of the broker's memory budget. */
 const BUDGET_SHARE = 1 / 8
-/** One load reads at most this share of the memory of its lane, unless its first batch is larger. */
+/** One load reads at most this share of its queue's memory, unless its first batch is larger. */
 const LOAD_SHARE = 1 / 4
-/** Loads that find everything in memory never wait, so the event loop gets a turn after this many. */
+/** Yield to the event loop after starting this many loads. Loads of cached data would otherwise never yield. */
 const STARTS_MAX = 200
 /** Smaller buffers do not come from the pool, whose smallest buffer has about this size. */
 const POOLED_BYTES_MIN = 16384
@@ -25,13 +25,13 @@ const UNWANTED_MS: Millis = 10_000
 const UNTAKEN_MS: Millis = 1000
 const SWEEP_MS: Millis = 250
 
-/** The loads of one log directory, either of consumers or of followers. Each load is in one of the three sets. */
+/** The loads of one log directory, either for consumers or for followers. Each load is in exactly one of the sets. */
 class Lane {
   readonly queued = new Set<RecordLoad>()
   readonly running = new Set<RecordLoad>()
   /** Finished loads that wait for their fetch, the oldest first. */
   readonly held = new Set<RecordLoad>()
-  /** What the running loads may read, and the buffers of the held ones. */
+  /** The memory in use: the size limits of the running loads plus the buffers of the finished loads. */
   bytes = 0
   /** When a load last ended. */
   doneAt: Millis = -Infinity
@@ -44,21 +44,21 @@ export interface RecordLoadsOptions {
 }
 
 /**
- * Runs the loads of all fetches, and holds their records until a fetch takes them.
+ * Runs the background reads (loads) of all fetches, and holds their records until a fetch takes them.
  *
- * Each log directory has one lane for consumers and one for followers, with limits of its own. So a stalled directory
- * keeps only a bounded amount of memory, and delays no other. Fetches of the same offset share a load, so a client that
- * asks again and again during a stall adds nothing.
+ * Each log directory has one queue for consumers and one for followers, each with its own limits. So a stalled
+ * directory ties up only a bounded amount of memory and delays no other directory. Fetches of the same offset share a
+ * load, so a client that retries during a stall causes no extra work.
  */
 export class RecordLoads {
-  /** The memory of one lane. */
+  /** The memory limit of each LoadQueue. */
   readonly laneBytesMax: number
   readonly #options: RecordLoadsOptions
   readonly #byLog = new Map<PartitionLog, Map<string, RecordLoad>>()
   readonly #consumerLanes = new Map<DirectoryIo, Lane>()
   readonly #followerLanes = new Map<DirectoryIo, Lane>()
   #sweep: Timer | null = null
-  /** Loads that were started since the last pause. */
+  /** The number of loads started since the last yield to the event loop. */
   #starts = 0
   #isClosed = false
 
@@ -67,12 +67,12 @@ export class RecordLoads {
     this.laneBytesMax = Math.min(LANE_BYTES_MAX, Math.ceil(options.budget.bytesMax * BUDGET_SHARE))
   }
 
-  /** The most that a fetch should ask one load for. */
+  /** The largest size that a fetch should request for one load. */
   get loadBytesMax(): number {
     return Math.ceil(this.laneBytesMax * LOAD_SHARE)
   }
 
-  /** The load of the records at an offset. With the offset -1, the load that reads only the history. */
+  /** Finds the load for a fetch offset. The offset -1 finds the load of the log's epochs and producer state. */
   find(log: PartitionLog, parameters: FetchParameters, fetchOffset: number): RecordLoad | undefined {
     if (this.#byLog.size === 0) return undefined
     const load = this.#byLog.get(log)?.get(keyOf(parameters, fetchOffset))
@@ -80,7 +80,7 @@ export class RecordLoads {
     return load
   }
 
-  /** Returns the load for the request, and queues one if there is none. Null if its lane is full or its log closed. */
+  /** Finds or queues the load for a request. Returns null if the queue is full or the log is closed. */
   start(request: LoadRequest): RecordLoad | null {
     const { partition, parameters, fetchOffset } = request
     const known = this.find(partition.log, parameters, fetchOffset)
@@ -96,14 +96,14 @@ export class RecordLoads {
     return load
   }
 
-  /** Whether the load began after `since`, or its lane has finished another load since then. */
+  /** Whether the load began after `since`, or its queue has finished another load since then. */
   isMoving(load: RecordLoad, since: Millis): boolean {
     return load.createdAt > since || this.#laneOf(load).doneAt > since
   }
 
   /**
-   * A response has taken the records of a finished load. The load is dropped, unless other fetches wait for it. Its
-   * buffer stays valid until `giveBack`.
+   * Gives a response a reference to the buffer of a finished load, valid until `giveBack`. Drops the load, unless other
+   * fetches are waiting for it.
    */
   take(load: RecordLoad): void {
     load.owners++
@@ -159,7 +159,7 @@ export class RecordLoads {
     for (const lane of this.#lanes()) this.#runQueued(lane)
   }
 
-  /** Loads leave memory for the responses that take their records. An empty lane always has room for one load. */
+  /** Whether a load fits into the queue and leaves memory for responses. An empty queue always accepts one load. */
   #hasRoom(lane: Lane, bytes: number): boolean {
     if (lane.bytes === 0 || bytes === 0) return true
     return lane.bytes + bytes <= this.laneBytesMax && this.#options.budget.leftForConsumers > this.laneBytesMax
@@ -217,7 +217,7 @@ export class RecordLoads {
   }
 }
 
-/** Readers with different read limits do not share a load. */
+/** The key of a load within its log. It includes the isolation level, because that decides the read limit. */
 function keyOf({ replicaId, isReadCommitted }: FetchParameters, fetchOffset: number): string {
   return `${isConsumer(replicaId) ? (isReadCommitted ? 'stable' : 'committed') : 'all'} ${fetchOffset}`
 }

@@ -14,7 +14,7 @@ export interface FetchedPart {
   readonly errorCode: number
   readonly highWatermark: number
   readonly logStartOffset: number
-  /** Null unless the logs diverge. */
+  /** The last epoch that both logs may share, and its end offset on the leader. Null unless the logs diverge. */
   readonly diverging: EpochEnd | null
   /** Batches, of which the last may be incomplete. Null or empty without records. */
   readonly records: Buffer | null
@@ -32,16 +32,16 @@ export interface ApplyFailure {
   readonly kind: 'corrupt' | 'broken'
 }
 
-/** The result of the effects of one step. */
+/** The outcome of the appends and truncations that one step of the machine asked for. */
 export interface Applied {
   readonly failures: readonly ApplyFailure[]
-  /** Replicas whose new records count only after a sync. The event `synced` follows. */
+  /** Replicas that must sync their new records before they fetch again. The event `synced` follows. */
   readonly syncing: readonly FollowerFetchState[]
   /** Replicas whose new records are in the queue of their log directory. The event `synced` follows. */
   readonly writing?: readonly FollowerFetchState[]
   /**
-   * Replicas whose log was not changed, because its directory is full or has to be read first. The event `synced`
-   * follows, and the next fetch asks for the same records again.
+   * Replicas whose change was postponed, because the write queue is full or the log's state must be loaded first. The
+   * event `synced` follows, and the next fetch asks for the same records again.
    */
   readonly deferred?: readonly FollowerFetchState[]
 }
@@ -59,7 +59,7 @@ export type FetcherEvent =
   | { readonly type: 'offset'; readonly state: FollowerFetchState; readonly found: FoundEnd }
   /** The result of the effect `restore`; null if it has failed. */
   | { readonly type: 'restored'; readonly state: FollowerFetchState; readonly beginning: LocalBeginning | null }
-  /** The effects of the previous step on logs are done. */
+  /** The driver has applied the appends and truncations of the previous step. */
   | ({ readonly type: 'applied' } & Applied)
   | { readonly type: 'synced'; readonly state: FollowerFetchState; readonly succeeded: boolean }
   | { readonly type: 'tick' }
@@ -76,14 +76,14 @@ export type FetcherEffect =
   /** `waitMsMax`: how long the leader may hold the fetch, if that is less than `replica.fetch.wait.max.ms`. */
   | { readonly type: 'fetch'; readonly request: SessionRequest; readonly waitMsMax: Millis }
   | { readonly type: 'ask'; readonly state: FollowerFetchState; readonly question: Question }
-  /** Reads the epochs and the producers at the target from the object store. The event `restored` has the result. */
+  /** Reads the leader epochs and producer state at `target` from the object store. The event `restored` follows. */
   | { readonly type: 'restore'; readonly state: FollowerFetchState; readonly target: RemoteTarget }
   /** Appends the records, if there are any, then applies the leader's high watermark and log start offset. */
   | { readonly type: 'append'; readonly state: FollowerFetchState; readonly part: FetchedPart }
   | { readonly type: 'truncate'; readonly state: FollowerFetchState; readonly offset: number }
-  /** Deletes all records; the log continues at an offset, or behind its remote part. */
+  /** Deletes all records. The log restarts at an offset, or after the records that are in the object store. */
   | { readonly type: 'restart'; readonly state: FollowerFetchState; readonly start: number | LocalBeginning }
-  /** Waits until the log can be fetched for, and syncs it if necessary. The event `synced` has the result. */
+  /** Waits until the log is written, synced if required, and has its epochs loaded. The event `synced` follows. */
   | { readonly type: 'sync'; readonly state: FollowerFetchState }
   | { readonly type: 'log'; readonly state: FollowerFetchState | null; readonly message: string; readonly code: number }
 
@@ -137,7 +137,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** Replicas whose logs are being synced. Fetches do not contain them. */
   readonly #syncing = new Set<FollowerFetchState>()
   readonly #syncWaits = new BackOff(SYNC_WAITS)
-  /** Those of them for which the next fetch waits, and until when. */
+  /** The replicas in `#syncing` that only wait for a queued write. They delay the next fetch until `#writingUntil`. */
   readonly #writing = new Set<FollowerFetchState>()
   #writingUntil: Millis = 0
   #link: 'none' | 'connecting' | 'open' = 'none'
@@ -148,7 +148,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** When the pending fetch will be interrupted, and when the last interruption happened. */
   #interruptAt: Millis = Infinity
   #interruptedAt: Millis = -Infinity
-  /** Number of questions to the leader that are not answered yet. */
+  /** The number of unanswered ListOffsets and OffsetForLeaderEpoch requests. */
   #lookups = 0
   #lookupAt: Millis = 0
   /** Logs are being changed. The next request waits until that is done. */
@@ -279,8 +279,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   /**
-   * The leader may hold the pending fetch, which lacks the new partitions, for `replica.fetch.wait.max.ms`. Interrupt
-   * it.
+   * Schedules the interruption of the pending fetch. That fetch lacks the new partitions, and the leader could hold it
+   * for `replica.fetch.wait.max.ms`.
    */
   #interrupt(effects: FetcherEffect[], now: Millis): void {
     if (!this.#isFetching) return
@@ -309,7 +309,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#dirty = []
     for (const state of this.#states.values()) {
       state.isDirty = false
-      // The answer to a question is lost. The next fetch leads to the same error and asks again.
+      // The offset lookup was lost with the connection. The next fetch gets the same error and repeats the lookup.
       if (state.stage === 'resetting') state.stage = 'fetching'
       this.#markDirty(state)
     }
@@ -467,7 +467,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       const before = state.fetchOffset
       state.refresh()
       this.#markDirty(state)
-      // Batches of an epoch that the metadata here does not contain yet were skipped. Fetch them again later.
+      // If nothing was appended, the batches had a leader epoch that this broker does not know yet. Retry later.
       if (state.expectsRecords && state.fetchOffset === before) this.#delay(state, now)
       else if (state.expectsRecords) state.delays = 0
       state.expectsRecords = false
@@ -488,7 +488,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     }
   }
 
-  /** The next fetch tells the leader that the follower has the synced records. */
+  /** Resumes fetching for a replica whose write or sync has finished, or stops it after a failure. */
   #synced(state: FollowerFetchState, succeeded: boolean, effects: FetcherEffect[]): void {
     this.#syncing.delete(state)
     this.#writing.delete(state)
@@ -567,7 +567,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
    * would delay the partitions whose sync ends meanwhile, and with them the high watermark.
    */
   #waitMsMax(): Millis {
-    // The next question of a reset waits behind this fetch.
+    // Keep the fetch short during an offset reset too, because the next lookup queues behind it on the connection.
     if (this.#syncing.size === 0) return this.#lookups > 0 ? SYNC_WAITS.maxMs : Infinity
     return this.#syncWaits.next()
   }

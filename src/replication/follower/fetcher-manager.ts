@@ -15,7 +15,7 @@ interface Place {
   readonly replica: FollowerPartition
   leaderId: number
   leaderEpoch: number
-  /** Null while the address of the leader is unknown. */
+  /** The fetcher that serves the replica; null while the leader's address is unknown. */
   fetcher: Fetcher | null
 }
 
@@ -42,7 +42,7 @@ export class FetcherManager {
     this.#fetcherCount = parts.config.replicaFetchers
   }
 
-  /** The committed records that a follower lacks; -1 if unknown. */
+  /** The number of committed records that a follower lacks; -1 if unknown. */
   lagOf(partition: Partition): number {
     const place = this.#places.get(partition)
     return place?.fetcher?.lagOf(place.replica) ?? -1
@@ -58,8 +58,8 @@ export class FetcherManager {
    * that has no leader, only stops fetching.
    */
   update(partitions: readonly Partition[], image: MetadataImage): void {
-    // The fetcher needs the leader epochs. The inline mode reads them now, and if that fails, the log directory goes
-    // offline. In the other modes, the fetcher waits for them.
+    // In the inline I/O mode, load the leader epochs now; a failure takes the log directory offline. In the other
+    // modes, the fetcher loads them in the background.
     for (const partition of partitions) {
       if (isFollower(partition) && partition.log.io.mode === 'inline') guard(() => void partition.log.latestEpoch)
     }
@@ -89,7 +89,7 @@ export class FetcherManager {
     this.#closeIdle()
   }
 
-  /** Brokers were added, removed or got new addresses. */
+  /** Updates the addresses of the leaders, and starts the followers whose leader had no known address. */
   brokersChanged(image: MetadataImage): void {
     for (const fetcher of this.#fetchers.values()) {
       const endpoint = this.#endpointOf(fetcher.leaderId, image)
@@ -111,7 +111,7 @@ export class FetcherManager {
     this.update(partitions, image)
   }
 
-  /** The replica was removed, or its log directory failed. */
+  /** Stops fetching for a replica. */
   stop(partition: Partition): void {
     const place = this.#places.get(partition)
     if (place === undefined) return
@@ -120,7 +120,7 @@ export class FetcherManager {
     this.#closeIdle()
   }
 
-  /** The log start offset changed, or the replica moved to another log directory. */
+  /** Makes the fetcher reread a replica's offsets, after its log start offset or its log directory has changed. */
   touch(partition: Partition): void {
     const place = this.#places.get(partition)
     place?.fetcher?.run({ type: 'touch', replica: place.replica })

@@ -50,18 +50,18 @@ export interface FetcherParts {
   readonly brokerEpoch: () => number
   /** API versions that all brokers support, according to the metadata.version. */
   readonly versions: () => { readonly fetch: number; readonly listOffsets: number }
-  /** Null if this broker has no object store. */
+  /** Returns the broker's tiered storage, or null if it has no object store. */
   readonly tier: () => Pick<Tier, 'findBeginning'> | null
 }
 
-/** From this version on, ListOffsets tells the first offset that is not uploaded. */
+/** The first version of ListOffsets that can return the earliest offset that is not uploaded yet. */
 const PENDING_UPLOAD_FROM = 11
 /** Connection timeout, ms. */
 const CONNECT_MS_MAX: Millis = 3000
 /** Pause before a fetcher without a broker epoch checks again, ms. */
 const UNREGISTERED_MS: Millis = 20
 
-/** Errors of a leader that do not pass by themselves, and what the operator must know about them. */
+/** Fetch errors that only an operator can fix, each with the advice for the log. */
 const LASTING_ERRORS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
@@ -81,7 +81,7 @@ type Request =
 
 type Change = Extract<FetcherEffect, { readonly type: 'append' | 'truncate' | 'restart' }>
 
-/** The event `applied` while it is being filled. */
+/** A mutable `applied` event, which collects the outcomes of the log changes in one step. */
 interface Outcomes {
   readonly type: 'applied'
   readonly failures: ApplyFailure[]
@@ -129,7 +129,7 @@ export class Fetcher {
     return this.#machine.size
   }
 
-  /** The committed records that a replica lacks; -1 if unknown. */
+  /** The number of committed records that a replica lacks; -1 if unknown. */
   lagOf(replica: FollowerPartition): number {
     return this.#machine.stateOf(replica)?.lag ?? -1
   }
@@ -171,7 +171,7 @@ export class Fetcher {
         this.#change(effect, applied)
       } else this.#perform(effect)
     }
-    // Handle this before other events, so that the next fetch is sent at once.
+    // Handle `applied` before the queued events, so that the next fetch is sent at once.
     if (applied !== null && !this.#isClosed) this.#step(applied)
   }
 
@@ -204,7 +204,7 @@ export class Fetcher {
       case 'log': {
         const { state, message, code } = effect
         const fields = { leader: this.leaderId, partition: state?.replica.name, code: errorName(code) }
-        // With a store, the error passes when the metadata says that the topic is tiered.
+        // This error is permanent only without an object store. Otherwise newer metadata will mark the topic as tiered.
         const hasNoStore = code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && this.#parts.tier() === null
         const why = hasNoStore ? NO_STORE : LASTING_ERRORS.get(code)
         if (why === undefined) this.#parts.logger.debug(fields, message)
@@ -275,11 +275,11 @@ export class Fetcher {
     }
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)
-    // Setting records aside may take long or fail. The follower must not join the ISR while its files still have them.
+    // Wait until the truncated records are set aside. The follower must not join the ISR while its files contain them.
     if (cause !== null) this.#awaitWritten(state, outcomes)
   }
 
-  /** The next fetch reports the new log end offset, so it waits until the files have it. */
+  /** Delays the replica's next fetch until its queued writes are done, because a fetch confirms the log end offset. */
   #awaitWritten(state: FollowerFetchState, outcomes: Outcomes): void {
     const { log } = (state.replica as FollowerPartition).partition
     if (log.isWritten) return
@@ -390,7 +390,7 @@ export class Fetcher {
     this.#connection?.send(request)
   }
 
-  /** The other replicas are fetched meanwhile, however long the store takes. */
+  /** Reads the state for restarting a replica from the object store. The other replicas keep fetching meanwhile. */
   async #restore(state: FollowerFetchState, target: RemoteTarget): Promise<void> {
     const { partition } = state.replica as FollowerPartition
     const isOver = (): boolean => state.isOver || this.#isClosed
@@ -429,7 +429,7 @@ export class Fetcher {
     this.run({ type: 'disconnected' })
   }
 
-  /** Uses one timer. It may fire early, because moving it for each fetch would cost more. */
+  /** Sets the timer for the machine's deadline. An earlier timer is kept, which is cheaper than moving it per fetch. */
   #watch(): void {
     const { deadline } = this.#machine
     if (this.#isClosed || deadline >= this.#timerAt) return
@@ -444,7 +444,7 @@ export class Fetcher {
   }
 }
 
-/** What must happen before the log can be changed without blocking and within the limit of its queue, if anything. */
+/** Returns a promise if the change must wait for a disk read or for room in the write queue, otherwise null. */
 function obstacleOf(change: Change, partition: Partition): Promise<unknown> | null {
   const { log } = partition
   switch (change.type) {
@@ -452,7 +452,7 @@ function obstacleOf(change: Change, partition: Partition): Promise<unknown> | nu
       if (change.part.records === null || change.part.records.length === 0) return null
       return log.io.isFull ? log.io.whenRoom() : log.prepare()
     case 'truncate':
-      // The leader does not ask for the truncation of a log without epochs, so it would not be repeated.
+      // Never postpone the truncation of a log without epochs: no later response of the leader would ask for it again.
       return log.latestEpoch === -1 ? null : partition.prepareTruncation(change.offset)
     case 'restart':
       return null

@@ -13,9 +13,8 @@ export interface LeaderData {
 }
 
 /**
- * Appends the leader's batches unchanged, then applies its high watermark and log start offset. Returns true if the
- * records count only after a sync (`flush.messages`). Throws LogError. After CORRUPT_MESSAGE and INVALID_RECORD the log
- * is unchanged.
+ * Appends the leader's batches unchanged, then applies its high watermark and log start offset. Returns true if
+ * `flush.messages` requires a sync. Throws LogError; after CORRUPT_MESSAGE and INVALID_RECORD the log is unchanged.
  */
 export function appendFetched(partition: Partition, leaderEpoch: number, data: LeaderData, nowMs: number): boolean {
   const { records } = data
@@ -36,8 +35,8 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
 }
 
 /**
- * Validates the batches. Returns the size of the complete ones before the first batch with a later epoch than
- * `leaderEpoch`.
+ * Validates the batches and returns the number of bytes to append. Stops at the first batch that is incomplete or has a
+ * later epoch than `leaderEpoch`.
  */
 function checkBatches(partition: Partition, records: Buffer, leaderEpoch: number): number {
   let at = 0

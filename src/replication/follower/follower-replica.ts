@@ -4,14 +4,14 @@ import type { Reset } from './reset.js'
 
 /** What FetcherMachine needs to know about a follower's log. */
 export interface FollowerReplica extends FollowerEpochs {
-  /** As in log lines: `topic-0`. */
+  /** The name of the partition in log messages, such as `topic-0`. */
   readonly name: string
   readonly topicId: string
   readonly index: number
   readonly logStartOffset: number
   /** Leader epoch of the last batch; -1 for an empty log. */
   readonly latestEpoch: number
-  /** The latest records count only after a sync (`flush.messages`). */
+  /** True if `flush.messages` requires a sync before the follower may confirm its latest records. */
   readonly needsSync: boolean
   /** False while the epochs of the log are not loaded, or its records are in the queue of the log directory. */
   readonly isReady?: boolean
@@ -21,10 +21,11 @@ export interface FollowerReplica extends FollowerEpochs {
 }
 
 /**
+ * What a follower is doing:
  * - fetching: the replica is in the fetch session, unless it is delayed;
- * - syncing: its records count only after a write or a sync (`flush.messages`), or its log directory is busy;
- * - resetting: its log end offset is out of the leader's range, and a question to the leader is pending;
- * - restoring: the records that it needs next are only in the object store, and the state behind them is being read;
+ * - syncing: it waits for a queued write, for a sync (`flush.messages`), or for its busy log directory;
+ * - resetting: its log end offset is out of the leader's range, and an offset lookup is pending;
+ * - restoring: the records that it needs next are only in the object store, and it reads the state to skip them;
  * - failed: nothing is fetched until the metadata contains a new leader or epoch.
  */
 export type FollowerFetchStage = 'fetching' | 'syncing' | 'resetting' | 'restoring' | 'failed'
@@ -34,16 +35,16 @@ export class FollowerFetchState {
   readonly replica: FollowerReplica
   readonly leaderEpoch: number
   stage: FollowerFetchStage = 'fetching'
-  /** The questions of the stage `resetting`. */
+  /** The sequence of offset lookups that runs in the stage `resetting`. */
   reset: Reset | null = null
-  /** The offsets and the epoch below were read from the log. */
+  /** True once the next three fields have been read from the log. */
   hasBegun = false
   fetchOffset = 0
   logStartOffset = 0
   lastFetchedEpoch = -1
-  /** -1 if unknown. */
+  /** The high watermark in the leader's last response; -1 before the first response. */
   leaderHighWatermark = -1
-  /** Records are being appended, after which the log end offset must be higher. */
+  /** True while records are being appended, so that the log end offset is expected to rise. */
   expectsRecords = false
   /** The replica is not fetched before this time. */
   delayedUntil: Millis = 0

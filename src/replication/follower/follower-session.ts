@@ -25,7 +25,7 @@ const EPOCH_MAX = 0x7fffffff
 export class FollowerSession {
   #sessionId = NO_SESSION
   #epoch = INITIAL_EPOCH
-  /** By topic id and partition index. */
+  /** The states of all replicas, by topic id and partition index. */
   readonly #topics = new Map<string, Map<number, FollowerFetchState>>()
   /** The partitions in the leader's session. */
   readonly #members = new Set<FollowerFetchState>()
@@ -78,7 +78,7 @@ export class FollowerSession {
     else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
   }
 
-  /** The next request contains all partitions and replaces the session. */
+  /** Makes the next request a full fetch, which replaces the session. */
   reset(): void {
     this.#epoch = INITIAL_EPOCH
   }

@@ -8,9 +8,9 @@ import type { FetchedPart, FollowerFetchResponse } from './fetcher-machine.js'
 import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
 
-/*
- * Encodes and decodes Fetch for followers, from version 13 (topic ids). The bytes are the same as those of the generic
- * codec, but this takes a third of the time. A follower needs both for every few batches.
+/**
+ * Encodes Fetch requests and decodes their responses for followers, from version 13 (topic ids). The bytes are the same
+ * as with the generic codec, but this code takes a third of the time, which matters on the replication path.
  */
 
 const FETCH_KEY = 1
@@ -34,7 +34,7 @@ const DIVERGING_EPOCH_TAG = 0
 export interface FollowerFetchParameters {
   readonly version: number
   readonly correlationId: number
-  /** ASCII. */
+  /** The client id, which must be ASCII. */
   readonly clientId: string
   readonly replicaId: number
   readonly replicaEpoch: number

@@ -10,7 +10,7 @@ const SIZE_BYTES = 4
 const DIRECT_BYTES_MIN = 16_384
 /** After a response of this size, the next one is probably large too. */
 const LARGE_RESPONSE_BYTES = 262_144
-/** The first read of such a response is limited to this size, because those bytes must be copied into its buffer. */
+/** The size of the first read when a large response is expected. It is small because those bytes must be copied. */
 const PEEK_BYTES = 8192
 
 export interface LeaderConnectionParts {

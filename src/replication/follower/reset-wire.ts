@@ -6,7 +6,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { FoundEnd } from './fetcher-machine.js'
 import { offsetKinds, type Question } from './reset.js'
 
-/** Every broker that has KRaft supports it. */
+/** The version of OffsetForLeaderEpoch that followers send. Every KRaft broker supports it. */
 const EPOCH_VERSION = 4
 const noAnswer: FoundEnd = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, offset: -1, epoch: -1 }
 
@@ -23,7 +23,7 @@ export interface QuestionTerms {
 
 export interface EncodedQuestion {
   readonly request: readonly Uint8Array[]
-  /** Throws ProtocolError. */
+  /** Decodes the leader's response. Throws ProtocolError if it is malformed. */
   decode(frame: Buffer): FoundEnd
 }
 

@@ -1,14 +1,14 @@
-/** The questions with which a follower finds out where to continue if the leader cannot serve its log end offset. */
+/** The offset lookups that tell a follower where to continue if the leader cannot serve its fetch offset. */
 import type { FollowerReplica } from './follower-replica.js'
 
-/** The timestamps of ListOffsets. `local` is the local log start offset, `pending` the first that is not uploaded. */
+/** Special timestamps of ListOffsets. `local` is the local log start offset, `pending` the first offset to upload. */
 export const offsetKinds = { latest: -1, earliest: -2, local: -4, pending: -6 } as const
 export type OffsetKind = keyof typeof offsetKinds
 
-/** ListOffsets, or OffsetForLeaderEpoch for the end of an epoch. */
+/** A lookup on the leader: ListOffsets for a kind of offset, or OffsetForLeaderEpoch for the end of an epoch. */
 export type Question = OffsetKind | { readonly endOfEpoch: number }
 
-/** Both are -1 if the leader has no answer. */
+/** The result of an offset lookup. Both fields are -1 if the leader has found nothing. */
 export interface Answer {
   readonly offset: number
   readonly epoch: number
@@ -34,8 +34,8 @@ export type Reset = Generator<Question, Decision, Answer>
 const unknown: Decision = { type: 'unknown' }
 
 /**
- * After OFFSET_OUT_OF_RANGE, this log either ends after the leader's log (after an unclean election), or before the
- * leader's log start offset. `skipsUploaded`: see `afterMovedToStore`.
+ * Decides where a follower continues after OFFSET_OUT_OF_RANGE. Its log ends either after the leader's log (following
+ * an unclean election) or before the leader's log start offset. For `skipsUploaded`, see `afterMovedToStore`.
  */
 export function* afterOutOfRange(replica: FollowerReplica, skipsUploaded: boolean): Reset {
   const { offset: end } = yield 'latest'
@@ -48,8 +48,8 @@ export function* afterOutOfRange(replica: FollowerReplica, skipsUploaded: boolea
 }
 
 /**
- * After OFFSET_MOVED_TO_TIERED_STORAGE, the follower copies the leader's local segments. With `skipsUploaded` it copies
- * only those that are not uploaded yet, if the leader knows which they are.
+ * Decides where a follower continues after OFFSET_MOVED_TO_TIERED_STORAGE: at the leader's first local segment. With
+ * `skipsUploaded`, it continues at the first segment that is not uploaded yet, if the leader knows that offset.
  */
 export function* afterMovedToStore(replica: FollowerReplica, skipsUploaded: boolean): Reset {
   const { offset: logStartOffset } = yield 'earliest'
@@ -60,7 +60,7 @@ export function* afterMovedToStore(replica: FollowerReplica, skipsUploaded: bool
   if (offset <= replica.logEndOffset) return { type: 'in range' }
   if (offset <= logStartOffset) return { type: 'restart', offset }
   if (first.epoch < 0) return unknown
-  // If the epoch of the offset begins there, the record before it has an earlier one.
+  // Find the epoch of the record before `offset`. Try the previous epoch first, in case a new epoch starts at `offset`.
   let end = first.epoch > 0 ? yield { endOfEpoch: first.epoch - 1 } : null
   if (end === null || end.offset < offset) end = yield { endOfEpoch: first.epoch }
   if (end.epoch < 0 || end.offset < offset) return unknown

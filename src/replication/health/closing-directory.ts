@@ -3,8 +3,8 @@ import type { Logger } from '../../runtime/ports.js'
 import type { DirectoryWatches } from './directory-watches.js'
 
 /**
- * Waits until a log directory is closed, unless it stays stalled. Then it remains locked, because its running writes
- * may still take effect. Never rejects.
+ * Waits until a log directory is closed, but gives up if it stays stalled. A stalled directory remains locked, because
+ * its pending writes may still take effect. Never rejects.
  */
 export async function awaitClose(
   directory: LogDirectory,

@@ -2,6 +2,8 @@ import type { IoKind, IoLoad } from '#storage/directory-io.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /**
+ * The states of a log directory:
+ *
  *   healthy --an operation waits for SLOW_MS--> slow --no progress within the limit--> stalled
  *      ^-------none did for RECOVERY_MS--------'  ^------------operations complete-------'
  */
@@ -13,24 +15,24 @@ const TICK_MS: Millis = 50
 const IDLE_TICK_MS: Millis = 1000
 /** A directory is idle after this long without appends and operations. */
 const ACTIVE_MS: Millis = 200
-/** Appends are queued when an operation has waited this long, and until none has for QUEUEING_MS. */
+/** Once an operation has waited this long, appends go through the write queue for the next QUEUEING_MS. */
 const HESITANT_MS: Millis = 100
 const QUEUEING_MS: Millis = 1000
 const SLOW_MS: Millis = 250
 const RECOVERY_MS: Millis = 5000
-/** A tick that comes later than this shows a busy event loop. It counts as a third of a sighting. */
+/** A tick that is this late shows a busy event loop. It is weak evidence: three late ticks count as one punctual. */
 const LATE_MS: Millis = 20
 const PUNCTUAL_SIGHTING = 3
 const SIGHTINGS_MIN = 2 * PUNCTUAL_SIGHTING
-/** The most time that one tick accounts for, however late it is. */
+/** One tick adds at most this much to the measured waits, so that a frozen process does not look like a stall. */
 const COUNTED_MS_MAX: Millis = 250
 
 /**
- * How long the oldest running operation of one kind has waited for the device.
+ * Measures how long the oldest running operation of one kind has waited for the device.
  *
- * The clock alone cannot tell. After the event loop was busy or the process was frozen, timers fire before completions
- * are seen, and an operation of several steps needs a turn of the loop for each. So a wait counts only if the same
- * operation is seen at two punctual ticks or six late ones, and each tick adds a limited time.
+ * Elapsed time alone would mislead: after a busy or frozen event loop, timers fire before I/O completions are seen. So
+ * a wait counts only once the same operation was seen at two punctual ticks or six late ticks, and each tick adds a
+ * limited time.
  */
 class Wait {
   #since: Millis = Infinity
@@ -62,10 +64,10 @@ export class DirectoryHealth {
   readonly #write = new Wait()
   readonly #read = new Wait()
   readonly #probe = new Wait()
-  /** The time that the ticks have accounted for. The following times are on this scale. */
+  /** A clock that advances by at most COUNTED_MS_MAX per tick. The next five fields are times on this clock. */
   #counted: Millis = 0
   #completedAt: Millis = 0
-  /** When the device last showed that it works, which a write to the page cache or a cached read does not. */
+  /** When a slow sync or probe last completed. Reads and writes prove no progress: the page cache may serve them. */
   #progressAt: Millis = 0
   /** When an operation last had waited for HESITANT_MS, for SLOW_MS, and for half of the limit. */
   #hesitantAt: Millis = -Infinity
@@ -75,7 +77,7 @@ export class DirectoryHealth {
   #usedAt: Millis = -Infinity
   #nextProbeAt: Millis
   #isIdle = true
-  /** Whether a probe was answered since the directory was idle. */
+  /** Whether a probe has completed since the directory became active. */
   #isChecked = false
 
   /** The directory is stalled after `limitMs` without progress. */
@@ -87,8 +89,8 @@ export class DirectoryHealth {
   }
 
   /**
-   * Whether an append might block. That includes the first appends after an idle time, because the last probe is too
-   * old. Their completion ends the idle time.
+   * Whether appends must go through the write queue because they might block. This is also true after an idle period,
+   * until a new probe has completed.
    */
   get queuesAppends(): boolean {
     return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#hesitantAt < QUEUEING_MS
@@ -99,7 +101,7 @@ export class DirectoryHealth {
     return Math.max(this.#write.ms, this.#read.ms, this.#probe.ms)
   }
 
-  /** Returns whether a probe is due. `hasAppends`: records were appended since the last tick. */
+  /** Updates the state and returns whether a probe is due. `hasAppends`: records were appended since the last tick. */
   tick(load: IoLoad, hasAppends: boolean, now: Millis): boolean {
     const tickMs = Math.min(now - this.#tickAt, COUNTED_MS_MAX)
     const isLate = now - this.deadline > LATE_MS
@@ -120,11 +122,10 @@ export class DirectoryHealth {
     return probes
   }
 
-  /** An operation has completed. Returns whether a probe is due, because the directory is no longer idle. */
+  /** Records a completed operation. Returns true if it ends an idle period, so that a probe is due. */
   onCompleted(kind: IoKind, elapsedMs: Millis, now: Millis): boolean {
     this.#completedAt = this.#counted
-    // A sync or a probe that ends after a wait shows a device that works through a backlog. A quick one may not have
-    // needed the device.
+    // Only a sync or probe that had to wait proves that the device makes progress. A quick one may not have reached it.
     const hasWaited = kind === 'sync' ? elapsedMs >= SLOW_MS : this.#probe.sightings >= PUNCTUAL_SIGHTING
     if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
     if (kind === 'probe') this.#isChecked = !this.#isIdle
@@ -136,7 +137,7 @@ export class DirectoryHealth {
     return true
   }
 
-  /** An append has blocked the event loop for so long. */
+  /** Records that an inline append has blocked the event loop for `elapsedMs`. */
   onBlocked(elapsedMs: Millis): void {
     this.#hesitantAt = this.#counted
     if (elapsedMs >= SLOW_MS) this.#slowAt = this.#counted
@@ -148,16 +149,18 @@ export class DirectoryHealth {
     if (waitMs >= HESITANT_MS) this.#hesitantAt = counted
     if (waitMs >= SLOW_MS) this.#slowAt = counted
     if (waitMs >= this.#limitMs / 2) this.#stuckAt = counted
-    // This takes longer than the next operation needs to become stuck, so one completion does not end a stall.
+    // Stay stalled long enough to see whether the next operation gets stuck too. One completion does not end a stall.
     const staysStalled = this.state === 'stalled' && counted - this.#stuckAt < this.#limitMs * 0.75
     if (staysStalled || this.#isStalled()) this.state = 'stalled'
     else this.state = counted - this.#slowAt < RECOVERY_MS ? 'slow' : 'healthy'
   }
 
   /**
-   * A device that stands still may go unnoticed by writes, which end in the page cache, and a frozen file system still
-   * answers probes. So if some operations complete, either a probe and a write must both be stuck, or one operation for
-   * twice the limit.
+   * Whether the directory has stalled. The device must have made no progress within the limit.
+   *
+   * Some operations can complete even during a stall: writes end in the page cache, and a frozen file system still
+   * answers probes. In that case a stall needs more evidence: either a probe and a write are both stuck, or one
+   * operation is stuck for twice the limit.
    */
   #isStalled(): boolean {
     const withoutProgressMs = Math.min(this.waitMs, this.#counted - this.#progressAt)

@@ -12,16 +12,16 @@ export interface DirectoryWatchParts {
   readonly logger: Logger
   /** The directory is stalled after this long without progress. */
   readonly limitMs: Millis
-  /** The directory has stalled, or its stall has ended. */
+  /** Called when the directory stalls, and when the stall ends. */
   readonly onStallChange: () => void
 }
 
-/** A slow directory is logged once in this time. */
+/** The shortest time between two log messages about a slow directory. */
 const SLOW_LOG_MS: Millis = 600_000
-/** Stalls are logged once in this time. */
+/** The shortest time between two log messages about a stall. */
 const STALL_LOG_MS: Millis = 10_000
 
-/** Runs DirectoryHealth for one log directory: probes it, sets `io.isSlow`, and keeps its figures. */
+/** Runs DirectoryHealth for one log directory: sends the probes, sets `io.isSlow`, and collects metrics. */
 export class DirectoryWatch {
   readonly times: Readonly<Record<IoKind, IoTimes>> = {
     write: new IoTimes(),
@@ -37,7 +37,7 @@ export class DirectoryWatch {
   readonly #health: DirectoryHealth
   #timer: Timer | null = null
   #bytesAppended = 0
-  /** The value that this watch gave `io.isSlow`. If it differs, an append has blocked. */
+  /** The value that this watch last gave `io.isSlow`. The storage layer sets that flag too when an append blocks. */
   #isSlow = false
   #slowLoggedAt: Millis = -Infinity
   #stallLoggedAt: Millis = -Infinity
@@ -79,7 +79,7 @@ export class DirectoryWatch {
     const { directory, clock } = this.#parts
     if (directory.offline !== null || directory.isClosed) {
       this.close()
-      // A failed directory is not stalled: it has its own state, and the controller knows it.
+      // Do not report a failed directory as stalled. It is offline, which the controller learns separately.
       this.#enter('healthy', false)
       return
     }

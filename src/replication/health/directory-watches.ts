@@ -5,23 +5,23 @@ import type { DirectoryState } from './directory-health.js'
 import { DirectoryWatch } from './directory-watch.js'
 
 export interface DirectoryWatchesParts {
-  /** All directories of the node, also that of the metadata log. */
+  /** All log directories of the node, including the directory of the metadata log. */
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
   readonly logger: Logger
   /** `log.dir.stall.timeout.ms` */
   readonly stallTimeoutMs: Millis
-  /** A directory has stalled, or its stall has ended. */
+  /** Called when a directory stalls, and when the stall ends. */
   readonly onStallChange: () => void
 }
 
-/** Stalls are still reported if `log.dir.stall.timeout.ms` is 0, after this time. */
+/** The timeout for reporting a stall if `log.dir.stall.timeout.ms` is 0. */
 const REPORTED_STALL_MS: Millis = 2000
 /** A stopping node gives up a directory that has been stalled for this long. */
 const STOP_STALL_MS: Millis = 3000
 const STOP_CHECK_MS: Millis = 100
 
-/** The watches of a node. That of a directory in the inline mode does not run, so the directory counts as healthy. */
+/** Watches all log directories of a node. A directory in the inline I/O mode is not watched and counts as healthy. */
 export class DirectoryWatches {
   readonly #watches = new Map<LogDirectory, DirectoryWatch>()
   readonly #clock: Clock
@@ -60,8 +60,8 @@ export class DirectoryWatches {
   }
 
   /**
-   * Waits for a step of the shutdown that needs a directory, unless that stays stalled. Resolves with whether the step
-   * has ended, and rejects if it fails before.
+   * Waits for a shutdown step that uses `directory`. Resolves with true when the step has finished, or with false if
+   * the directory stays stalled. Rejects if the step fails.
    */
   async unlessStalled(directory: LogDirectory, step: Promise<unknown>): Promise<boolean> {
     let hasEnded = directory.io.mode === 'inline'

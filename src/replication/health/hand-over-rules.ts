@@ -23,24 +23,24 @@ export function isAwaited({ nodeId, image }: ReplicaView): boolean {
 }
 
 /**
- * Whether the partition is better off without this replica. `isLeavingCluster`: the broker wants to be fenced, which
- * would remove it from the ISR anyway.
+ * Whether a replica on a stalled directory should be handed over. `isLeavingCluster` means that the broker wants to be
+ * fenced, which would remove the replica from the ISR anyway.
  */
 export function mayLeave(view: ReplicaView, isLeavingCluster: boolean): boolean {
   const { nodeId, cluster, image, config } = view
   const canLead = (id: number): boolean => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, image, id)
   if (isAwaited(view)) return false
-  // A replica outside of the ISR is marked too, so that it does not join while no records arrive.
+  // Hand over a replica outside the ISR too. Otherwise it could join the ISR while the partition is idle.
   if (!image.isr.includes(nodeId)) return true
   if (!image.isr.some(id => id !== nodeId && canLead(id))) return false
-  // If all in-sync replicas left at the same time, Kafka's controller would elect one that lacks records.
+  // With unclean elections, stay: if all in-sync replicas left at once, Kafka's controller would elect a lagging one.
   const hasLaggard = image.replicas.some(id => !image.isr.includes(id) && canLead(id))
   if (hasLaggard && config.uncleanLeaderElectionEnable === true) return false
-  // An ISR below min.insync.replicas commits nothing either, so a follower gains nothing by leaving it.
+  // A follower leaves only if the ISR keeps min.insync.replicas. A smaller ISR could not commit records either.
   return image.leader === nodeId || isLeavingCluster || image.isr.length > minIsrOf(view)
 }
 
-/** Whether a replica that has left should come back now. */
+/** Whether a replica that was handed over should be taken back now. */
 export function mustReturn(view: ReplicaView, standing: Standing): boolean {
   if (standing === 'in' || isAwaited(view)) return true
   const { isr } = view.image

@@ -8,7 +8,7 @@ import { isAwaited, isMarked, mayLeave, mustReturn, type ReplicaView } from './h
 import { expectDispensable } from './invariants.js'
 import type { Standings } from './standings.js'
 
-/** What HandOver does to the replicas and tells the controller. */
+/** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
   /** Assigns the replica to the directory LOST. Calls back with whether the controller has done that. */
   mark(partition: Partition, done: (isAccepted: boolean) => void): void
@@ -35,6 +35,8 @@ export interface HandOverParts {
 }
 
 /**
+ * The stages of a replica that is handed over:
+ *
  *   leaving --accepted--> away --recovered, or needed--> returning --confirmed--> back --in the ISR--> (forgotten)
  *      '-------------------refused-------------------------^
  */
@@ -44,16 +46,16 @@ interface Absence {
   stage: Stage
   /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
   askedInEpoch: number
-  /** When the controller accepted that the replica leaves. */
+  /** When the controller accepted the hand-over. */
   leftAt: Millis
-  /** The replica gave up a leadership, which it takes back. */
+  /** True if the replica was the leader when it left. It then asks for the leadership when it is back. */
   hasLed: boolean
   isPaused: boolean
 }
 
-/** How often the replicas are compared with the metadata while a directory is out, or a replica is not back. */
+/** The interval between checks while a directory is not serving, or a replica is still handed over. */
 const CHECK_MS: Millis = 200
-/** How long a replica waits for the metadata that ends the leadership which it gave up. */
+/** After a hand-over, a leader waits this long for the new metadata. Then it resigns without it. */
 const RESIGN_MS: Millis = 1000
 
 /**
@@ -66,7 +68,7 @@ const RESIGN_MS: Millis = 1000
 export class HandOver {
   readonly #parts: HandOverParts
   readonly #absences = new Map<Partition, Absence>()
-  /** The leader epochs that ended before the metadata of this broker showed it. */
+  /** The partitions whose leadership this broker has resigned ahead of its metadata, with the leader epoch. */
   readonly #resigned = new Map<Partition, number>()
   #isWithdrawn = false
   #timer: Timer | null = null
@@ -157,7 +159,7 @@ export class HandOver {
     const hasOthers = [...metadata.cluster.brokers.keys()].some(
       id => id !== nodeId && isActiveBroker(metadata.cluster, id),
     )
-    // The controller has confirmed for every replica that it is not the last one, so fencing takes nothing away.
+    // Ask to be fenced only when all replicas are handed over, so that fencing cannot take a partition offline.
     this.#setWithdrawn(standings.cannotServe && round.staying === 0 && hasOthers, metadata)
   }
 
@@ -177,7 +179,7 @@ export class HandOver {
         round.returned++
         this.#return(partition, absence)
       } else if (leaves && isMarked(view) && isr.includes(view.nodeId)) {
-        // Kafka's leaders add a marked replica to the ISR if it still fetches.
+        // Leave again: a Kafka leader adds a replica back to the ISR if it still fetches, even in the directory LOST.
         this.#leave(partition, view, round)
       } else if (partition.isLeader && clock.now() - absence.leftAt >= RESIGN_MS) this.#resign(partition)
     }
@@ -212,7 +214,8 @@ export class HandOver {
     const { nodeId, image } = view
     if (isMarked(view)) return
     if (isAwaited(view)) {
-      // The controller elects by the directories before an assignment, so only a second one makes the replica leader.
+      // Report the directory a second time. The controller elects a leader from the directories that it knew before the
+      // request, so the first report cannot make this replica leader.
       if (absence.askedInEpoch !== image.partitionEpoch) this.#return(partition, absence)
       absence.askedInEpoch = image.partitionEpoch
       return
@@ -231,7 +234,7 @@ export class HandOver {
     else round.resuming.push(partition)
   }
 
-  /** The controller has moved the leadership, but the metadata that says so does not arrive. */
+  /** Stops leading a partition that the controller has given to another broker, without waiting for the metadata. */
   #resign(partition: Partition): void {
     this.#resigned.set(partition, partition.leaderEpoch)
     this.#parts.actions.resign(partition)
@@ -254,11 +257,11 @@ function newAbsence(stage: Stage): Absence {
   return { stage, askedInEpoch: -1, leftAt: Infinity, hasLed: false, isPaused: false }
 }
 
-/** What one check has done, or does at its end for many replicas at once. */
+/** The counts of one check, and the partitions for the batched actions at its end. */
 interface Round {
   left: number
   returned: number
-  /** Replicas that are not handed over. */
+  /** The number of replicas that are not handed over. */
   staying: number
   readonly electing: Partition[]
   readonly resuming: Partition[]

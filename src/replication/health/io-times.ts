@@ -5,7 +5,7 @@ export const IO_BUCKETS_MS: readonly Millis[] = [1, 5, 25, 100, 500, 2000, 10_00
 
 /** A histogram of the durations of one kind of operation. */
 export class IoTimes {
-  /** The number of operations in each bucket, without those of lower buckets. */
+  /** The number of operations in each bucket. The counts are not cumulative. */
   readonly counts: number[] = IO_BUCKETS_MS.map(() => 0)
   sumMs: Millis = 0
 

@@ -17,8 +17,8 @@ const BATCH_MAX = 1000
 const TIMEOUT_MS: Millis = 30_000
 
 /**
- * Asks the controller to elect the preferred leaders of partitions. Never rejects: what fails is left to
- * `auto.leader.rebalance.enable`.
+ * Asks the controller to elect the preferred leaders of partitions. A failure is only logged, because
+ * `auto.leader.rebalance.enable` elects them later.
  */
 export async function electPreferred(parts: PreferredElectionsParts, partitions: readonly Partition[]): Promise<void> {
   const { controller, clock, logger } = parts

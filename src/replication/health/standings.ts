@@ -14,7 +14,7 @@ export interface StandingsParts<Directory> {
   readonly metadata: Directory
   /** When a directory stalled; Infinity if it is not stalled. */
   readonly stalledAt: (directory: Directory) => Millis
-  /** Whether the node learns no metadata before its disk has caught up. Until then, it applies it from memory. */
+  /** Whether new metadata has to wait for the metadata disk. Early in a stall, it is still applied from memory. */
   readonly metadataWaitsForDisk: () => boolean
   /** `broker.session.timeout.ms` */
   readonly sessionTimeoutMs: Millis
@@ -27,13 +27,13 @@ const FORGIVEN_MS: Millis = 600_000
 
 interface Hold {
   ms: Millis
-  /** Infinity while the directory is out. */
+  /** When the directory may serve again; Infinity while it is `out`. */
   until: Millis
 }
 
-/** Decides which log directories of a broker should serve, from their stalls. */
+/** Decides which log directories of a broker should serve their replicas, based on current and recent stalls. */
 export class Standings<Directory extends { readonly offline: Error | null }> {
-  /** For a whole session, all directories have been stalled, or that of the metadata log, which takes no more. */
+  /** True if all data directories have been stalled for a session timeout, or such a stall blocks the metadata. */
   cannotServe = false
   readonly #parts: StandingsParts<Directory>
   readonly #holds = new Map<Directory, Hold>()
@@ -43,7 +43,7 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     this.#parts = parts
   }
 
-  /** The metadata of this node stands still because of its disk. */
+  /** Whether a stalled disk keeps this node from applying new metadata. */
   get isMetadataStuck(): boolean {
     return this.#isMetadataStalled && this.#parts.metadataWaitsForDisk()
   }
@@ -52,7 +52,7 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     return this.#parts.stalledAt(this.#parts.metadata) !== Infinity
   }
 
-  /** Whether a standing may change without another stall. */
+  /** Whether the state of a directory may change as time passes, so that `update` must be called again. */
   get isChanging(): boolean {
     return this.#isMetadataStalled || this.#parts.data.some(directory => this.of(directory) !== 'in')
   }

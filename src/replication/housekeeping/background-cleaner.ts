@@ -12,7 +12,7 @@ const SECOND_MS = 1000
 /** How long retention runs before other work gets its turn. */
 const SLICE_MS = 5
 
-/** The rounds of one log directory. */
+/** The log cleaner of one log directory, and its schedule. */
 interface Lane {
   readonly directory: LogDirectory
   readonly cleaner: LogCleaner
@@ -35,7 +35,7 @@ export class BackgroundCleaner {
   readonly #logger: Logger
   readonly #lanes: readonly Lane[]
   #isClosed = false
-  /** Bytes compacted in the current second, for the rate limit. */
+  /** The start of the current one-second window of the rate limit, and the bytes compacted in it. */
   #second: Millis = 0
   #bytesInSecond = 0
 

@@ -4,7 +4,7 @@ import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 
 /** A periodic background task. */
 export interface Chore {
-  /** The subject of log lines: "NAME failed". */
+  /** The name in log messages, as in "log retention failed". */
   readonly name: string
   /** Time from the start of housekeeping to the first run. */
   readonly initialDelayMs: Millis
@@ -77,7 +77,7 @@ export class Housekeeping {
     scheduleNext()
   }
 
-  /** Returns a promise of the end if the chore takes more than one slice. */
+  /** Starts a chore. Returns a promise if it continues in the background. */
   #start(chore: Chore): Promise<void> | undefined {
     const steps = chore.run()
     if (steps instanceof Promise) return steps

@@ -18,8 +18,8 @@ import type { ReplicaManager } from '../replica-manager.js'
  *
  * A tiered log follows `local.retention.*`, and is also checked whenever one of its segments has been copied.
  *
- * Neither task waits for a disk. A replica whose timestamps are cold, or whose directory is full of queued writes, goes
- * to the list of its directory, which is worked off in the background.
+ * Neither task waits for a disk. If a log's timestamps are not in memory, or its write queue is full, the log is
+ * handled later by a background loop for its directory.
  */
 export class LogRetention {
   readonly #replicas: ReplicaManager
@@ -32,7 +32,7 @@ export class LogRetention {
     this.#logger = logger
   }
 
-  /** Throws LogError. */
+  /** Deletes the expired segments of a replica, in the background if that needs the disk. Throws LogError. */
   enforce(partition: Partition): void {
     const { log, directory } = partition
     let plan: RetentionPlan
@@ -46,7 +46,7 @@ export class LogRetention {
     if (isIdle(plan)) return
     // Rolling the log needs its producer state.
     const preparing = plan.rolls ? log.prepare() : null
-    // The background work asks again, and gets the same error.
+    // Ignore a failure here. `#enforceCold` prepares the log again and gets the same error.
     preparing?.catch(() => {})
     if (log.io.isFull || preparing !== null || plan.needsSync) this.#postpone(partition, directory)
     else this.#delete(partition)
@@ -79,7 +79,7 @@ export class LogRetention {
   async #workOff(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
     this.#waiting.set(directory, waiting)
     for (const partition of waiting) {
-      // If it is postponed again meanwhile, it gets another turn.
+      // Remove the partition first, so that the loop visits it again if it is postponed meanwhile.
       waiting.delete(partition)
       try {
         await this.#enforceCold(partition)
@@ -103,7 +103,7 @@ export class LogRetention {
     if (plan === null || isIdle(plan)) return
     if (plan.rolls) await log.prepare()
     await log.io.whenRoom()
-    // A compacted log is left to the next round of the log cleaner, which finds all that it needs in memory.
+    // Leave a compacted log to the log cleaner. Its next round finds the timestamps in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
 }

@@ -107,7 +107,7 @@ function addRemoval(housekeeping: Housekeeping, replicas: ReplicaManager, logger
   for (const { removals } of directories) removals.onAdded = dueMs => housekeeping.hurry(removal, delayUntil(dueMs))
 }
 
-/** The log cleaner deletes old segments of compacted topics: see `LogRetention`. */
+/** Applies retention to all logs that are not compacted. The log cleaner does that for compacted logs. */
 function* enforceRetention(replicas: ReplicaManager): Generator<void, void, void> {
   for (const partition of replicas.onlinePartitions()) {
     if (!partition.config.cleanupPolicy.compact) replicas.retention.enforce(partition)
@@ -122,7 +122,7 @@ export function* checkInSync(replicas: ReplicaManager): Generator<void, void, vo
   for (const partition of [...replicas.partitions()]) {
     if (!partition.isLeader) continue
     isrs.maybeShrink(partition)
-    // Records may also wait for a lagging follower that is not in the ISR.
+    // A follower outside the ISR can hold back the high watermark too, until it has lagged for too long.
     partition.advanceHighWatermark()
     yield
   }

@@ -62,7 +62,7 @@ export class LeaderState {
   #directories: readonly string[] | undefined
   #minInsyncReplicas: number
   readonly #inheritedEnd: number
-  /** The partition epoch of the latest metadata, if its ELR is empty. A response to AlterPartition tells no ELR. */
+  /** The partition epoch at which the metadata showed an empty ELR; null if the latest ELR has members. */
   #epochWithoutElr: number | null
   readonly #followers = new Map<number, FollowerState>()
 
@@ -187,7 +187,7 @@ export class LeaderState {
     state.lastFetchAt = Math.max(state.lastFetchAt, fetchedAt)
   }
 
-  /** Returns the new high watermark, at least `current`. `leaderEnd` is the end of the records that count. */
+  /** Computes the new high watermark, at least `current`. `leaderEnd` is the end of the leader's stored records. */
   highWatermark(current: number, leaderEnd: number, now: Millis): number {
     if (leaderEnd <= current) return current
     let lowest = leaderEnd
@@ -203,9 +203,9 @@ export class LeaderState {
   }
 
   /**
-   * Whether records wait for a follower outside the ISR, which could otherwise never reach the high watermark. That can
-   * end without any event of this partition, so the high watermark is also recalculated when a broker changes, and at
-   * each check for lagging followers.
+   * Whether a follower outside the ISR is about to join it. The high watermark waits for such a follower, which could
+   * otherwise never reach it. The result depends on time and on the follower's broker, so the high watermark is also
+   * recalculated periodically and whenever a broker changes.
    */
   #isAboutToJoin(id: number, state: FollowerState, leaderEnd: number, now: Millis): boolean {
     if (!this.#isCaughtUp(state, leaderEnd, now) || !this.#isEligible(id, state)) return false
@@ -218,8 +218,8 @@ export class LeaderState {
   }
 
   /**
-   * Whether the controller would accept the follower in the ISR: unfenced, and not registered again since its last
-   * fetch. A follower that was handed over (see HandOver) is not eligible either, so no record waits for it.
+   * Whether the controller would accept the follower in the ISR. Its broker must be unfenced and must not have
+   * registered again since its last fetch, and the replica must not be handed over (see HandOver).
    */
   #isEligible(id: number, { brokerEpoch }: FollowerState): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(id)) return false

@@ -14,17 +14,17 @@ const EARLIEST_PENDING_UPLOAD = -6
 export interface OffsetQuery {
   /** A time in ms since 1970, or one of the special timestamps. */
   readonly timestamp: number
-  /** -1 for any epoch. */
+  /** The leader epoch that the client expects; -1 accepts any epoch. */
   readonly currentLeaderEpoch: number
-  /** Determines the read limit. */
+  /** Selects the read limit: the high watermark, the last stable offset or the log end offset. */
   readonly reader: 'uncommitted' | 'committed' | 'replica'
   readonly onlyLeader: boolean
-  /** When the request arrived, and how long it may search remote records. With 0, the broker's option decides. */
+  /** When the request arrived, and the timeout for searching remote records. A timeout of 0 means the default. */
   readonly startedAt?: Millis
   readonly timeoutMs?: Millis
 }
 
-/** All fields are -1 if no offset was found. */
+/** The result of ListOffsets for one partition. All fields are -1 if no offset was found. */
 export interface FoundOffset {
   readonly timestamp: number
   readonly offset: number
@@ -41,7 +41,7 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
   partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
   const { timestamp, reader } = query
   const answer = (): FoundOffset | Search => answerAtOnce(partition, query)
-  // The most frequent query needs no file, so a stalled directory does not delay it.
+  // Answer a query for the latest offset from memory, so that a stalled directory does not delay it.
   const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)
   const known = answered instanceof Promise ? await answered : answered
   if ('offset' in known) return known
@@ -53,8 +53,8 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
 }
 
 /**
- * The local log is searched first. So the remote search covers the segments that local retention has deleted meanwhile.
- * Unlike Kafka, the search for the largest timestamp includes remote records.
+ * Searches by timestamp: first the local log, then the remote segments. This order cannot miss a segment that local
+ * retention deletes meanwhile. Unlike in Kafka, the search for the largest timestamp includes remote records.
  */
 async function search(partition: Partition, query: OffsetQuery): Promise<FoundOffset | null> {
   const { log, runJob } = partition
@@ -105,7 +105,7 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
   return { end, mayLag }
 }
 
-/** It is -1 while a replica with remote records does not know yet where they end. */
+/** The first offset that is not uploaded yet; -1 while the end of the remote records is unknown. */
 function earliestPendingUpload({ highestRemoteOffset, logStartOffset, localStartOffset }: PartitionLog): number {
   if (highestRemoteOffset === -1 && logStartOffset < localStartOffset) return -1
   return Math.max(highestRemoteOffset + 1, logStartOffset)

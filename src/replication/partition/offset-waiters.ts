@@ -6,7 +6,7 @@ export interface OffsetWaiter {
   /** The waiter gave up and can be removed. */
   readonly isOver?: boolean
   onReached(): void
-  /** The broker is no longer the leader (NOT_LEADER_OR_FOLLOWER) or cannot write (KAFKA_STORAGE_ERROR). */
+  /** Called if the broker stops leading (NOT_LEADER_OR_FOLLOWER) or cannot write (KAFKA_STORAGE_ERROR). */
   onLost(code: ErrorCode): void
 }
 

@@ -4,9 +4,9 @@ import type { Partition } from './partition.js'
 import type { WaitingFetch } from './waiting-fetches.js'
 
 /**
- * Runs `read`, which may use the leader epochs, the producer state and the indexes of a replica, without blocking on
- * them. The result is a promise if they are cold, and then `read` runs later, perhaps several times. Fails with the
- * errors of `read` and of `whileInPlace`.
+ * Runs `read`, which may use a replica's leader epochs, producer state and indexes, without blocking on the disk. If
+ * that data is not cached, the result is a promise, and `read` runs later, perhaps several times. Fails with the errors
+ * of `read` and of `whileInPlace`.
  */
 export function lookUpIn<T>(partition: Partition, read: () => T): T | Promise<T> {
   const { log } = partition

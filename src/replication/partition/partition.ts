@@ -44,17 +44,17 @@ export interface PartitionHost {
   readonly verification: { readonly transactionVerification: boolean }
   /** Runs work on a batch that takes too long for the event loop. */
   readonly runJob?: RunBatchJob
-  /** Null or missing without tiered storage. */
+  /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
   /** Monotonic time. */
   now(): Millis
-  /** The partition has gathered records: the host calls `write` at the end of the turn. */
+  /** Asks the host to call `partition.write` at the end of the turn, to write the gathered batches. */
   markGathered(partition: Partition): void
-  /** Waiting fetches must look again: the host calls `wake` after the turn's responses are sent. */
+  /** Asks the host to wake the partition's waiting fetches, after the responses of this turn are sent. */
   markWaking(partition: Partition): void
-  /** The high watermark moved: the next checkpoint includes it. */
+  /** Asks the host to write the partition's high watermark with the next checkpoint. */
   markHighWatermarkMoved(partition: Partition): void
-  /** A sync or a queued write failed that no caller waits for. */
+  /** Reports the failure of a background sync or a queued write. */
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void
 }
 
@@ -74,7 +74,7 @@ export interface TransactionalProducer {
  */
 const COORDINATOR_BATCH_BYTES_MAX = 128 * 1024 * 1024
 
-/** Shared by all partitions: a batch is validated and appended before the next one is validated. */
+/** A reusable validation result. All partitions can share it, because validating and appending is synchronous. */
 const validated: ValidatedBatch = newValidatedBatch()
 
 /**
@@ -167,7 +167,7 @@ export class Partition {
     this.directory = place.directory
     this.config = config
     this.policy = appendPolicyOf(config)
-    // Only committed records are left to the object store.
+    // The high watermark is at least the local start offset, because only committed records are uploaded.
     const { localStartOffset, logEndOffset } = place.log
     this.highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
     this.#context = { topicPartition: this.name, nowMs: 0, isFromClient: true }
@@ -178,7 +178,7 @@ export class Partition {
     return this.#host.runJob
   }
 
-  /** Reads the records before the local log. Throws ApiError if this broker has no tiered storage. */
+  /** The reader for records in the object store. Throws ApiError if this broker has no tiered storage. */
   get remote(): Tier['reader'] {
     const reader = this.#host.tier?.reader
     if (reader === undefined) throw apiError('REPLICA_NOT_AVAILABLE', `The first records of ${this.name} are remote`)
@@ -189,7 +189,7 @@ export class Partition {
     return this.leader !== null
   }
 
-  /** This broker leads, and may show its records. */
+  /** Whether this broker is the leader and is ready to answer clients. */
   get isServing(): boolean {
     return this.leader !== null && this.#storing === null
   }
@@ -267,9 +267,11 @@ export class Partition {
   }
 
   /**
-   * A follower outside of the ISR gets records that are committed already, so its high watermark is ahead of its files.
-   * After an unclean election no other replica has to keep them. If it showed them and then crashed, it would give
-   * their offsets to other records.
+   * Keeps a new leader from serving until its log is on the disk.
+   *
+   * A follower that is catching up receives records that are already committed, so its high watermark can be ahead of
+   * its files. After an unclean election, it may have the only copy of those records. If it served them and then
+   * crashed, it would reuse their offsets for other records.
    */
   #storeBeforeServing(): void {
     const { log } = this
@@ -293,7 +295,7 @@ export class Partition {
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Stops leading in this epoch, which the controller has ended, before the metadata says so. Throws LogError. */
+  /** Stops leading ahead of the metadata, because the controller has chosen another leader. Throws LogError. */
   resign(): void {
     this.#resignedEpoch = this.leaderEpoch
     this.#follow(false)
@@ -325,14 +327,14 @@ export class Partition {
     return this.log
   }
 
-  /** The log directory failed. */
+  /** Takes the replica offline after its log directory has failed, and fails the waiting requests. */
   goOffline(): void {
     if (this.isOffline) return
     this.isOffline = true
     this.#failWaiters(ErrorCode.KAFKA_STORAGE_ERROR)
   }
 
-  /** The topic was deleted, or the replica was reassigned to another broker. */
+  /** Retires the replica after a topic deletion or a reassignment, and fails the waiting requests. */
   markRemoved(): void {
     this.isRemoved = true
     this.leader = null
@@ -356,8 +358,8 @@ export class Partition {
   /* ---- The log of a follower ---- */
 
   /**
-   * Takes over the leader's high watermark and log start offset, as far as this log reaches. The records before
-   * `fetchOffset` were stored when the follower asked. Throws LogError.
+   * Adopts the leader's high watermark and log start offset, but not beyond the end of this log. `fetchOffset` is the
+   * offset of the answered fetch; all records before it are already stored. Throws LogError.
    */
   followLeader(highWatermark: number, logStartOffset: number, fetchOffset = this.log.logEndOffset): void {
     const { log } = this
@@ -387,10 +389,10 @@ export class Partition {
       .catch(error => this.#host.onSyncFailure(this, log, error))
   }
 
-  /** Loads what `truncateTo(offset)` reads of the log and its copy. Returns null if nothing has to be waited for. */
+  /** Loads the data that `truncateTo(offset)` needs from the disk. Returns null if it is in memory already. */
   prepareTruncation(offset: number): Promise<unknown> | null {
     const ofLog = this.log.prepareTruncation(offset)
-    // A failure is reported by the copy's directory. It cancels the move, and must not stop the follower.
+    // Ignore a failure of the copy. Its directory reports it and cancels the move, while the follower continues.
     const ofCopy = this.future?.log.prepareTruncation(offset)?.catch(() => {}) ?? null
     return ofCopy === null ? ofLog : Promise.all([ofLog, ofCopy])
   }
@@ -403,7 +405,7 @@ export class Partition {
     this.#afterTruncation()
   }
 
-  /** Deletes all records; the log continues at an offset, or behind its remote part. Throws LogError. */
+  /** Deletes all records. The log restarts at an offset, or after its remote records. Throws LogError. */
   restartAt(start: number | LocalBeginning, cause: SetAsideCause | null = null): void {
     expectFollower(this)
     if (typeof start === 'number') this.log.truncateFullyAndStartAt(start, start, cause)
@@ -412,7 +414,7 @@ export class Partition {
     this.#afterTruncation()
   }
 
-  /** Removes from the copy what the log no longer has. If the copy's directory fails, the move is cancelled. */
+  /** Trims the future replica to the offsets of the log. If its directory fails, the move is cancelled. */
   #alignCopy(): void {
     const copy = this.future?.log
     if (copy !== undefined) guard(() => alignCopy(copy, this.log))
@@ -488,15 +490,15 @@ export class Partition {
     return this.log.beginVerification({ producerId, producerEpoch, baseSequence, addsPartition, leaderEpoch, nowMs })
   }
 
-  /** Refuses a guard from another leader epoch, because a marker may have been lost since then. */
+  /** Rejects a verification from another leader epoch, because a transaction marker may have been lost since then. */
   #requireCurrent(guard: VerificationGuard): void {
     if (guard.leaderEpoch !== this.leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
   }
 
   /**
-   * Validates the batch in `buffer[start, end)` and gathers it; it is written at the end of the turn. `needsAll` means
-   * acks=all. Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a
-   * LargeBatchError, call it again with the result of a job (see jobs.ts).
+   * Validates the batch at `start` and gathers it for the write at the end of the turn. `needsAll` means acks=all.
+   * Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a LargeBatchError, validate
+   * the batch in a job (see jobs.ts) and call this again with the result as `checked`.
    */
   appendFromClient(
     buffer: Buffer,
@@ -538,7 +540,7 @@ export class Partition {
   }
 
   #admit(buffer: Buffer, start: number): void {
-    // The log end offset does not include gathered batches.
+    // Write the gathered batches first, because the log end offset does not include them.
     this.log.writeGathered()
     this.#conditional ??= new ConditionalAppends()
     this.#conditional.admit(buffer, start, this.log.logEndOffset, this.leaderEpoch)
@@ -670,7 +672,7 @@ export class Partition {
     this.#setHighWatermark(leader.highWatermark(this.highWatermark, countedEnd, this.#host.now()))
   }
 
-  /** Only a truncation lowers the high watermark. */
+  /** Raises the high watermark and completes the requests that wait for it. A lower value is ignored. */
   #setHighWatermark(highWatermark: number): void {
     if (highWatermark <= this.highWatermark) return
     expectOrderedOffsets(this.log, highWatermark, highWatermark)
@@ -732,7 +734,7 @@ export class Partition {
 
   /* ---- Log start offset ---- */
 
-  /** The segments of a tiered log do not tell its start offset, so it is written without waiting for the chore. */
+  /** Checkpoints the log start offset at once. After a crash, a tiered log cannot derive it from its local segments. */
   #checkpointStart(): void {
     const { log, directory } = this
     if (directory.offline !== null || directory.isClosed) return
@@ -763,7 +765,7 @@ export class Partition {
       throw apiError('OFFSET_OUT_OF_RANGE', `The offset ${to} for partition ${this.name} is not valid`)
     }
     this.log.advanceStart(to)
-    // The low watermark includes the copy, which may need hours to catch up by itself.
+    // Advance the future replica too. The low watermark includes it, and it may need hours to catch up by itself.
     this.#alignCopy()
     this.#wakeLater()
     return to

@@ -22,7 +22,7 @@ export function truncationTarget(log: FollowerEpochs, { epoch, endOffset }: Epoc
   if (epoch < 0) return Math.min(endOffset, logEndOffset)
   const own = log.endOffsetOf(epoch)
   if (own.endOffset < 0) return Math.min(endOffset, logEndOffset)
-  // This log has no records of that epoch. Its previous epoch is compared next.
+  // The follower lacks that epoch. Truncate to the end of its previous epoch, which the next fetch compares.
   if (own.epoch !== epoch) return Math.min(own.endOffset, logEndOffset)
   return Math.min(own.endOffset, endOffset, logEndOffset)
 }

@@ -16,12 +16,12 @@ import { readRecords } from '#protocol/records/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import { apiError } from '../replication-error.js'
 
-/** Controllers count producer ids from 0 and never reach this one. */
+/** The lowest producer id of conditional batches. Real producer ids count from 0 and never get this high. */
 const FIRST_PRODUCER_ID = 7_000_000_000_000_000
 const PRODUCER_IDS = 2 ** 40
 const SEQUENCE_MAX = 2 ** 30
 
-/** A header of the first record: for how long the writer has tried, in ms as text. */
+/** The record header in which a writer states how long it has been retrying, in ms as text. */
 export const WAITED_HEADER = 'ottla.waited.ms'
 const PRECEDENCE_MS_MIN: Millis = 20
 const PRECEDENCE_MS_MAX: Millis = 2000
@@ -30,7 +30,7 @@ export function isConditional(producerId: number): boolean {
   return producerId >= FIRST_PRODUCER_ID && producerId < FIRST_PRODUCER_ID + PRODUCER_IDS
 }
 
-/** The producer fields of a batch for `offset`. `lastProducerId` is that of the batch which ends there. */
+/** Encodes the expected `offset` in producer fields. `lastProducerId` is the producer id of the preceding batch. */
 export function conditionOf(offset: number, lastProducerId: number) {
   const sequence = FIRST_PRODUCER_ID + offset - lastProducerId
   const baseSequence = isConditional(lastProducerId) && sequence > 0 && sequence < SEQUENCE_MAX ? sequence : 0
@@ -40,8 +40,8 @@ export function conditionOf(offset: number, lastProducerId: number) {
 /** Checks the conditional batches of one partition. */
 export class ConditionalAppends {
   /**
-   * The longest wait of a writer whose batch was refused since the last append. Other writers must have waited as long,
-   * or a fast writer would always win.
+   * The longest retry time among the writers refused since the last append. The next batch must have waited at least as
+   * long. Otherwise a fast writer could starve a slow writer.
    */
   #precedenceMs: Millis = 0
 

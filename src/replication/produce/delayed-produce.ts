@@ -9,9 +9,9 @@ import { changeErrorCode } from './produce-response.js'
 /**
  * The error for a batch that was appended, if the broker stops leading before it can acknowledge the batch.
  *
- * Kafka answers acks=1 as soon as it has appended, so there NOT_LEADER_OR_FOLLOWER means that nothing was appended.
- * librdkafka relies on that and sends the batch again even with `retries=0`. But a follower may have fetched this batch
- * and lead now, or it may be truncated. REQUEST_TIMED_OUT is the error that clients take for an unknown outcome.
+ * With acks=1, Kafka sends NOT_LEADER_OR_FOLLOWER only if nothing was appended, so librdkafka resends the batch even
+ * with `retries=0`. Here the batch may survive on the new leader, and resending could duplicate it. So the error is
+ * REQUEST_TIMED_OUT, which tells clients that the outcome is unknown.
  */
 export function lostLeadershipCode(needsAll: boolean): ErrorCode {
   return needsAll ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.REQUEST_TIMED_OUT
@@ -50,8 +50,7 @@ export class DelayedProduce implements Parkable {
     for (const part of this.#parts) part.start()
     if (this.#left === 0) this.#finish()
     if (this.#isDone) return
-    // If too many requests are waiting, this one has no deadline. It still completes, because its records are in the
-    // log.
+    // Parking fails if too many requests wait. The request then has no timeout, but still completes with its records.
     this.#parking.park(this)
   }
 

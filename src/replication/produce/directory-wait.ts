@@ -5,7 +5,7 @@ import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 
-/** How often a wait looks for changes that do not call it. An operation that takes this long counts as stalled. */
+/** How often a waiting request rechecks its partitions. A disk operation that takes this long counts as stalled. */
 const CHECK_MS: Millis = 1000
 
 export interface WaitOptions {
@@ -13,7 +13,7 @@ export interface WaitOptions {
   readonly parking: ParkingPlace
 }
 
-/** Returns what an append to the log must wait for: its state, or room in its directory. Returns null if nothing. */
+/** Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. */
 export function obstacleOf(log: PartitionLog): Promise<void> | null {
   const { io } = log
   if (log.failure !== null) return null
@@ -21,11 +21,11 @@ export function obstacleOf(log: PartitionLog): Promise<void> | null {
 }
 
 /**
- * The batches of one Produce request that wait for their log directories. The wait ends as soon as the request can
- * get further: all of its logs in one directory are ready, or one of its partitions has lost its leader or directory.
+ * The batches of one Produce request that wait for their log directories. The wait ends when all of the request's logs
+ * in one directory are ready, or when one of its partitions loses its leader or directory.
  *
- * Waiting requests hold memory that all connections share. If that is short, a request for a stalled directory gives up
- * before its timeout, so that requests for other directories can be read.
+ * Waiting requests hold memory that all connections share. If memory is short, a request for a stalled directory fails
+ * before its timeout, to make room for requests to healthy directories.
  */
 export class DirectoryWait implements Parkable {
   /** The positions of the batches in the request, in ascending order. */
@@ -56,7 +56,7 @@ export class DirectoryWait implements Parkable {
     return this.#logs.has(partition)
   }
 
-  /** Adds a partition with the result of `obstacleOf`. */
+  /** Adds a partition, with the promise that resolves when its log can take an append. */
   add(partition: Partition, obstacle: Promise<void>): void {
     const { io } = partition.log
     this.#logs.set(partition, partition.log)

@@ -31,13 +31,13 @@ export class GatheredAppends {
     return this.#partitions.length === 0
   }
 
-  /** The partition has gathered batches. */
+  /** Schedules the partition's gathered batches for the write at the end of the turn. */
   mark(partition: Partition): void {
     partition.isGathered = true
     this.#partitions.push(partition)
   }
 
-  /** Adds a response that says that the records of `partition` before `endOffset` are in its log. */
+  /** Remembers a response that acknowledges the records before `endOffset`, to correct it if their write fails. */
   note(
     partition: Partition,
     endOffset: number,
@@ -69,7 +69,7 @@ export class GatheredAppends {
         failed = true
         this.#onError(partition, error)
       }
-      // Another write in this turn may have failed before.
+      // The log may also have failed in an earlier write of this turn.
       failed ||= partition.log.failure !== null
     }
     partitions.length = 0
@@ -87,7 +87,7 @@ export class GatheredAppends {
     }
   }
 
-  /** Releases the objects in the arrays, and from time to time the arrays' own memory. */
+  /** Resets the list of responses. The arrays are reused, unless they have grown very large. */
   #forget(): void {
     if (this.#count > KEPT_MAX) {
       this.#owners.length = 0

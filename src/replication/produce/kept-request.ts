@@ -14,7 +14,7 @@ export class KeptRequest implements RawRequest {
   readonly clientIdAt: number
   readonly clientIdBytes: number
   readonly channel: Channel
-  /** The memory of the copy; 0 if there is none. */
+  /** The size of the copied request; 0 if the request kept its own buffer. */
   readonly copiedBytes: number
   readonly #context: RequestContext
   readonly #release: (() => void) | null

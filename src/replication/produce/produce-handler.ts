@@ -42,13 +42,14 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Reading the clock would slow down small, uncompressed batches. They ask the budget only from this size on, or in a
- * request with so many partitions. Each of those may roll its log, which takes far longer than the append.
+ * Batches of at least this size are charged to the event loop's time budget. For small, uncompressed batches, reading
+ * the clock would cost too much. A request with METERED_PARTITIONS partitions is always charged, because each partition
+ * may roll its log, which is slow.
  */
 const METERED_BYTES_MIN = 32_768
 const METERED_PARTITIONS = 256
 
-/** See `Channel.hasWideRequests`. */
+/** A request with at least this many partitions makes its connection use a large read buffer. */
 const WIDE_PARTITIONS_MIN = 16
 
 /**
@@ -60,15 +61,15 @@ const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
 /** What a batch needs before it can be appended: time on the event loop, or a check of its schema ids or records. */
 type Need = 'time' | 'schemas' | 'records'
 
-/** What a request that takes several turns has found out, by the positions of its batches. */
+/** The intermediate results of a request that takes several turns, by the position of each batch in the request. */
 interface Findings {
   /** Batches whose schema ids are valid. */
   readonly schemas: Set<number>
-  /** The results of jobs. A result holds only as long as the options of its topic stay. */
+  /** Validation results from worker threads. A result is valid only while the topic still has the same `policy`. */
   readonly records: Map<number, { readonly policy: AppendPolicy; readonly checked: CheckedRecords }>
-  /** `isExplained`: whether the response has the message of the error. */
+  /** The batches that have failed. With `isExplained`, the response includes the error message. */
   readonly errors: Map<number, { readonly error: Error; readonly isExplained: boolean }>
-  /** The leadership in which each batch was appended. */
+  /** The partition's LeaderState when each batch was appended, to detect a later change of leader. */
   readonly leaders: (LeaderState | null)[]
 }
 
@@ -90,13 +91,12 @@ export interface ProduceHandlerOptions {
 }
 
 /**
- * Handles Produce requests: reads them in place, gathers their batches and writes the responses, which GatheredAppends
- * sends at the end of the turn. Error codes and their order are those of Kafka's KafkaApis.handleProduceRequest and
- * ReplicaManager.
+ * Handles Produce requests: reads them in place, gathers their batches and writes the responses, which are sent at the
+ * end of the turn. Error codes and their order follow Kafka's KafkaApis.handleProduceRequest and ReplicaManager.
  *
- * Most requests are handled in one turn. A request continues in later turns if its transaction must be verified, if a
- * batch has a `Need`, or if a log directory is not ready. A batch with a need holds up the rest of its request. A batch
- * for such a directory is skipped, with all later ones of its partition, and tried again after the others.
+ * Most requests are handled in one turn. A request continues in later turns in three cases. If its transaction must be
+ * verified, the whole request waits. If a batch needs CPU time or a check (see `Need`), the following batches wait for
+ * it. If a log directory is not ready, its batches are skipped and retried after the other batches.
  */
 export class ProduceHandler {
   readonly #options: ProduceHandlerOptions
@@ -109,15 +109,15 @@ export class ProduceHandler {
   #denied: Set<number> | null = null
   #hasErrors = false
   #mustWait = false
-  /** Set if the latest batch has not been appended yet. */
+  /** The reason why the current batch cannot be appended yet, or null. */
   #need: Need | null = null
-  /** The skipped batches; null if there are none. */
+  /** The batches that were skipped because their log directory is not ready; null if there are none. */
   #skipped: DirectoryWait | null = null
   /** When the request times out. It is set by its first wait for a directory. */
   #timeoutAt: Millis | null = null
-  /** Null in the first turn of a request. */
+  /** The results of earlier turns of the request; null during its first turn. */
   #findings: Findings | null = null
-  /** Null for requests without transactional batches. */
+  /** The verification of the request's transaction; null if it has no transactional batches. */
   #verification: TransactionVerification | null = null
   #time = 0
   #timeIn = -1
@@ -126,7 +126,7 @@ export class ProduceHandler {
     this.#options = options
   }
 
-  /** Throws ProtocolError if the request is malformed, and then nothing was appended. */
+  /** Handles one Produce request. If it is malformed, throws ProtocolError and appends nothing. */
   handle(raw: RawRequest): void {
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
@@ -159,9 +159,9 @@ export class ProduceHandler {
   }
 
   /**
-   * Continues the request in later turns from position `next`, or with the verification of its transaction (-1). A
-   * separate handler does that. No other request of the connection starts before its last batch is appended, so records
-   * keep their order.
+   * Hands the request to a new ProduceHandler, which finishes it in later turns. `next` is the position of the next
+   * batch, or -1 to verify the transaction first. Later requests of the connection wait until the last batch is
+   * appended, so records keep their order.
    */
   #continueLater(raw: RawRequest, next: number): void {
     const kept = new KeptRequest(raw)
@@ -237,7 +237,7 @@ export class ProduceHandler {
     return wait.until(this.#timeoutAt)
   }
 
-  /** Appends or skips the batches at `positions`. `#need` may be set for the first one. */
+  /** Appends or skips the batches at `positions`. If `#need` is set, it applies to the first of these batches. */
   async #appendAll(raw: RawRequest, positions: readonly number[]): Promise<void> {
     const { work } = this.#options
     const allowInternal = isAdminClient(raw)
@@ -293,7 +293,7 @@ export class ProduceHandler {
     return partition.config.schemaValidation != null && this.#findings?.schemas.has(i) !== true
   }
 
-  /** Throws InvalidRecordError for a damaged batch. */
+  /** Prepares a batch for the check of its schema ids. Throws InvalidRecordError if its header is invalid. */
   #schemaCheckedBatch({ buffer }: RawRequest, i: number, partition: Partition): SchemaCheckedBatch {
     const position = this.#request.recordsAt[i]!
     validateHeader(buffer, position, partition.policy, { topicPartition: partition.name, nowMs: 0, isFromClient: true })
@@ -314,7 +314,7 @@ export class ProduceHandler {
     return this.#time
   }
 
-  /** Checks the request as a whole. After an error, every partition gets its code. */
+  /** Runs the checks that apply to the whole request. If one fails, fails all partitions and returns true. */
   #rejectsWhole(raw: RawRequest): boolean {
     const request = this.#request
     let hasTransactional = false
@@ -342,7 +342,7 @@ export class ProduceHandler {
     return true
   }
 
-  /** Returns false if the coordinator must be asked, or if producer state must be loaded first: see `#skipped`. */
+  /** Starts to verify the transaction. Returns false if that must wait for the coordinator or for producer state. */
   #beginVerification(raw: RawRequest, nowMs: number): boolean {
     const verification = this.#verification!
     for (const partition of verification.replicas()) {
@@ -352,7 +352,7 @@ export class ProduceHandler {
     return this.#skipped === null && verification.begin(nowMs)
   }
 
-  /** Finds the transactional batches. All of them must have the same producer. */
+  /** Collects the transactional batches. If their producers differ, fails the request and returns true. */
   #rejectsTransaction(raw: RawRequest, transactionalId: string): boolean {
     const request = this.#request
     const { buffer, apiVersion } = raw
@@ -519,7 +519,7 @@ export class ProduceHandler {
     return true
   }
 
-  /** What the batch needs before its records are validated. Throws InvalidRecordError. */
+  /** Returns what the batch must wait for before its records are validated, or null. Throws InvalidRecordError. */
   #needOf(raw: RawRequest, i: number, partition: Partition): Need | null {
     const { recordsAt, recordsBytes, partitionCount } = this.#request
     const checksSchemas = this.#needsSchemaCheck(i, partition)
@@ -534,7 +534,7 @@ export class ProduceHandler {
     return this.#options.schemaCheck().acceptsAtOnce(this.#schemaCheckedBatch(raw, i, partition)) ? null : 'schemas'
   }
 
-  /** Which fields the response has depends on the error, as in Kafka's ReplicaManager.appendToLocalLog. */
+  /** Records a failed append. The error decides which fields are set, as in Kafka's ReplicaManager.appendToLocalLog. */
   #failAppend(i: number, partition: Partition, error: unknown): void {
     if (!isExpectedError(error)) {
       this.#options.logger.error({ err: error, partition: partition.name }, 'unexpected error while appending records')
@@ -561,7 +561,7 @@ export class ProduceHandler {
     this.#note(raw, null)
   }
 
-  /** Passes on the results whose records are gathered but not written yet. */
+  /** Registers the results whose records are not written yet, so that a failed write can correct the response. */
   #note(raw: RawRequest, target: Buffer | null): void {
     const { appends } = this.#options
     const results = this.#results
@@ -619,7 +619,7 @@ export class ProduceHandler {
     delayed.start()
   }
 
-  /** The shortest timeout of the response. It is not 0 if the response waits only for the queues of directories. */
+  /** The minimum timeout: DIRECTORY_TIMEOUT_MS_MIN if the response waits only for queued writes, otherwise 0. */
   #timeoutMsMin(): Millis {
     if (this.#request.timeoutMs >= DIRECTORY_TIMEOUT_MS_MIN) return 0
     const needsAll = this.#request.acks === ACKS_ALL

@@ -16,14 +16,14 @@ const TOPIC_IDS_FROM = 13
 export class ProduceRequestReader {
   acks = 0
   timeoutMs = 0
-  /** Position of the transactional id; null has -1 bytes. */
+  /** The position and length of the transactional id in the buffer. The length is -1 for null. */
   transactionalIdAt = 0
   transactionalIdBytes = -1
 
   topicCount = 0
   readonly topicAt: number[] = []
   readonly topicBytes: number[] = []
-  /** Position of a topic's first partition. */
+  /** For each topic, the index of its first partition in the partition arrays. */
   readonly topicFirst: number[] = []
 
   partitionCount = 0
@@ -100,7 +100,7 @@ export class ProduceRequestReader {
     return length
   }
 
-  /** Length of an array whose elements have at least one byte. */
+  /** Reads the length of an array. Each element takes at least one byte, so the remaining bytes limit the length. */
   #count(flexible: boolean): number {
     const count = flexible ? this.#unsignedVarint() - 1 : this.#int32()
     if (count < 0) throw new ProtocolError(`an array of ${count} elements`)

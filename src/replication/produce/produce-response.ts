@@ -189,7 +189,7 @@ function writeDetails(target: Buffer, at: number, flexible: boolean, details: Er
   return writeText(target, at, details.message, flexible)
 }
 
-/** Writes the tagged fields at the end, which have the address of each leader once. */
+/** Writes the final tagged fields of the response, which list the address of each hinted leader. */
 function writeEndpoints(target: Buffer, at: number, version: number, results: ProduceResults): number {
   const leaders = new Map<number, LeaderHint>()
   if (version >= LEADER_FROM) {
@@ -251,7 +251,7 @@ export function changeToError(target: Buffer, errorAt: number, version: number, 
   if (version >= LOG_START_FROM) writeInt64(target, errorAt + 18, -1)
 }
 
-/** Changes only the error code, because the records are in the log. */
+/** Changes the error code in a written response. The offsets stay, because the records are in the log. */
 export function changeErrorCode(target: Buffer, errorAt: number, code: number): void {
   writeInt16(target, errorAt, code)
 }

@@ -14,13 +14,13 @@ export type Later = <T>(work: () => T) => Promise<T>
 
 /** What Produce needs from the schema registry. */
 export interface SchemaCheck {
-  /** True if the batch is known to be valid. Otherwise `check` decides. May throw InvalidRecordError. */
+  /** Returns true if the batch is known to be valid. After false, call `check`. May throw InvalidRecordError. */
   acceptsAtOnce(batch: SchemaCheckedBatch): boolean
-  /** Rejects with InvalidRecordError, or with the error of `cannotValidate`. Reads the records only within `later`. */
+  /** Checks the schema ids, reading records only in `later`. Rejects with InvalidRecordError or `cannotValidate`. */
   check(batch: SchemaCheckedBatch, later: Later): Promise<void>
 }
 
-/** Producers of every version send the batch again after this error. */
+/** Creates the error for an unavailable registry. Producers of all versions retry after NOT_ENOUGH_REPLICAS. */
 export function cannotValidate(reason: string): Error {
   return apiError('NOT_ENOUGH_REPLICAS', `Schema ids cannot be validated now. ${reason}`)
 }

@@ -15,7 +15,7 @@ export interface Verdict {
   /** An error for the producer, or NONE. */
   readonly code: ErrorCode
   readonly message: string | null
-  /** The guard that the append needs. It is null if the transaction already has batches in the partition. */
+  /** The token that proves the verification to the append; null if the batch is rejected. */
   readonly guard: VerificationGuard | null
 }
 
@@ -49,7 +49,7 @@ export class TransactionVerification {
   readonly #producer: ProducerIdentity
   readonly #apiVersion: number
   readonly #batches: readonly TransactionalBatch[]
-  /** By position in the request. */
+  /** The result for each batch, by its position in the request. */
   readonly #verdicts = new Map<number, Verdict>()
   /** The batches for which the coordinator must be asked. */
   #asked: TransactionalBatch[] = []
@@ -88,7 +88,7 @@ export class TransactionVerification {
     }
   }
 
-  /** Returns false if the coordinator must be asked: then call `complete`. */
+  /** Verifies the batches locally. Returns false if the coordinator must be asked too; call `complete` then. */
   begin(nowMs: number): boolean {
     this.#verdicts.clear()
     this.#asked = []
@@ -121,8 +121,8 @@ export class TransactionVerification {
   }
 
   /**
-   * Asks the coordinator. While it completes the previous transaction of the producer, asks again for a short time:
-   * sending the records again would take longer.
+   * Asks the coordinator to verify the partitions. If the producer's previous transaction is still completing, retries
+   * for a short time, which is faster than having the producer resend its records.
    */
   async complete({ verifier, clock, retry }: CoordinatorAccess): Promise<void> {
     const until = clock.now() + retry.verificationRetryMsMax
@@ -134,7 +134,7 @@ export class TransactionVerification {
     }
   }
 
-  /** Returns whether the previous transaction of the producer is not complete yet. */
+  /** Asks the coordinator once. Returns true if the producer's previous transaction is still completing. */
   async #ask(verifier: PartitionVerifier): Promise<boolean> {
     const partitions = this.#asked.map(({ topic, partition }) => ({ topic: topic.name, partition }))
     const codes = await verifier.verify(this.#transactionalId, this.#producer, partitions, this.#addsPartitions)
@@ -158,7 +158,7 @@ export class TransactionVerification {
   }
 }
 
-/** Errors after which a producer may not retry as it should. */
+/** Temporary errors of the coordinator that some producers do not retry. */
 const UNFIT: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

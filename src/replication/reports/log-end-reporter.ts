@@ -25,27 +25,27 @@ export interface LogEndReporterParts {
 }
 
 /**
- * The broker's side of unclean recovery: it fills heartbeats with the log ends of partitions that have no leader. News
- * goes out at once, in as many heartbeats as it needs. Regular heartbeats then repeat all log ends in turn until the
- * partitions have leaders. So a lost heartbeat needs no retry, and the controller needs no timer to look again.
+ * The broker's side of unclean recovery: adds the log ends of leaderless partitions to its heartbeats. A change is sent
+ * at once, in extra heartbeats. Regular heartbeats then repeat all log ends in rotation until the partitions have
+ * leaders. So a lost heartbeat needs no retry, and the controller needs no timer.
  */
 export class LogEndReporter implements MetadataSubscriber {
   readonly name = 'log ends'
   readonly #parts: LogEndReporterParts
   /** Replicas without a leader that were not reported since their last change. */
   readonly #fresh = new Set<Partition>()
-  /** The other replicas without a leader, the least recently reported first. */
+  /** Replicas without a leader that were already reported, the least recently reported first. */
   readonly #repeated = new Set<Partition>()
   /** Logs whose epochs are being read from the disk. */
   readonly #loading = new Set<PartitionLog>()
-  /** What the controller has not confirmed yet. Null before the logs are loaded. */
+  /** The damaged replicas that the controller has not confirmed yet. Null before the logs are loaded. */
   #damaged: LogEnds['damaged'] | null = null
 
   constructor(parts: LogEndReporterParts) {
     this.#parts = parts
   }
 
-  /** Must get the first metadata after the logs are loaded, and before missing ones are created. */
+  /** Finds damaged replicas in the first metadata. It must run after logs are loaded and before any are created. */
   readonly damageCheck: MetadataSubscriber = {
     name: 'damaged replicas',
     onMetadata: (_, image) => {
@@ -62,7 +62,7 @@ export class LogEndReporter implements MetadataSubscriber {
     return this.#fresh.size > 0
   }
 
-  /** Must get the metadata after the replicas. */
+  /** Tracks which partitions have no leader. ReplicaManager must have applied `delta` already. */
   onMetadata(delta: MetadataDelta): void {
     for (const { id, partitions } of delta.topics.values()) {
       const hosted = this.#parts.topics.byId(id)?.hosted
@@ -78,13 +78,13 @@ export class LogEndReporter implements MetadataSubscriber {
     if (this.hasNews) this.#parts.onNews()
   }
 
-  /** Makes all log ends news again, because the controller or the registration of this broker has changed. */
+  /** Schedules all log ends to be reported again, after the controller or this broker's registration has changed. */
   reportAgain(): void {
     for (const partition of this.#repeated) this.#fresh.add(partition)
     this.#repeated.clear()
   }
 
-  /** The content of the next heartbeat. A fenced broker reads no epochs: unfencing gives most partitions a leader. */
+  /** Returns the content of the next heartbeat. A fenced broker sends no log ends, as unfencing elects most leaders. */
   take(isUnfenced: boolean): LogEnds {
     const chosen: Partition[] = []
     for (const waiting of isUnfenced ? [this.#fresh, this.#repeated] : []) {
@@ -102,12 +102,12 @@ export class LogEndReporter implements MetadataSubscriber {
     return { ends, damaged: this.#damaged?.slice(0, REPLICAS_MAX) ?? [] }
   }
 
-  /** The controller has accepted the heartbeat with this content. */
+  /** Forgets the damaged replicas of a heartbeat that the controller has accepted. */
   confirm({ damaged }: LogEnds): void {
     this.#damaged?.splice(0, damaged.length)
   }
 
-  /** Returns false if the epochs must come from the disk. The replica is news again when they are loaded. */
+  /** Returns true if the log's epochs are in memory. Otherwise loads them, and reports the replica afterwards. */
   #loadEpochs(partition: Partition): boolean {
     const { log } = partition
     if (log.areEpochsLoaded) return true
@@ -138,7 +138,7 @@ function describeLogEnd({ topic, index, leaderEpoch, directory, log, highWaterma
   }
 }
 
-/** The last leader epochs that have records. A leader notes its epoch before it has one. Throws LogError. */
+/** Lists the last leader epochs of a log, without a current epoch that has no records yet. Throws LogError. */
 export function listLastEpochs(log: PartitionLog): LogEnd['epochs'] {
   if (log.logEndOffset === 0) return []
   const entries = log.epochEntries().filter(([, startOffset]) => startOffset < log.logEndOffset)

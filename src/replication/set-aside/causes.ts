@@ -1,14 +1,14 @@
-/*
- * Decides whether a replica sets records aside before it drops them, and whether that alerts the operator.
+/**
+ * Decides whether a replica sets records aside before it drops them, and whether the operator is alerted.
  *
- * The high watermark cannot decide the first question. That of a follower lags by one fetch, and after a kill it is as
- * old as the last checkpoint. So records are kept unless there is proof that they may go, and the high watermark is
- * only evidence for the alert.
+ * Records above a follower's high watermark may still be committed: its high watermark lags by one fetch, and after a
+ * crash it is as old as the last checkpoint. So records are kept unless there is proof that they are not needed. The
+ * high watermark serves only as evidence of a loss.
  */
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { Partition } from '../partition/partition.js'
 
-/** For a follower that truncates its log to `offset`. */
+/** The reason to set aside the records that a follower truncates from `offset` on; null if they may be deleted. */
 export function truncationCause(
   partition: Partition,
   nodeId: number,
@@ -20,8 +20,8 @@ export function truncationCause(
   const leader = `leader ${partition.leaderId}`
   if (partition.isPassedOver) return loss(`${leader} lacks them after an unclean election`)
   if (Math.max(offset, logStartOffset) < partition.highWatermark) return loss(`${leader} lacks committed records`)
-  // After an unclean election the leader is alone in the ISR, and a follower truncates before it joins. So a member of
-  // the ISR drops only uncommitted records. Producers wait for this follower, so it does not spend syncs on them.
+  // A member of the ISR truncates only uncommitted records, because after an unclean election a follower truncates
+  // before it joins the ISR. It does not set them aside, since the syncs would delay producers.
   const isInSync = partition.isr.includes(nodeId)
   const dropsAll = offset <= logStartOffset
   if (isInSync && !dropsAll) return null
@@ -30,15 +30,15 @@ export function truncationCause(
 }
 
 /**
- * For a follower whose log ends before the leader's begins. Retention has deleted its records on the leader, or they
- * are in the object store. After an unclean election, the leader may have had other records at these offsets.
+ * The reason to set aside a follower's log that ends before the leader's log starts, or null. Normally the records have
+ * expired or are in the object store. But after an unclean election, the leader may never have had them.
  */
 export function restartCause(partition: Partition, timeMs: number): SetAsideCause | null {
   if (!partition.isPassedOver) return null
   return { kind: 'precaution', reason: "the leader's log starts behind them after an unclean election", timeMs }
 }
 
-/** For a replica that was reassigned to another broker. A metadata snapshot may hide an unclean election. */
+/** The reason to set aside a reassigned replica, or null. A metadata snapshot may hide an unclean election. */
 export function removalCause(isPassedOver: boolean, isFromSnapshot: boolean, timeMs: number): SetAsideCause | null {
   if (isPassedOver) return { kind: 'loss', reason: 'the replica was reassigned after an unclean election', timeMs }
   if (!isFromSnapshot) return null

@@ -15,7 +15,7 @@ export interface KeeperParts {
 
 const CHECK_MS: Millis = 5000
 
-/** Logs the records that are set aside in the directories of a node, and deletes them at their limits. */
+/** Reports a node's set-aside records in the broker log, and deletes them when they exceed their age or size limit. */
 export class SetAsideKeeper {
   /** How many entries of the kind `loss` this process has deleted. */
   lossesGivenUp = 0
@@ -23,7 +23,7 @@ export class SetAsideKeeper {
   readonly #housekeeping: Housekeeping
   readonly #failures: OnceLog
   readonly #announced = new WeakSet<SetAsideEntry>()
-  /** Directories that may have unknown entries. The others are not read while they have no entry. */
+  /** Directories that must be scanned for new entries. Other directories are scanned only while they have entries. */
   readonly #unread: Set<LogDirectory>
   #isClosed = false
 
@@ -80,7 +80,7 @@ export class SetAsideKeeper {
     })
   }
 
-  /** A failure here does not take the directory offline, because its logs do not depend on these files. */
+  /** Runs `work` and logs a disk error. The directory stays online, because its logs do not need set-aside files. */
   async #attempt(directory: LogDirectory, work: () => Promise<void>): Promise<void> {
     try {
       await work()

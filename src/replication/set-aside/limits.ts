@@ -1,13 +1,13 @@
 import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 
 export interface SetAsideLimits {
-  /** -1: no limit. */
+  /** `log.set.aside.retention.ms`; -1 for no limit. */
   readonly retentionMs: number
-  /** -1: no limit. Null: half of the file system, but a loss goes only when its space is needed. */
+  /** `log.set.aside.retention.bytes`; -1 for no limit. Null means half of the disk, and applies only to precautions. */
   readonly retentionBytes: number | null
 }
 
-/** The space of a file system; both are -1 if it is not known. */
+/** The size and the free space of a file system. Both are -1 if they are unknown. */
 interface Space {
   readonly totalBytes: number
   readonly usableBytes: number
@@ -16,16 +16,16 @@ interface Space {
 const MIB = 1024 * 1024
 const ENTRIES_MAX = 20_000
 /**
- * A disk is nearly full below the first two limits. To delete a few records would not help a disk that still has
- * gigabytes, so the free space must also be below the size of all entries plus the margin.
+ * A disk is nearly full if its free space is below all of three limits: FREE_SHARE_MIN, FREE_BYTES_MIN, and the size of
+ * the entries plus MARGIN_BYTES. The last limit protects small entries, whose deletion would hardly help.
  */
 const FREE_SHARE_MIN = 0.05
 const FREE_BYTES_MIN = 5120 * MIB
 const MARGIN_BYTES = 256 * MIB
 
 /**
- * The entries of one directory that exceed a limit, each with the reason. Precautions go before losses, and older
- * entries before newer ones. Strays never go.
+ * Chooses the entries of one directory to delete because a limit is exceeded, each with the reason. Precautions are
+ * deleted before losses, and older entries before newer entries. Strays are never deleted.
  */
 export function entriesToGiveUp(
   entries: readonly SetAsideEntry[],

@@ -1,6 +1,6 @@
 /*
- * A follower does not copy records that are only in the object store. It continues behind them, and needs the epochs
- * and the producers there. A remote segment has both for its end:
+ * A follower does not copy records that are only in the object store. It restarts its log after them, for which it
+ * needs the leader epochs and the producer state. Each remote segment stores both as of its end offset:
  *
  *   leader     ... only remote ...|--- local ------------
  *   segment             [=================]
@@ -27,7 +27,7 @@ import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
 import { keysOf, readIndexes, readManifest, storeOf } from './segment-objects.js'
 import type { Tier } from './tier.js'
 
-/** A replaced broker asks for all its replicas at once, and each holds the indexes of a segment in memory. */
+/** Limits concurrent lookups. Each holds a segment's indexes in memory, and a new broker starts one per replica. */
 const CONCURRENT_MAX = 8
 const REPLAY_BYTES = 1_048_576
 
@@ -40,7 +40,7 @@ interface Replica {
   readonly index: number
 }
 
-/** Closing the store ends all its work. */
+/** Reads the state with which followers restart after their remote records. Closing the store aborts the reads. */
 export class Beginnings {
   readonly #parts: BeginningParts
   readonly #limiter = new Limiter(CONCURRENT_MAX)
@@ -60,7 +60,7 @@ export class Beginnings {
         const lineage = { epochs: [[target.epoch, before] as const], logStartOffset: 0 }
         return this.#segmentWith(of, { ...lineage, logEndOffset: target.epochEndOffset }, before)
       }
-      // The leader may have read the record of the segment before this broker.
+      // Catch up if the segment is unknown: the leader may have read further in the metadata topic than this broker.
       if (!parts.catalog.isReady(of) || lookUp() === undefined) await parts.catalog.catchUp(of)
       return await this.#limiter.run(async () => {
         if (isOver()) return null
@@ -108,7 +108,7 @@ export class Beginnings {
     return { epochs: history.entries(), producers }
   }
 
-  /** The producers at the end of `lineage`, which is in `last`. */
+  /** Rebuilds the producer state at `lineage.logEndOffset`, an offset within the segment `last`. */
   async #producersWithin(last: RemoteSegment, lineage: Lineage): Promise<ProducerState> {
     const { logEndOffset } = lineage
     const replayed = [last]
@@ -126,7 +126,7 @@ export class Beginnings {
     return producers
   }
 
-  /** Applies the batches of the segment from the end of `producers` up to `endOffset`. */
+  /** Replays the segment's batches into `producers`, from `producers.endOffset` up to `endOffset`. */
   async #replay(segment: RemoteSegment, producers: ProducerState, endOffset: number): Promise<void> {
     const { store, runJob } = this.#parts
     const { signal } = new AbortController()
@@ -155,7 +155,7 @@ export class Beginnings {
   }
 }
 
-/** Whether the history has all records of the segment. */
+/** Whether all records of the segment belong to `lineage`. */
 function isWithin({ endOffset, epochs }: RemoteSegment, lineage: Lineage): boolean {
   const lastEpoch = (entries: readonly EpochEntry[]) => entries.findLast(([, start]) => start <= endOffset)?.[0]
   return endOffset < lineage.logEndOffset && lastEpoch(epochs) === lastEpoch(lineage.epochs)

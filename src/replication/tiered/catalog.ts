@@ -1,24 +1,24 @@
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
 
-/** The history of a replica, which decides which remote segments belong to it. */
+/** The leader epochs and offsets of a replica's log. They decide which remote segments belong to the replica. */
 export interface Lineage {
   readonly epochs: readonly EpochEntry[]
   readonly logStartOffset: number
   readonly logEndOffset: number
 }
 
-/** What this broker has read in `__remote_log_metadata`. Only finished segments are found. */
+/** The remote segments that this broker knows from `__remote_log_metadata`. Lookups return only finished segments. */
 export interface Catalog {
-  /** Whether the topic was read up to the end that it had when reading began. Before that, segments are missing. */
+  /** Whether the partition's segment list has finished its initial load. Until then, lookups may miss segments. */
   isReady(of: TieredPartitionId): boolean
-  /** Resolves when all that was written before the call has been read. Rejects if that takes too long. */
+  /** Reads the metadata topic up to its current end. Rejects after a timeout. */
   catchUp(of: TieredPartitionId): Promise<void>
-  /** The segment in which `offset` has `epoch`, in logarithmic time. */
+  /** Finds the segment that holds `offset` with the leader epoch `epoch`, in logarithmic time. */
   segmentAt(of: TieredPartitionId, epoch: number, offset: number): RemoteSegment | undefined
   /**
-   * The segments of this history with records at or after `fromOffset` and the log start, by offset. Each ends after
-   * the one before, but may overlap it. Finding the first takes logarithmic time.
+   * Lists the segments of `lineage` in offset order, from `fromOffset` or the log start offset, whichever is higher. A
+   * segment may overlap its predecessor, but always ends after it. Finding the first segment takes logarithmic time.
    */
   segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment>
 }

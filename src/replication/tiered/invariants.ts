@@ -11,7 +11,7 @@ import type { PartitionSegments } from './metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from './remote-segment.js'
 import { folderOf, parseKey } from './segment-objects.js'
 
-/** Call this before a leader deletes segments. Others must have all records that its log has in the finished ones. */
+/** Asserts that deleting `doomed` loses no record of the log: other finished segments must hold the same records. */
 export function expectDispensable(
   segments: PartitionSegments,
   lineage: Lineage,
@@ -33,7 +33,7 @@ export function expectDispensable(
   }
 }
 
-/** Call this before a leader moves the log start by itself. Without a limit of size, only old records may go. */
+/** Asserts that all records before a new log start offset are past `retention.ms`, unless a size limit is set. */
 export function expectExpired(
   segments: PartitionSegments,
   lineage: Lineage,
@@ -51,13 +51,13 @@ export function expectExpired(
   }
 }
 
-/** Call this before the objects of a segment are deleted. Readers must have been told first. */
+/** Asserts that a segment is no longer listed as finished before its objects are deleted. */
 export function expectDeletionStarted(segments: PartitionSegments | undefined, { id, of }: RemoteSegment): void {
   if (segments?.byId(id)?.state !== SegmentState.COPY_FINISHED) return
   assert.fail(`live objects stay: segment ${id} in ${folderOf(of)} is not marked for deletion`)
 }
 
-/** Call this before the sweep removes objects. They must be this partition's, and unlisted while its topic exists. */
+/** Asserts that the keys belong to this partition, and that they are unlisted or their topic is deleted. */
 export function expectOrphans(segments: PartitionSegments, keys: readonly string[], isTopicDeleted: boolean): void {
   const folder = folderOf(segments.of)
   for (const key of keys) {
@@ -67,7 +67,7 @@ export function expectOrphans(segments: PartitionSegments, keys: readonly string
   }
 }
 
-/** Call this before a follower drops its log. It must continue within the segment, and within the leader's history. */
+/** Asserts that a follower restarts at an offset that both the finished segment and the leader's epoch reach. */
 export function expectBeginningWithin(
   segment: RemoteSegment,
   target: RemoteTarget,

@@ -27,15 +27,15 @@ export interface SegmentKeys {
   readonly manifest: string
 }
 
-/** What the key of an object tells about its segment. */
+/** The fields of a segment that are encoded in the keys of its objects. */
 export type SegmentName = Pick<RemoteSegment, 'of' | 'startOffset' | 'id'>
 
-/** The keys of a partition begin with this, unless custom metadata says otherwise. It ends with a slash. */
+/** The common prefix of a partition's object keys, with a final slash. Custom metadata can override it. */
 export function folderOf({ topic, topicId, partition }: TieredPartitionId): string {
   return `${topic}-${topicId}/${partition}/`
 }
 
-/** The keys are relative to `storeOf(store, segment)`. Throws StoreFailure for foreign custom metadata. */
+/** A segment's object keys, relative to `storeOf(store, segment)`. Throws StoreFailure for bad custom metadata. */
 export function keysOf(segment: RemoteSegment): SegmentKeys {
   const { of, startOffset, id } = segment
   const name = customPlaceOf(segment).name ?? `${folderOf(of)}${String(startOffset).padStart(20, '0')}-${id}`
@@ -48,7 +48,7 @@ export function storeOf(store: ObjectStore, segment: RemoteSegment): ObjectStore
   return prefix === null ? store : store.withPrefix(prefix)
 }
 
-/** Null if the key is not that of a segment's object. */
+/** Parses the key of a segment's object. Returns null for any other key. */
 export function parseKey(key: string): SegmentName | null {
   const match = KEY.exec(key)
   if (match === null) return null
@@ -57,12 +57,12 @@ export function parseKey(key: string): SegmentName | null {
   return { of: { topic: match[1]!, topicId: match[2]!, partition: Number(match[3]) }, startOffset, id: match[5]! }
 }
 
-/** The manifest is the last object of an upload. A copy without one was never finished. */
+/** Whether the key names a manifest. The manifest is uploaded last, so it proves that an upload was complete. */
 export function isManifest(key: string): boolean {
   return key.endsWith('.rsm-manifest')
 }
 
-/** After a failure, some of the objects may exist, or appear later. */
+/** Uploads the three objects of a segment. After a failure, some of them may exist or still appear later. */
 export async function uploadSegment(
   store: ObjectStore,
   segment: RemoteSegment,
@@ -77,13 +77,13 @@ export async function uploadSegment(
   await home.put(keys.manifest, encodeManifest(segment, copy.indexes), signal)
 }
 
-/** Objects that do not exist are no failure. */
+/** Deletes the three objects of a segment. Missing objects are ignored. */
 export async function deleteSegment(store: ObjectStore, segment: RemoteSegment, signal?: AbortSignal): Promise<void> {
   const { log, indexes, manifest } = keysOf(segment)
   await storeOf(store, segment).delete([manifest, indexes, log], signal)
 }
 
-/** Rejects with a StoreFailure of the kind 'refused' if the segment is encrypted. */
+/** Reads and validates a segment's manifest. Rejects with StoreFailure if it is damaged or the segment encrypted. */
 export async function readManifest(
   store: ObjectStore,
   segment: RemoteSegment,
@@ -106,7 +106,7 @@ export async function readIndexes(
   const home = storeOf(store, segment)
   const key = keysOf(segment).indexes
   const end = Math.max(...Object.values(places).map(place => (place === null ? 0 : place.position + place.size)))
-  // The object decides how much is allocated, so a damaged manifest alone cannot use much memory.
+  // `get` allocates only the real size of the object, so a damaged manifest cannot cause a huge allocation.
   const bytes = await home.get(key, end, signal)
   if (bytes.length < end) throw damaged(objectName(home, key), `it has fewer than ${end} bytes`)
   const part = ({ position, size }: IndexPlace): Buffer => bytes.subarray(position, position + size)

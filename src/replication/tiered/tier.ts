@@ -1,6 +1,6 @@
-/*
- * What the other parts of a broker know of tiered storage. This file has only types: the code in this folder is loaded
- * only by brokers that have a store.
+/**
+ * The interface of tiered storage to the rest of the broker. This file has only types, because the code in this folder
+ * is loaded only by brokers that have an object store.
  */
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
@@ -21,14 +21,14 @@ export interface TierCounts {
   fetchRequests: number
   fetchErrors: number
   fetchBytes: number
-  /** Followers that have started their log at the end of a remote segment. */
+  /** Attempts of followers to restart their log after the remote records, and the failures among them. */
   restartRequests: number
   restartErrors: number
   /** Orphaned objects and unfinished uploads that were removed. */
   sweptObjects: number
 }
 
-/** A partition that this broker leads, as its last tasks have found it. */
+/** The tiering state of a partition that this broker leads, as of the last run of its task. */
 export interface TierStatus {
   readonly remoteBytes: number
   readonly remoteSegments: number
@@ -47,17 +47,17 @@ export interface Tier {
   readonly store: ObjectStore
   readonly catalog: Catalog
   readonly reader: RemoteReader
-  /** Those of the topics that exist, by name. */
+  /** The counts of each existing topic, by topic name. */
   readonly counts: ReadonlyMap<string, TierCounts>
-  /** Those of all topics, including deleted ones. */
+  /** The counts of all topics together, including deleted topics. */
   readonly totals: TierCounts
   /** Adds to the counts of a topic and to the totals. */
   count(topic: string, name: keyof TierCounts, amount?: number): void
   /**
-   * Reads what a follower needs in order to continue at the target, or soon after it (see beginning.ts).
-   * Resolves with null if `isOver` became true. Rejects if the segment is not listed, or if the store fails.
+   * Reads the leader epochs and producer state with which a follower restarts at or soon after `target`. Resolves with
+   * null if `isOver` became true. Rejects if the segment is not listed, or if the store fails.
    */
   findBeginning(partition: Partition, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null>
-  /** Null unless the partition is tiered and this broker leads it. */
+  /** The tiering state of a partition; null unless it is tiered and this broker leads it. */
   statusOf(partition: Partition): TierStatus | null
 }

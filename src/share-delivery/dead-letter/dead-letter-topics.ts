@@ -19,7 +19,7 @@ export function hasDeadLetterTopic(cluster: ClusterView, groupId: string): boole
 export interface Destination {
   readonly copiesRecords: boolean
   readonly bytesMax: number
-  /** Resolves when all in-sync replicas have the batch. */
+  /** Produces a batch to the dead-letter topic with acks=all. */
   produce(batch: Buffer): Promise<void>
 }
 
@@ -33,7 +33,7 @@ export interface DeadLetterTopicsParts {
 
 /**
  * Finds or creates the dead-letter topic. Rejects with INVALID_CONFIG if the group may not use it. The broker writes
- * with its own permissions, so only these checks keep the options of a group from filling any topic.
+ * with its own permissions, so without these checks a group could write to any topic.
  */
 export async function destinationOf(parts: DeadLetterTopicsParts, key: ShareKey): Promise<Destination> {
   const { image, config, topicMaker, clients } = parts

@@ -29,7 +29,7 @@ interface Unwritten extends DeadLetterRange {
   readonly resolve: (mayArchive: boolean) => void
 }
 
-/** The waiting ranges of one share partition. Its limit for records in flight also bounds this queue. */
+/** The ranges of one share partition that wait to be written. The limit on records in flight bounds their number. */
 interface LetterQueue {
   readonly key: ShareKey
   readonly ranges: Unwritten[]
@@ -39,7 +39,7 @@ interface LetterQueue {
 
 /** Writes dead letters at least once, one batch at a time for each share partition. */
 export class DeadLetterWriter {
-  /** Dead letters since the start. */
+  /** The numbers of dead letters written and failed since the broker started. */
   readonly counts = { written: 0, failed: 0 }
   readonly #parts: DeadLetterWriterParts
   readonly #queues = new Map<string, LetterQueue>()
@@ -102,7 +102,7 @@ export class DeadLetterWriter {
     const { key } = queue
     dropClosed(queue)
     const origin = this.#isClosed || queue.ranges.length === 0 ? null : sourceOf(key)
-    // The next leader finds the records in the state ARCHIVING, and writes them.
+    // Give up if this broker no longer leads. The next leader finds the records in ARCHIVING and writes them.
     if (origin === null) return abandon(queue)
     const { topicName } = origin
     const fields = { groupId: key.groupId, topic: topicName, partition: key.partition }
@@ -140,11 +140,11 @@ export class DeadLetterWriter {
 }
 
 function isFinal(error: unknown): boolean {
-  // Creating the topic fails with INVALID_REPLICATION_FACTOR while brokers are missing.
+  // Retry INVALID_REPLICATION_FACTOR too: creating the topic fails with it while brokers are down.
   return error instanceof ApiError && !isRetriable(error.code) && error.code !== ErrorCode.INVALID_REPLICATION_FACTOR
 }
 
-/** Removes the ranges of closed share partitions, because the next load hands them over again. */
+/** Removes the ranges of closed share partitions. They are queued again when the share partition is next loaded. */
 function dropClosed({ ranges }: LetterQueue): void {
   for (const range of ranges.splice(0)) {
     if (range.owner?.isOpen === false) range.resolve(false)
@@ -152,7 +152,7 @@ function dropClosed({ ranges }: LetterQueue): void {
   }
 }
 
-/** Removes the first records of a queue. Returns how many it had, up to `recordsMax`. */
+/** Removes up to `recordsMax` records from the front of a queue, and returns how many were removed. */
 function finish({ ranges }: LetterQueue, recordsMax: number): number {
   let records = 0
   let finished = 0

@@ -8,14 +8,14 @@ export interface DeadLetterRange {
   readonly cause: 'rejected' | 'delivery-limit'
 }
 
-/** The share partition that waits for dead letters. */
+/** The share partition that waits until its dead letters are written. */
 export interface LetterOwner {
   readonly isOpen: boolean
 }
 
 /** Writes to the dead-letter topics of share groups (KIP-1191). */
 export interface DeadLetters {
-  /** Whether `share.version` has dead-letter topics and the group names one. */
+  /** Whether the cluster's `share.version` supports dead-letter topics and the group has configured one. */
   isEnabled(groupId: string): boolean
   /**
    * Writes one record for each offset. Call it on the leader of the partition, after the state ARCHIVING is stored.

@@ -9,7 +9,7 @@ const MESSAGES = {
 }
 
 const BATCH_HEADER_BYTES = 61
-/** An upper bound for the lengths and deltas in a record with these headers. */
+/** An upper bound for the overhead of one dead-letter record: its length fields and deltas. */
 const FRAME_BYTES = 40
 /** The size limit for a batch of dead letters. Only a batch with a single record may be larger. */
 const BATCH_BYTES_MAX = 1024 * 1024

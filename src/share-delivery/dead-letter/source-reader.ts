@@ -4,7 +4,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 
-/** Records of a batch that is larger after decompression are not copied. */
+/** The limit for the decompressed size of a source batch. Keys and values of larger batches are not copied. */
 const INFLATED_BYTES_MAX = 32 * 1024 * 1024
 
 /** Reads the first batch that ends at or after an offset; null if the log no longer has the offset. */
@@ -23,7 +23,7 @@ export class SourceReader {
     this.#read = read
   }
 
-  /** Null if the record was deleted or cannot be decoded. Rejects if the log cannot be read. */
+  /** Returns the record at `offset`, or null if it is deleted or damaged. Rejects if the log cannot be read. */
   async recordAt(offset: number): Promise<StoredRecord | null> {
     try {
       if (offset < this.#from || offset > this.#to) await this.#open(offset)

@@ -27,8 +27,9 @@ export function areWellFormed(acknowledgements: readonly Acknowledgement[], mayR
 }
 
 /**
- * Begins the transitions for well-formed acknowledgements. If one of them fails, begins none and returns the error.
- * Renewals take effect at once. Offsets before the start offset are ignored.
+ * Starts the state transitions for well-formed acknowledgements, and returns the runs to store. If an acknowledgement
+ * fails, undoes all transitions and returns the error. Renewals take effect at once. Offsets before the start offset
+ * are ignored.
  */
 export function acknowledge(
   inFlight: InFlight,

@@ -1,4 +1,4 @@
-/** Decides which records a fetch gets. None of these changes is stored. */
+/** Decides which records a share fetch acquires. Acquisitions are kept only in memory. */
 import type { Millis } from '../../runtime/ports.js'
 import type { DeliveryConfig } from '../share-config.js'
 import {
@@ -16,7 +16,7 @@ export interface AcquiredRange extends OffsetRange {
   readonly deliveryCount: number
 }
 
-/** What a member asks of one partition. */
+/** The limits of one member's fetch from one partition. */
 export interface Demand {
   readonly memberId: string
   readonly recordsMax: number
@@ -43,7 +43,7 @@ function limitsOf(inFlight: InFlight, { recordsMax }: Demand, config: DeliveryCo
   return { recordsMax, lastOffset: inFlight.endOffset - 1 }
 }
 
-/** `acquire` needs no log batch after the one with this offset. */
+/** The last offset that the member could acquire. The log need not be read beyond the batch with this offset. */
 export function lastWantedOffset(inFlight: InFlight, demand: Demand, config: DeliveryConfig): number {
   const limits = limitsOf(inFlight, demand, config)
   let left = limits.recordsMax
@@ -57,7 +57,7 @@ export function lastWantedOffset(inFlight: InFlight, demand: Demand, config: Del
   return limits.lastOffset === Infinity ? inFlight.endOffset + left - 1 : lastAvailable
 }
 
-/** Locks records of `batches`, which follow each other in the log. */
+/** Locks available records of `batches` for a member, and returns their ranges. The batches must be consecutive. */
 export function acquire(
   inFlight: InFlight,
   batches: readonly LogBatch[],
@@ -87,7 +87,7 @@ export function undoAcquire(inFlight: InFlight, memberId: string, acquired: read
   }
 }
 
-/** Takes back all acquisitions whose end is not being stored. A new load has the same result: locks are not stored. */
+/** Undoes all acquisitions that have no write in progress. Reloading would do the same, as locks are not stored. */
 export function forgetLocks(inFlight: InFlight): void {
   for (const run of inFlight.runs) if (run.state === RecordState.ACQUIRED && run.nextState === null) takeBack(run)
 }
@@ -124,7 +124,7 @@ function without(ranges: readonly AcquiredRange[], removed: readonly OffsetRange
   return kept
 }
 
-/** One pass over the offsets that were read. */
+/** Acquires records for one fetch, in a single pass over the batches that were read. */
 class Acquisition {
   readonly #inFlight: InFlight
   readonly #batches: readonly LogBatch[]
@@ -135,7 +135,7 @@ class Acquisition {
   readonly #acquired: AcquiredRange[] = []
   /** Records that the member may still get. */
   #left: number
-  /** Log batches before this one have been passed. */
+  /** The index of the next log batch to look at. */
   #batchIndex = 0
 
   constructor(inFlight: InFlight, batches: readonly LogBatch[], demand: Demand, config: DeliveryConfig, now: Millis) {
@@ -162,7 +162,7 @@ class Acquisition {
     return this.#acquired
   }
 
-  /** Makes delivery batches that end where log batches end. */
+  /** Acquires records for their first delivery. Groups them into delivery batches at the boundaries of log batches. */
   #takeNew(from: number, lastOffsetMax: number): void {
     const { isRecordLimit, batchSize } = this.#demand
     const wanted = Math.min(lastOffsetMax, from + this.#left - 1)
@@ -189,8 +189,9 @@ class Acquisition {
   }
 
   /**
-   * One bad record must not use up the deliveries of its neighbours. So after half of the deliveries, a batch is
-   * delivered without others, in parts that halve each time. The last delivery has a single record.
+   * Acquires the available records of a batch for redelivery. One bad record must not use up the delivery attempts of
+   * its neighbours. So after half of the attempts, the batch is delivered alone, in parts that halve each time. The
+   * last attempt delivers a single record.
    */
   #takeAgain(batch: DeliveryBatch, firstOffset: number, lastOffset: number): void {
     const limit = this.#deliveryCountLimit

@@ -12,7 +12,7 @@ import { expectNothingSkipped } from './invariants.js'
 export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
 export type RecordState = (typeof RecordState)[keyof typeof RecordState]
 
-/** `lastOffset` is included. */
+/** A range of offsets, including `lastOffset`. */
 export interface OffsetRange {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -20,7 +20,7 @@ export interface OffsetRange {
 
 /** Records that were first acquired together. They are delivered together again. */
 export interface DeliveryBatch extends OffsetRange {
-  /** Whether its records were ever treated differently. Kafka has other error messages for such a batch. */
+  /** Whether the batch's records have ever had different states. Kafka's error messages depend on that. */
   isSplit: boolean
 }
 
@@ -28,10 +28,10 @@ export interface DeliveryBatch extends OffsetRange {
 export interface Run {
   firstOffset: number
   lastOffset: number
-  /** Null for records that were not read from the log. */
+  /** The delivery batch of the records; null if they have not been read from the log. */
   batch: DeliveryBatch | null
   state: RecordState
-  /** The state that is being stored. Until that has succeeded or failed, the run does not change otherwise. */
+  /** The state that is being written to the share coordinator, or null. The run is frozen until the write ends. */
   nextState: RecordState | null
   deliveryCount: number
   /** The owner of the lock while the state is ACQUIRED. */
@@ -60,7 +60,7 @@ export class InFlight {
   startOffset: number
   /** The offset after the last run. */
   endOffset: number
-  /** No run has an earlier deadline. */
+  /** A lower bound for the deadlines of all runs. */
   deadline: Millis = Infinity
 
   constructor(startOffset: number, stored: readonly StateBatch[]) {
@@ -68,7 +68,7 @@ export class InFlight {
     this.endOffset = startOffset
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
       if (lastOffset < Math.max(firstOffset, this.endOffset)) continue
-      // Records in their first delivery have no stored state. They become available, so no share record is skipped.
+      // Fill a gap with available records. Records in their first delivery have no stored state, and must not be lost.
       this.extendTo(firstOffset)
       this.extendTo(lastOffset + 1)
       const run = this.runs.at(-1)!
@@ -90,7 +90,7 @@ export class InFlight {
     return this.endOffset
   }
 
-  /** The number of complete records when all current writes have succeeded. */
+  /** The number of acknowledged or archived records, assuming that all writes in progress succeed. */
   get completeCount(): number {
     let count = 0
     for (const run of this.runs) if (isComplete(run.nextState ?? run.state)) count += sizeOf(run)
@@ -126,7 +126,7 @@ export class InFlight {
     return low
   }
 
-  /** Returns a run of the offsets from `firstOffset` up to `lastOffset` or the end of their present run. */
+  /** Splits the run that contains `firstOffset`, and returns the part from there up to at most `lastOffset`. */
   cut(firstOffset: number, lastOffset: number): Run {
     let index = this.indexOf(firstOffset)
     if (this.runs[index]!.firstOffset < firstOffset) this.#split(index++, firstOffset)
@@ -192,7 +192,7 @@ function areAlike(a: Run, b: Run): boolean {
   return a.state === RecordState.AVAILABLE && b.state === a.state && a.deliveryCount === b.deliveryCount
 }
 
-/** Gives a run a state without a lock. */
+/** Releases the lock of a run and sets its state. */
 export function unlock(run: Run, state: RecordState): void {
   run.state = state
   run.nextState = null

@@ -2,15 +2,15 @@
 import { strict as assert } from 'node:assert'
 import type { OffsetRange } from './in-flight.js'
 
-/** Call this before records are locked for a member. `isAvailable` is false if they are locked or finished. */
+/** Asserts that records are available, neither locked nor finished, before they are locked for a member. */
 export function expectDeliverable({ firstOffset, lastOffset }: OffsetRange, isAvailable: boolean): void {
   if (isAvailable) return
   assert.fail(`acknowledged share records are not delivered again: ${firstOffset} to ${lastOffset} are not available`)
 }
 
-/** Call this before the start offset moves past finished records. No other records may lie before them. */
+/** Asserts that the start offset skips no other records when it moves past a finished range. */
 export function expectNothingSkipped(startOffset: number, { firstOffset }: OffsetRange): void {
-  // The stored state may have any 64-bit offsets, and arithmetic on the largest ones is not exact.
+  // Skip the check for offsets above 2^53, which the stored state may contain and which are not exact as numbers.
   if (firstOffset <= startOffset || !Number.isSafeInteger(firstOffset)) return
   assert.fail(`no share record is skipped: the start offset would pass ${startOffset} to ${firstOffset - 1}`)
 }

@@ -24,7 +24,7 @@ import {
 import { InFlight, RecordState, type Run } from './in-flight.js'
 import { archive, commit, expire, releaseAll, rollBack } from './transitions.js'
 
-/** Estimates of memory. */
+/** The estimated memory of a share partition, and of each of its runs. */
 export const SHARE_PARTITION_BYTES = 1000
 const RUN_BYTES = 150
 
@@ -47,27 +47,27 @@ export interface SharePartitionHost {
 
 export interface ShareWaiter {
   readonly config: DeliveryConfig
-  /** The share partition has records, or was loaded or closed. */
+  /** Called when the share partition has records to deliver, has been loaded, or has been closed. */
   onChanged(share: SharePartition): void
 }
 
-/** Transitions that wait for their write. */
+/** State transitions that wait to be written to the share coordinator. */
 interface Change {
   readonly runs: readonly Run[]
   readonly done: ((result: StateResult) => void) | undefined
 }
 
 /**
- * A partition that this broker leads, as one share group consumes it. Loads the state from the share coordinator, and
- * stores each transition before it takes effect. One write is in progress at a time, and the next one has all
- * transitions that began meanwhile. So acknowledged share records are not delivered again by a later leader.
+ * The delivery state of one share group on one partition that this broker leads. It is loaded from the share
+ * coordinator, and each transition is stored there before it takes effect, so a later leader does not redeliver
+ * acknowledged records. One write runs at a time; the next write carries all transitions that began meanwhile.
  */
 export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly key: ShareKey
   readonly partition: Partition
   /** The records in flight, or null until the state is loaded. */
   inFlight: InFlight | null = null
-  /** Why it was closed; NONE while it is open. */
+  /** The reason why the share partition was closed; NONE while it is open. */
   errorCode: ErrorCode = ErrorCode.NONE
   /** The waiting fetches, in the order of their arrival. */
   readonly waiters = new Set<ShareWaiter>()
@@ -83,7 +83,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly #host: SharePartitionHost
   #leaderEpoch: number
   #stateEpoch = -1
-  /** The share coordinator has at least this start offset. */
+  /** The last start offset that the share coordinator is known to have stored. */
   #storedStart = -1
   #isVerifying = false
   #queued: Change[] = []
@@ -116,7 +116,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     if (!this.isOpen) return
     if (stored.errorCode !== ErrorCode.NONE) return this.close(this.#failure('read', stored).errorCode)
     const startOffset = stored.startOffset === -1 ? await this.#resetOffset() : stored.startOffset
-    // The last stable offset needs the producer state.
+    // Load the producer state now, because the last stable offset depends on it.
     const preparing = this.isOpen ? this.partition.log.prepare() : null
     if (preparing !== null) await preparing
     if (!this.isOpen) return
@@ -157,7 +157,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   /** Whether the share partition can be used. It is false as soon as the leadership ends, even before `onMoved`. */
   get isOpen(): boolean {
     const { isLeader, isOffline, leaderEpoch } = this.partition
-    // If an epoch was left out, another broker may have led the partition and changed the state.
+    // If the leader epoch jumped by more than one, another broker may have led meanwhile and changed the state.
     return this.errorCode === ErrorCode.NONE && isLeader && !isOffline && leaderEpoch <= this.#leaderEpoch + 1
   }
 
@@ -185,13 +185,13 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     return !this.isReading && this.hasUnreadRecords(config)
   }
 
-  /** Like `hasRecords`, for the fetch that is reading. */
+  /** Whether there are records to acquire. Unlike `hasRecords`, it ignores a disk read in progress. */
   hasUnreadRecords(config: DeliveryConfig): boolean {
     if (this.inFlight === null || !this.isOpen || !canAcquire(this.inFlight, config)) return false
     return Math.max(this.inFlight!.fetchOffset, this.partition.log.logStartOffset) < this.readBound(config)
   }
 
-  /** Remote records have arrived, or their load has failed. */
+  /** Wakes the waiting fetches when a read of remote records has finished or failed. */
   onLoaded(load: Load): void {
     load.waiters.delete(this)
     this.wake()
@@ -219,7 +219,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
 
   /* ---- Transitions ---- */
 
-  /** Calls `done` when the new state is committed or has failed, which may be at once. */
+  /** Applies a member's acknowledgements. Calls `done`, perhaps at once, when they are stored or have failed. */
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
@@ -277,7 +277,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
       const result = stored.errorCode === ErrorCode.NONE ? SUCCESS : this.#failure('write', stored)
       this.#isWriting = false
       if (result === SUCCESS) this.#storedStart = startOffset
-      // The state was deleted. A repeated write could reach a new group of the same name.
+      // INVALID_REQUEST means that the state was deleted. Do not retry: that could hit a new group of the same name.
       if (stored.errorCode === ErrorCode.INVALID_REQUEST) this.close(result.errorCode)
       if (this.errorCode === ErrorCode.NONE) this.#settle(runs, result)
       this.#write()
@@ -304,7 +304,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     const range = { firstOffset, lastOffset, deliveryCount, cause } as const
     void this.#host.deadLetters.write(this.key, range, this).then(isDone => {
       this.#deadLetterWrites--
-      // The records stay ARCHIVING, so the next load hands them over again.
+      // Without their dead letters, the records stay ARCHIVING. The next load of the share partition tries again.
       if (!isDone) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       else if (this.isOpen) this.#store(archive(run, this.#host.clock.now()))
     })
@@ -346,8 +346,8 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   }
 
   /**
-   * An unused share partition closes when its writes have ended. A new member may arrive before that, and must find the
-   * same records available as after a new load, so the locks end at once.
+   * Sets whether the group still has members here. An unused share partition closes when its writes have finished. Its
+   * locks end at once, so that a member who arrives before the close finds the same records as after a reload.
    */
   setUsed(isUsed: boolean): void {
     this.#isUsed = isUsed
@@ -369,7 +369,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   }
 }
 
-/** What a member is told after an error of the share coordinator. */
+/** Translates an error of the share coordinator into the error code for the member. */
 function clientCodeOf(errorCode: ErrorCode): ErrorCode {
   switch (errorCode) {
     case ErrorCode.NOT_COORDINATOR:

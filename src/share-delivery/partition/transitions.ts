@@ -1,15 +1,15 @@
 /**
- * The changes that are stored. Each begins by setting `nextState` of some runs and returns them. When the write has
- * ended, they go to `commit` or `rollBack`.
+ * The state transitions that are stored in the share coordinator. Each function sets `nextState` of some runs and
+ * returns them. After the write, the caller passes those runs to `commit` or `rollBack`.
  */
 import type { Millis } from '../../runtime/ports.js'
 import type { DeliveryConfig } from '../share-config.js'
 import { type InFlight, RecordState, type Run, unlock } from './in-flight.js'
 
-/** The pause before an expiry is stored again. */
+/** The pause before the failed write of a lock expiry is retried. */
 const RETRY_MS: Millis = 1000
 
-/** The state of records that the group gives up. */
+/** The next state of records that are rejected or have reached the delivery limit. */
 export function abandonedState(config: DeliveryConfig): RecordState {
   return config.hasDeadLetters ? RecordState.ARCHIVING : RecordState.ARCHIVED
 }
@@ -44,7 +44,7 @@ export function expire(inFlight: InFlight, config: DeliveryConfig, now: Millis):
 /** Begins to archive an ARCHIVING run after its dead letters have been written. */
 export function archive(run: Run, now: Millis): Run[] {
   run.nextState = RecordState.ARCHIVED
-  // If the write fails, `expire` repeats it.
+  // Set a deadline, so that `expire` repeats the transition if its write fails.
   run.deadline = now
   return [run]
 }

@@ -10,7 +10,7 @@ import type { EpochEntry } from '#storage/log/epoch-history.js'
 import type { Lineage } from '../catalog.js'
 import type { RemoteSegment } from '../remote-segment.js'
 
-/** The index of the epoch of `offset`; -1 before the first. Of epochs that start together, the last has the records. */
+/** The index of the epoch that contains `offset`, or -1. If several epochs start at one offset, the last wins. */
 function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {
   let low = 0
   let high = epochs.length
@@ -22,7 +22,7 @@ function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {
   return low - 1
 }
 
-/** -1 if it is not known. */
+/** The leader epoch of the record at `offset`; -1 if it is unknown. */
 export function epochAt(epochs: readonly EpochEntry[], offset: number): number {
   return epochs[epochIndexAt(epochs, offset)]?.[0] ?? -1
 }
@@ -32,14 +32,15 @@ export function lastEpochOf(segment: RemoteSegment): number {
 }
 
 /**
- * The last offset up to which the segment has the records of this history, from `fromOffset` on; `fromOffset - 1` if
- * it has another record there. A replica that has lost its oldest epochs accepts all that are not above its first.
+ * Compares a segment with a replica's lineage from `fromOffset` on, and returns the last offset at which they agree.
+ * Returns `fromOffset - 1` if they differ at once. Where the replica has lost its oldest epochs, any epoch up to its
+ * first known epoch counts as agreeing.
  */
 export function sharedEndOf(segment: RemoteSegment, { epochs, logEndOffset }: Lineage, fromOffset: number): number {
   const end = Math.min(segment.endOffset + 1, logEndOffset)
   let offset = fromOffset
   while (offset < end) {
-    // The epochs of a segment begin at the log start offset of its leader, which may have been within the segment.
+    // The segment's first epoch may start after `offset`, if the uploader's log started in the middle of the segment.
     const known = Math.max(offset, segment.epochs[0]![1])
     const own = epochIndexAt(epochs, known)
     const other = epochIndexAt(segment.epochs, known)
@@ -51,10 +52,7 @@ export function sharedEndOf(segment: RemoteSegment, { epochs, logEndOffset }: Li
   return offset - 1
 }
 
-/**
- * The epochs of the offsets in [from, to), as a segment record has them. The first is clipped to `from`, and starts
- * later if the log does.
- */
+/** Returns the epoch entries for the offsets in [from, to). An entry that starts earlier is clipped to `from`. */
 export function epochsBetween(epochs: readonly EpochEntry[], from: number, to: number): EpochEntry[] {
   const within = epochs.slice(Math.max(0, epochIndexAt(epochs, from)), epochIndexAt(epochs, to - 1) + 1)
   return within.map(([epoch, offset]) => [epoch, Math.max(offset, from)])

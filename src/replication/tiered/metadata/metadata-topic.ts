@@ -19,24 +19,24 @@ import { type Fetched, fetchRecords, listOffsets, produceValues } from './topic-
 
 const PRODUCE_MS_MAX: Millis = 15_000
 const BACK_OFF = { firstMs: 20, factor: 2, maxMs: 1000 }
-/** Shorter failures are normal while brokers start or leaders change. */
+/** A temporary failure is logged only after this time. Short failures are normal during starts and elections. */
 const QUIET_MS: Millis = 30_000
 
 export interface MetadataTopicParts {
   readonly image: () => MetadataImage
-  /** Separate connections, so that a write that waits for its replicas delays no read. */
+  /** Reads and writes use separate connections, so that a write that waits for replication delays no read. */
   readonly reading: Pick<BrokerClients, 'call'>
   readonly writing: Pick<BrokerClients, 'call'>
   /** `topic.num.partitions`. */
   readonly partitionCount: number
-  /** How long a write or `catchUp` is repeated (`consume.wait.ms`). */
+  /** How long a failing write or `catchUp` is retried (`consume.wait.ms`). */
   readonly timeoutMs: Millis
   readonly clock: Clock
   readonly logger: Logger
   readonly signal: AbortSignal
-  /** A record has changed a partition that is ready. */
+  /** Called for each record that changes a segment, except during the initial load. */
   onChange(record: SegmentRecord): void
-  /** More partitions are ready. */
+  /** Called when a partition of the metadata topic has finished its initial load. */
   onLoaded(): void
 }
 
@@ -47,11 +47,11 @@ export class MetadataTopic implements Catalog {
   #topicId: string | null = null
   #shards: Shard[] = []
   /**
-   * The partition counts that fit all records so far, the preferred one first. If partitions were added to the topic,
-   * the records stay where the old count has put them.
+   * The candidates for the partition count by which records are placed, the preferred count first. If partitions were
+   * added to the topic, the original count still applies. A record that contradicts a candidate removes it.
    */
   #counts: number[] = []
-  /** The topic has another partition count than the option, so the count is known only when all of it is read. */
+  /** True if the topic's partition count differs from the option. Lookups then wait until the whole topic is read. */
   #isCountInDoubt = false
   /** The leaders to which `poll` has a request in progress. */
   readonly #polled = new Set<number>()
@@ -62,7 +62,7 @@ export class MetadataTopic implements Catalog {
     this.#warnings = new OnceLog(parts.clock, (fields, message) => parts.logger.warn(fields, message))
   }
 
-  /** The topic in the current metadata. If it is a new one, all that was read is dropped. */
+  /** Looks up the metadata topic. If its topic id has changed, forgets all segments read so far. */
   #topic(): TopicImage | undefined {
     const topic = this.#parts.image().topics.byName(REMOTE_METADATA_TOPIC)
     if ((topic?.id ?? null) === this.#topicId) return topic
@@ -92,13 +92,13 @@ export class MetadataTopic implements Catalog {
     return this.#shards[placeHashOf(of) % this.#counts[0]!]
   }
 
-  /** The loaded shards whose partitions a broker leads. */
+  /** The loaded partitions of the metadata topic that a broker leads. */
   shardsLedBy(brokerId: number): Shard[] {
     const partitions = this.#topic()?.partitions ?? []
     return this.#shards.filter(({ partition, isLoaded }) => isLoaded && partitions[partition]!.leader === brokerId)
   }
 
-  /** Undefined if the partition has never had a segment, or is not ready. */
+  /** The remote segments of a partition. Undefined if it has never had a segment, or the list is not loaded yet. */
   segmentsOf(of: TieredPartitionId): PartitionSegments | undefined {
     const shard = this.#shardOf(of)
     return shard?.isLoaded === true ? shard.segmentsOf(of) : undefined
@@ -143,7 +143,7 @@ export class MetadataTopic implements Catalog {
     await this.catchUp(of)
   }
 
-  /** Reads the new records of all partitions in the background. A leader that hangs delays only its own. */
+  /** Reads the new records of all partitions in the background, separately for each leader, in case a leader hangs. */
   poll(): void {
     const topic = this.#topic()
     if (topic === undefined) return
@@ -169,7 +169,7 @@ export class MetadataTopic implements Catalog {
     this.#warnings.warn({ leader }, `cannot read ${REMOTE_METADATA_TOPIC}: ${reasonOf(failure)}`)
   }
 
-  /** Reads shards with the same leader up to their present ends. Returns the errors of single shards. */
+  /** Reads partitions that have the same leader up to their current ends. Returns the errors of failed partitions. */
   async #read(topic: TopicImage, shards: readonly Shard[]): Promise<Error[]> {
     const { reading, clock, signal } = this.#parts
     const failures: Error[] = []
@@ -181,7 +181,7 @@ export class MetadataTopic implements Catalog {
       failures.push(end)
       return []
     })
-    // A shard that is at its end is asked too, because a log of the same length may have other records.
+    // Fetch even if the end is reached already, to detect a log that has the same length but has diverged.
     while (open.length > 0) {
       const positions = open.map(({ shard: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
       const results = await fetchRecords(reading, topic, positions)
@@ -198,7 +198,7 @@ export class MetadataTopic implements Catalog {
       const hasMoved = open.some(({ shard }, at) => shard.offset > positions[at]!.offset)
       if (behind.length > 0 && !hasMoved) return [...failures, notReady()]
       open = behind
-      // Requests to this broker complete without a turn of the event loop.
+      // Yield explicitly, because requests to this same broker complete without yielding to the event loop.
       if (open.length > 0) await new Promise<void>(resolve => clock.soon(resolve))
       signal.throwIfAborted()
     }
@@ -209,7 +209,7 @@ export class MetadataTopic implements Catalog {
     const { reading, logger } = this.#parts
     const { partition } = shard
     if (fetched.errorCode === ErrorCode.NONE && !fetched.hasDiverged) {
-      // The options of the topic may ask for any compression.
+      // Load the zstd codec on demand, because the topic may be configured with any compression.
       if (needsZstd(fetched.records)) await loadCompression('zstd')
       if (this.#shards[partition] !== shard) throw notReady()
       shard.replay(fetched.records)

@@ -12,10 +12,10 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
   [SegmentState.DELETE_FINISHED]: [],
 }
 
-/** An upload completes late only soon after it was given up, so the ids of the latest ones are enough. */
+/** How many abandoned uploads are remembered. Only a recently abandoned upload can still complete late. */
 const ABANDONED_IDS_MAX = 100
 
-/** A finished segment in a history. It has the history's records from `fromOffset` to `endOffset`, inclusive. */
+/** The part of a finished segment that belongs to a replica's log: `fromOffset` to `endOffset`, inclusive. */
 export interface Piece {
   readonly segment: RemoteSegment
   readonly fromOffset: number
@@ -35,9 +35,9 @@ export class PartitionSegments {
   readonly #highestByEpoch = new Map<number, number>()
   #lowestStartOffset = Infinity
   #deletedEndOffset = -1
-  /** The last offset of the finished segments that were deleted while they were the oldest. */
+  /** The highest end offset of a segment that was deleted from the front of the log, as retention does. */
   #expiredEndOffset = -1
-  /** The latest copies that were deleted before they had finished. */
+  /** The ids of the latest segments that were deleted before their upload had finished. */
   readonly #abandonedIds: string[] = []
 
   constructor(of: TieredPartitionId) {
@@ -52,7 +52,7 @@ export class PartitionSegments {
     return this.#finishedById.get(id) ?? this.unsettled.get(id)
   }
 
-  /** Returns whether anything has changed. Records that come too late or twice change nothing. */
+  /** Applies a record and returns whether it changed anything. Outdated and repeated records are ignored. */
   replay(record: SegmentRecord): boolean {
     const known = this.byId(record.segment.id)
     if (record.type === 'update') {
@@ -95,8 +95,8 @@ export class PartitionSegments {
   }
 
   /**
-   * The finished segment in which `offset` has `epoch`; -1 stands for the highest epoch. Of several, it is the one that
-   * ends in the latest epoch, because the others may continue a history that was given up.
+   * Finds the finished segment that holds `offset` in `epoch`; -1 accepts any epoch. If several segments match, the
+   * segment that ends in the latest epoch wins, because the others may end with records lost in an unclean election.
    */
   segmentAt(epoch: number, offset: number): RemoteSegment | undefined {
     let best: RemoteSegment | undefined
@@ -111,8 +111,8 @@ export class PartitionSegments {
   }
 
   /**
-   * The segments that make up a history from `fromOffset` on. Each piece begins after the one before; they leave a gap
-   * where no segment has the records. The segments may change between two steps.
+   * Yields the segment ranges that make up `lineage` from `fromOffset` on. The ranges do not overlap, and leave a gap
+   * where no segment has the records. Segments may be added or removed during the iteration.
    */
   *piecesFrom(lineage: Lineage, fromOffset: number): Generator<Piece, void, void> {
     let offset = Math.max(fromOffset, lineage.logStartOffset)
@@ -123,7 +123,7 @@ export class PartitionSegments {
     }
   }
 
-  /** A segment that the history has whole goes before one that it shares only in part. Then the longer one wins. */
+  /** Finds the best range at `fromOffset`. It prefers a segment that matches `lineage` to its end, then the longest. */
   #pieceAt(lineage: Lineage, fromOffset: number): Piece | null {
     let best: Piece | null = null
     for (const segment of this.finished.holding(fromOffset)) {
@@ -136,7 +136,7 @@ export class PartitionSegments {
     return best
   }
 
-  /** The last offset up to which whole segments of this history follow each other from `fromOffset` on. */
+  /** The last offset that segments cover without a gap from `fromOffset` on. Each must match `lineage` to its end. */
   coveredEnd(lineage: Lineage, fromOffset: number, toOffset = Infinity): number {
     let end = Math.max(fromOffset, lineage.logStartOffset) - 1
     while (end < toOffset) {
@@ -160,19 +160,19 @@ export class PartitionSegments {
     return Math.min(covered, this.#highestByEpoch.get(epochs[at]![0])!, (epochs[at + 1]?.[1] ?? logEndOffset) - 1)
   }
 
-  /** Whether a leader has moved the log start offset beyond this offset, and has deleted segments for that reason. */
+  /** Whether the segment with this offset was deleted because a leader moved the log start offset past it. */
   hasExpired(offset: number): boolean {
     return offset <= this.#expiredEndOffset
   }
 
-  /** Whether this copy was deleted before it had finished, so that no replica has ever relied on it. */
+  /** Whether the segment was deleted before its upload had finished, so that no replica has ever relied on it. */
   isAbandoned(id: string): boolean {
     return this.#abandonedIds.includes(id)
   }
 
   /**
-   * Whether the records explain what became of this offset: a segment has it, or it was deleted. If not, records were
-   * lost, and an object that is not listed may be the only copy.
+   * Whether the metadata accounts for this offset: a listed segment holds it, or its segment was deleted. Otherwise the
+   * metadata topic has lost records, and an unlisted object may be the only copy of the offset.
    */
   accountsFor(offset: number): boolean {
     if (offset < this.#lowestStartOffset) return false

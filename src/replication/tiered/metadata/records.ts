@@ -1,4 +1,4 @@
-/** The records of `__remote_log_metadata`, and the partition that each belongs in. */
+/** Encodes and decodes the records of `__remote_log_metadata`, and assigns them to the partitions of that topic. */
 import { messageCodec } from '#protocol/codec.js'
 import {
   RemoteLogSegmentMetadataRecord,
@@ -16,14 +16,14 @@ const FRAME_VERSION = 1
 const RECORD_VERSION = 0
 const TOPIC_NAME = /^[\w.-]{1,249}$/
 
-/** A later state of a segment. */
+/** A change to the state of an existing segment. */
 export type SegmentUpdate = Pick<RemoteSegment, 'of' | 'id' | 'state' | 'customMetadata' | 'brokerId' | 'eventMs'>
 
 export type SegmentRecord =
   | { readonly type: 'segment'; readonly segment: RemoteSegment }
   | { readonly type: 'update'; readonly segment: SegmentUpdate }
 
-/** A number that decides, modulo the partition count, where the records of a partition go. */
+/** Hashes a tiered partition. The hash modulo the partition count selects its partition of the metadata topic. */
 export function placeHashOf({ topicId, partition }: TieredPartitionId): number {
   const id = Buffer.from(topicId, 'base64url')
   const halfAt = (at: number): number => id.readInt32BE(at) ^ id.readInt32BE(at + 4)
@@ -62,7 +62,7 @@ export function encodeRecord(record: SegmentRecord): Buffer {
   return writer.toBuffer()
 }
 
-/** Returns null for the types that no broker writes. Throws if the value is not a valid record. */
+/** Decodes a record. Returns null for the record types that no broker writes. Throws if the value is invalid. */
 export function decodeRecord(value: Uint8Array): SegmentRecord | null {
   const reader = new Reader(Buffer.from(value.buffer, value.byteOffset, value.byteLength))
   const [frame, type, version] = [reader.unsignedVarint(), reader.unsignedVarint(), reader.unsignedVarint()]
@@ -122,13 +122,13 @@ function readSegment(reader: Reader): RemoteSegment {
   }
 }
 
-/** The name becomes part of keys, so it must be one that a topic can have. */
+/** Validates the partition of a record. The topic name must be legal, because it becomes part of object keys. */
 function partitionIdOf({ name, id, partition }: { name: string; id: string; partition: number }): TieredPartitionId {
   if (!TOPIC_NAME.test(name) || partition < 0) throw new Error('it names no valid partition')
   return { topic: name, topicId: id, partition }
 }
 
-/** A view would keep the whole response in memory. */
+/** Copies the bytes, because a view would keep the whole fetch response in memory. */
 function copyOf(bytes: Uint8Array | null): Buffer | null {
   return bytes === null ? null : Buffer.from(bytes)
 }

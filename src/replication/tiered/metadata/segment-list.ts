@@ -1,14 +1,11 @@
 import type { RemoteSegment } from '../remote-segment.js'
 
-/**
- * Segments by their start offsets. They may overlap. They come at the end and go at the front, and both take constant
- * time, however many there are.
- */
+/** Segments sorted by start offset; they may overlap. Adding at the end and removing at the front are cheap. */
 export class SegmentList {
   readonly #segments: (RemoteSegment | undefined)[] = []
-  /** No segment up to this index ends later. */
+  /** `#reach[i]` is an upper bound for the end offsets of the segments up to index `i`. */
   readonly #reach: number[] = []
-  /** The slots before it are empty. */
+  /** The index of the first segment. The slots before it are empty. */
   #first = 0
 
   get size(): number {
@@ -47,7 +44,7 @@ export class SegmentList {
     this.#first = 0
   }
 
-  /** The segments that hold `offset`, the one that starts last first. */
+  /** The segments that contain `offset`, in descending order of their start offsets. */
   holding(offset: number): RemoteSegment[] {
     const found: RemoteSegment[] = []
     for (let at = this.#indexAfter(offset) - 1; at >= this.#first && this.#reach[at]! >= offset; at--) {
@@ -61,7 +58,7 @@ export class SegmentList {
     return this.#segments[this.#indexAfter(offset)]
   }
 
-  /** The list must not change meanwhile. */
+  /** Iterates in offset order. The list must not change during the iteration. */
   *[Symbol.iterator](): Generator<RemoteSegment, void, void> {
     for (let at = this.#first; at < this.#segments.length; at++) yield this.#segments[at]!
   }

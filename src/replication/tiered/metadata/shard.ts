@@ -6,19 +6,19 @@ import { PartitionSegments } from './partition-segments.js'
 import { decodeRecord, type SegmentRecord } from './records.js'
 
 export interface ShardEvents {
-  /** The first record of a partition was read. */
+  /** Called for the first record about a tiered partition. */
   onPartition(of: TieredPartitionId, shard: Shard): void
   onChange(record: SegmentRecord, shard: Shard): void
   onUnreadable(shard: Shard, offset: number, error: Error): void
 }
 
-/** What was read of one partition of `__remote_log_metadata`. If that is truncated, a new shard replaces it. */
+/** The replayed state of one partition of `__remote_log_metadata`. It is rebuilt if that partition is truncated. */
 export class Shard {
   readonly partition: number
   /** The next offset to read, and the epoch of the record before it. */
   offset = 0
   lastEpoch = -1
-  /** Whether it was read up to the end that it had when reading began. */
+  /** Whether the initial load has reached the end of the partition. */
   isLoaded = false
   readonly #segments = new Map<string, PartitionSegments>()
   readonly #events: ShardEvents
@@ -36,12 +36,12 @@ export class Shard {
     return this.#segments.values()
   }
 
-  /** Frees the memory of a deleted partition of which nothing is left. */
+  /** Forgets a deleted partition after all of its segments are gone. */
   forget(of: TieredPartitionId): void {
     this.#segments.delete(keyOf(of))
   }
 
-  /** Skips the batches that were replayed already, so reads may overlap. Throws if a batch is damaged. */
+  /** Applies fetched batches, and skips batches that were applied before. Throws if a batch is damaged. */
   replay(bytes: Uint8Array): void {
     for (const position of batchPositions(bytes)) {
       const { lastOffset, partitionLeaderEpoch, isControl, isValid } = describeBatch(bytes, position)

@@ -10,7 +10,7 @@ import type { Millis } from '../../../runtime/ports.js'
 
 const CONSUMER = -1
 const ALL_REPLICAS = -1
-/** Replaying this much takes a few milliseconds. */
+/** The size of one fetch, small enough that replaying it takes only a few milliseconds. */
 const FETCH_BYTES = 128 * 1024
 
 export interface Position {
@@ -24,7 +24,7 @@ export interface Fetched {
   readonly errorCode: number
   readonly records: Uint8Array
   readonly highWatermark: number
-  /** The leader's log does not continue the records that were read. */
+  /** True if the leader's log has diverged from the records read so far. */
   readonly hasDiverged: boolean
 }
 
@@ -37,8 +37,8 @@ function leaderOf({ partitions }: TopicImage, partition: number): number {
 }
 
 /**
- * The start or the end of partitions with the same leader, in their order; an ApiError for those that have failed. A
- * new leader tells the end only when it knows which records are committed.
+ * Lists the start or end offsets of partitions that have the same leader. A failed partition has an ApiError in its
+ * place. A new leader refuses to list the end until it knows which records are committed.
  */
 export async function listOffsets(
   brokers: Brokers,
@@ -60,7 +60,7 @@ export async function listOffsets(
   })
 }
 
-/** Reads partitions with the same leader, without waiting for new records. The results are in their order. */
+/** Fetches from partitions with the same leader, without waiting for new records. Results are in request order. */
 export async function fetchRecords(
   brokers: Brokers,
   topic: TopicImage,
@@ -95,7 +95,7 @@ export interface NewValues {
   readonly timeoutMs: Millis
 }
 
-/** Resolves when all in-sync replicas have the values. */
+/** Produces the values as one batch with acks=all. */
 export async function produceValues(brokers: Brokers, topic: TopicImage, written: NewValues): Promise<void> {
   const { partition, values, timestamp, timeoutMs } = written
   const records = buildBatch({ records: values.map(value => ({ timestamp, key: null, value })) })

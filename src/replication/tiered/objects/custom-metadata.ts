@@ -6,14 +6,14 @@ import type { RemoteSegment } from '../remote-segment.js'
 const PREFIX_TAG = 1
 const NAME_TAG = 2
 
-/** Where Aiven's plugin has put a segment. A null stands for the usual value. */
+/** The location at which Aiven's plugin has stored a segment. A field is null if it has the default value. */
 export interface CustomPlace {
   readonly prefix: string | null
   /** The key without its prefix and suffix. */
   readonly name: string | null
 }
 
-/** The plugin's custom metadata is a section of tagged fields. Throws StoreFailure if it is something else. */
+/** Decodes the location from the tagged fields in a segment's custom metadata. Throws StoreFailure if malformed. */
 export function customPlaceOf({ customMetadata, id }: RemoteSegment): CustomPlace {
   let prefix: string | null = null
   let name: string | null = null

@@ -1,7 +1,7 @@
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 
-/** Names an object in messages. */
+/** Describes an object for error messages. */
 export function objectName(store: ObjectStore, key: string): string {
   return `${key} in ${store.url}`
 }
@@ -10,7 +10,7 @@ export function damaged(name: string, why: string): StoreFailure {
   return new StoreFailure('damaged', `${name} is damaged: ${why}`)
 }
 
-/** Fills all of `target`. An object that ends earlier is damaged. */
+/** Fills `target` with the object's bytes from `position` on. Rejects with StoreFailure if the object is too short. */
 export async function readExactly(
   store: ObjectStore,
   key: string,

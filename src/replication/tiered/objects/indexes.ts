@@ -1,6 +1,6 @@
-/*
- * Checks and searches the indexes of a remote segment. Their formats are those of the files (see storage/). A wrong
- * entry could hide records or show aborted ones, so an index is refused as a whole if one entry cannot be right.
+/**
+ * Validates and searches the indexes of a remote segment, which have the same formats as local index files. A wrong
+ * entry could hide records or expose aborted records, so a single invalid entry makes the whole index invalid.
  */
 import { readInt16, readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { AbortedTransaction } from '#storage/log/log-types.js'
@@ -18,7 +18,7 @@ const UNTRIMMED_BYTES = 10 * 1048576
 interface IndexFormat {
   readonly title: string
   readonly entryBytes: number
-  /** Whether the entry at `at` is possible, after the one before it. */
+  /** Whether the entry at `at` lies within the segment and is in order with the previous entry. */
   isSound(bytes: Buffer, at: number, segment: RemoteSegment): boolean
 }
 
@@ -61,11 +61,11 @@ export function checkIndexSize(kind: IndexKind, bytes: number, segment: RemoteSe
   if (bytes > bytesMax || bytes % entryBytes !== 0) throw damaged(name, `its ${title} cannot have ${bytes} bytes`)
 }
 
-/** Returns the index without the zeros at the end of a file that was not trimmed. Throws StoreFailure. */
+/** Validates an index, and returns it without the zero padding of an untrimmed file. Throws StoreFailure. */
 export function checkedIndex(kind: IndexKind, bytes: Buffer, segment: RemoteSegment, name: string): Buffer {
   const { title, entryBytes, isSound } = FORMATS[kind]
   let end = bytes.length
-  // Kafka does not allocate transaction indexes ahead, so zeros in them are lost entries.
+  // Kafka does not preallocate transaction indexes, so trailing zeros there are damage and not padding.
   if (kind !== 'transactionIndex') while (end > 0 && bytes[end - 1] === 0) end--
   end = Math.ceil(end / entryBytes) * entryBytes
   for (let at = 0; at < end; at += entryBytes) {
@@ -86,7 +86,7 @@ function countWhile(index: Buffer, entryBytes: number, isBefore: (at: number) =>
   return low
 }
 
-/** The batch with `offset` begins between these two positions. */
+/** Returns two byte positions in the segment between which the batch with `offset` starts. */
 export function positionsAround(index: Buffer, segment: RemoteSegment, offset: number): [from: number, to: number] {
   const relative = offset - segment.startOffset
   const next = countWhile(index, OFFSET_ENTRY_BYTES, at => readInt32(index, at) <= relative) * OFFSET_ENTRY_BYTES
@@ -96,7 +96,7 @@ export function positionsAround(index: Buffer, segment: RemoteSegment, offset: n
   ]
 }
 
-/** An offset at or before the batch of the first record with at least this timestamp. */
+/** Returns the offset at which to start scanning for the first record with at least this timestamp. */
 export function offsetBeforeTime(index: Buffer, segment: RemoteSegment, timestamp: number): number {
   const next = countWhile(index, TIME_ENTRY_BYTES, at => readInt64(index, at) <= timestamp) * TIME_ENTRY_BYTES
   return segment.startOffset + (next === 0 ? 0 : readInt32(index, next - 4))

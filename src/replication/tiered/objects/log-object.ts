@@ -13,26 +13,26 @@ import { StoreFailure } from '../../../object-store/object-store.js'
 import { damaged, objectName, readExactly } from './damage.js'
 import type { Compression, Manifest } from './manifest.js'
 
-/** A compressed chunk is in memory as a whole. The plugin's documentation suggests 4 MiB. */
+/** The largest chunk, which must fit into memory for decompression. Aiven's plugin recommends 4 MiB. */
 const CHUNK_BYTES_MAX = 64 * 1048576
 const CHUNKS_MAX = 1_048_576
-/** The count, the smallest size, the width, and the last size. */
+/** The fixed part of the encoded frame sizes: the count, the smallest size, the width and the last size. */
 const SIZES_OVERHEAD_BYTES = 13
 
-/** The bytes of a remote segment, however they are stored. */
+/** Reads the bytes of a remote segment, and decompresses them if necessary. */
 export interface LogObject {
-  /** For messages. */
+  /** The name of the object in error messages. */
   readonly name: string
   readonly size: number
-  /** A read begins at a multiple of this, and ends at one or at `size`. */
+  /** A read must start at a multiple of `alignment`, and end at such a multiple or at `size`. */
   readonly alignment: number
-  /** What this value keeps in memory. */
+  /** The memory that this object holds, for cache accounting. */
   readonly keptBytes: number
-  /** Fills all of `target`. */
+  /** Fills `target` with the segment's bytes from `position` on. */
   read(position: number, target: Buffer, signal: AbortSignal): Promise<void>
 }
 
-/** Rejects with StoreFailure if the manifest cannot be right. */
+/** Opens the `.log` object that a manifest describes. Rejects with StoreFailure if the manifest is invalid. */
 export async function openLogObject(
   store: ObjectStore,
   key: string,
@@ -55,7 +55,7 @@ export async function openLogObject(
   return { name, size, alignment: chunkBytes, keptBytes: positions.byteLength, read }
 }
 
-/** The position of each frame, and then the size of the object. */
+/** Computes the position of each zstd frame in the object. The last element is the size of the object. */
 async function framePositions(
   { chunkBytes, frameSizes }: Compression,
   size: number,
@@ -71,7 +71,7 @@ async function framePositions(
   const sizeOf = Buffer.isBuffer(frameSizes)
     ? decodeSizes(await inflate(frameSizes, SIZES_OVERHEAD_BYTES + 4 * count, name, runJob), count, name)
     : (index: number) => frameSizes[index < count - 1 ? 0 : 1]
-  // Data that zstd cannot compress grows by less than this.
+  // An upper bound for a zstd frame, which is slightly larger than its input if the data is incompressible.
   const frameBytesMax = largest + Math.ceil(largest / 128) + 128
   const positions = new Float64Array(count + 1)
   for (let index = 0; index < count; index++) {
@@ -82,7 +82,7 @@ async function framePositions(
   return positions
 }
 
-/** `i32 count | i32 smallest | i8 width | each size but the last, minus the smallest | i32 last`. */
+/** Decodes frame sizes: `i32 count | i32 smallest | i8 width | each size but the last, minus smallest | i32 last`. */
 function decodeSizes(encoded: Buffer, count: number, name: string): (index: number) => number {
   const width = count > 1 ? (encoded[8] ?? 0) : 1
   const bytes = count > 1 ? SIZES_OVERHEAD_BYTES + (count - 1) * width : 4 + 4 * count
@@ -95,7 +95,7 @@ function decodeSizes(encoded: Buffer, count: number, name: string): (index: numb
       : encoded.readInt32BE(4) + encoded.readUIntBE(9 + index * width, width)
 }
 
-/** The plugin's frames state their size, so nothing is allocated for one that would exceed `bytesMax`. */
+/** Decompresses zstd frames. Checks their declared size against `bytesMax` before it allocates memory. */
 async function inflate(bytes: Buffer, bytesMax: number, name: string, runJob: RunBatchJob): Promise<Buffer> {
   if (zstdInflatedBytesMax(bytes) > bytesMax) throw damaged(name, `expected zstd frames of at most ${bytesMax} bytes`)
   try {

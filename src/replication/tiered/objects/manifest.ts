@@ -6,14 +6,14 @@ import { StoreFailure } from '../../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'
 
-/** The plugin's readers fetch and cache this much at a time. The bytes of the log do not depend on it. */
+/** The chunk size in new manifests. It only sets how much Aiven's plugin fetches and caches at a time. */
 const CHUNK_BYTES = 4 * 1048576
-/** A manifest grows with the epochs of its segment and, if that is compressed, with its chunks. */
+/** The size limit of a manifest, which grows with the segment's epochs and compressed chunks. */
 export const MANIFEST_BYTES_MAX = 4 * 1048576
 const INDEX_BYTES_MAX = 256 * 1048576
 const INT32_MAX = 2 ** 31 - 1
 
-/** A part of the `.indexes` object. */
+/** The byte range of one index within the `.indexes` object. */
 export interface IndexPlace {
   readonly position: number
   readonly size: number
@@ -26,7 +26,7 @@ export type IndexPlaces = Record<Exclude<keyof SegmentIndexes, 'transactionIndex
 export interface Manifest {
   /** The size of the segment before compression. */
   readonly size: number
-  /** Null if the `.log` object is the unchanged segment. Otherwise each chunk is one zstd frame. */
+  /** How the `.log` object is compressed, with one zstd frame per chunk; null if it is not compressed. */
   readonly compression: Compression | null
   readonly indexes: IndexPlaces
 }
@@ -34,11 +34,11 @@ export interface Manifest {
 export interface Compression {
   /** The size of each chunk but the last, before compression. */
   readonly chunkBytes: number
-  /** The sizes of the frames: encoded (see log-object.ts), or those of all but the last and of the last. */
+  /** The frame sizes: either an encoded list (see log-object.ts), or one common size and the size of the last frame. */
   readonly frameSizes: Buffer | readonly [each: number, last: number]
 }
 
-/** The indexes in the order of the `.indexes` object. */
+/** Concatenates the indexes to form the `.indexes` object. */
 export function joinIndexes(indexes: SegmentIndexes): Buffer {
   const { offsetIndex, timeIndex, producerSnapshot, leaderEpochs, transactionIndex } = indexes
   return Buffer.concat([offsetIndex, timeIndex, producerSnapshot, leaderEpochs, transactionIndex ?? Buffer.alloc(0)])
@@ -86,7 +86,7 @@ export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes, 
   return Buffer.from(JSON.stringify(manifest))
 }
 
-/** `name` is that of the object, for messages. Throws StoreFailure. */
+/** Parses and validates a manifest. `name` identifies the object in error messages. Throws StoreFailure. */
 export function decodeManifest(bytes: Buffer, name: string): Manifest {
   const root = new Fields(parse(bytes, name), name, '')
   const version = root.any('version')
@@ -148,7 +148,7 @@ function placesOf(indexes: Fields): IndexPlaces {
   }
 }
 
-/** An object within a manifest. Its errors name the field. */
+/** Reads the fields of a JSON object in a manifest. Errors include the path of the field. */
 class Fields {
   readonly #values: Record<string, unknown>
   readonly #name: string
@@ -163,7 +163,7 @@ class Fields {
     this.#path = path
   }
 
-  /** Null if the field is missing. */
+  /** Returns the value of a field without checking its type, or null if it is missing. */
   any(key: string): unknown {
     return this.#values[key] ?? null
   }

@@ -4,7 +4,7 @@ import { abortedBetween } from '../objects/indexes.js'
 import type { ReadTools } from './read-tools.js'
 import type { SegmentSpans } from './segment-spans.js'
 
-/** More transactions than this are not collected for later reads. */
+/** Once this many aborted transactions are found, the search stops collecting ahead for later reads. */
 const AHEAD_MAX = 1000
 
 /** All aborted transactions with records in `[from, to)`, in the order of their markers. */
@@ -15,10 +15,11 @@ export interface AbortedRange {
 }
 
 /**
- * A transaction is listed in the segment of its marker, which may be many segments later, and local. The search ends
- * at a marker after which no transaction from before `to` was open.
+ * Collects the aborted transactions with records from `from` up to `toMax`, or only up to `toMin` if there are many.
+ * `toMax` must not exceed the last stable offset.
  *
- * The range ends at `toMax`, which must not exceed the last stable offset, or at `toMin` if it has many transactions.
+ * A transaction is indexed in the segment of its abort marker, which may be a much later or a local segment. So the
+ * search continues until it finds a marker whose last stable offset is at or after the end of the range.
  */
 export async function collectAborted(
   { files, pace }: ReadTools,
@@ -36,7 +37,7 @@ export async function collectAborted(
       const local = await lookUpIn(partition, () =>
         markersFrom < partition.log.localStartOffset ? null : partition.log.abortedTransactions(markersFrom, to),
       )
-      // Without a result, local retention has just deleted the segment.
+      // Null means that local retention has just deleted the segment. Continue with its remote copy then.
       if (local !== null) return { from, to, transactions: transactions.concat(local) }
     }
     const { segment, endOffset } = spans.find(next) ?? (await spans.require(next))

@@ -11,11 +11,11 @@ export interface BatchPlace {
   readonly position: number
 }
 
-/** Moves over the batches of a remote segment, and checks that their headers are possible. */
+/** Iterates over the batches of a remote segment, and validates their headers. */
 export class BatchCursor {
   readonly of: IndexedSegment
   position = 0
-  /** These describe the batch at `position` after `peek` has returned true. Its header is at `held.at`. */
+  /** The size and offsets of the batch at `position`, valid after `peek` has returned true. */
   size = 0
   baseOffset = -1
   lastOffset = -1
@@ -24,9 +24,9 @@ export class BatchCursor {
   readonly #readBytesMin: number
   /** The batch at `position` cannot begin before this offset. */
   #offsetMin: number
-  /** The wanted batch is at most this far behind the position from the index. */
+  /** The wanted batch starts at most this many bytes after the position that the offset index gave. */
   #slackBytes = 0
-  /** The index has promised that the batch at `position` does not begin after this offset. */
+  /** The highest base offset that the batch at `position` can have, according to the offset index. */
   #offsetMax = Infinity
 
   constructor(of: IndexedSegment, lease: ChunkLease, readBytesMin: number) {
@@ -40,7 +40,7 @@ export class BatchCursor {
     return this.position === this.of.log.size
   }
 
-  /** Moves to the batch with `offset` or to an earlier one. A sequential reader knows the place and needs no index. */
+  /** Moves to the batch with `offset`, or to an earlier batch. A `known` position saves reading the index. */
   async approach(files: SegmentFiles, offset: number, known: BatchPlace | null): Promise<void> {
     const { segment } = this.of
     if (known?.segmentId === segment.id) this.position = known.position
@@ -52,7 +52,7 @@ export class BatchCursor {
     }
   }
 
-  /** Holds `bytes` from the position on, or as many as the segment has. It must not be at the end. */
+  /** Loads and pins `bytes` from `position` on, or the rest of the segment. The cursor must not be at the end. */
   async hold(bytes: number): Promise<void> {
     const wanted = Math.max(HEADER_BYTES_MAX, bytes + Math.min(this.#slackBytes, Math.max(bytes, this.#readBytesMin)))
     const end = Math.min(this.of.log.size, this.position + wanted)
@@ -61,7 +61,7 @@ export class BatchCursor {
     this.#lease.requireOpen()
   }
 
-  /** Reads the header at the position. Returns false at the end, or if it is not held. Throws StoreFailure. */
+  /** Reads the batch header at `position`. Returns false at the end or if it is not loaded. Throws StoreFailure. */
   peek(): boolean {
     const { held, position } = this
     const { log, segment } = this.of
@@ -87,12 +87,12 @@ export class BatchCursor {
     return true
   }
 
-  /** Whether all of the batch that was peeked at is held. */
+  /** Whether the whole current batch is in memory. Call `peek` first. */
   get isBatchHeld(): boolean {
     return this.position + this.size <= this.held!.end
   }
 
-  /** Moves behind the batch that was peeked at. */
+  /** Moves to the next batch. Call `peek` first. */
   skip(): void {
     this.position += this.size
     this.#offsetMin = this.lastOffset + 1

@@ -12,14 +12,14 @@ export interface OpenSegment {
   readonly log: LogObject
 }
 
-/** The bytes `[start, end)` of a segment, which are read with one call. The chunks of a segment do not overlap. */
+/** The bytes `[start, end)` of a segment, read with one request to the store. Chunks of a segment do not overlap. */
 export class Chunk implements LimitedTask {
   readonly of: OpenSegment
   readonly start: number
   readonly end: number
-  /** The memory of its buffer. */
+  /** The allocated size of the chunk's buffer, in bytes. */
   readonly cost: number
-  /** The number of readers that need it. It is evicted only if there is none. */
+  /** The number of readers that use the chunk. Only a chunk without pins can be evicted. */
   pins = 0
   state: 'planned' | 'reading' | 'ready' | 'gone' = 'planned'
   buffer: Buffer | null = null
@@ -49,12 +49,12 @@ export interface Loan {
 
 /** Clients may read their responses slowly, so only this share of the cache is lent to them. */
 const LENT_SHARE = 1 / 8
-/** Beyond this share, idle chunks give their buffers to new ones, because allocating causes full collections. */
+/** When idle chunks exceed this share of the cache, new chunks reuse their buffers, to avoid garbage collections. */
 const IDLE_SHARE = 1 / 4
 
 /** A reader that waits for memory. */
 export interface ChunkWaiter {
-  /** Pins its chunks and returns true if there is room for them. */
+  /** Tries to pin the reader's chunks. Returns false if there is still no room. */
   tryAgain(): boolean
 }
 
@@ -77,10 +77,10 @@ export interface ChunkCacheParts {
  */
 export class ChunkCache {
   readonly bytesMax: number
-  /** Readers wait only while they have no pins, so they cannot block each other. */
+  /** The readers that wait for memory. A waiting reader holds no pins, so readers cannot deadlock. */
   readonly waiters = new Set<ChunkWaiter>()
   readonly #parts: ChunkCacheParts
-  /** By the id of the segment, ascending. */
+  /** The chunks of each segment, by segment id, sorted by position. */
   readonly #chunks = new Map<string, Chunk[]>()
   /** The ready chunks without pins, the least recently used first. */
   readonly #idle = new Set<Chunk>()
@@ -98,14 +98,14 @@ export class ChunkCache {
     return this.#bytes
   }
 
-  /** The memory that cannot be freed now, including that of reads that nobody needs any more. */
+  /** The memory that cannot be freed now: pinned chunks, and chunks that are still being read. */
   get pinnedBytes(): number {
     return this.#bytes - this.#idleBytes
   }
 
   /**
-   * The chunks that cover `[start, end)`. The missing ones are only planned, and the last of those has at least
-   * `bytesMin` bytes if there is such a gap.
+   * Returns the chunks that cover `[start, end)`. Missing chunks are created in the state `planned`, and are not read
+   * yet. The last new chunk is extended to `bytesMin` bytes, as far as the next cached chunk allows.
    */
   plan(of: OpenSegment, start: number, end: number, bytesMin: number): Chunk[] {
     const { alignment, size } = of.log
@@ -132,12 +132,12 @@ export class ChunkCache {
     return bytes
   }
 
-  /** Whether a reader may pin so much more. One that is alone may exceed the limit. */
+  /** Whether `cost` more bytes may be pinned. A reader may exceed the limit if no other reader has pins. */
   hasRoomFor(cost: number): boolean {
     return this.pinnedBytes <= this.#lentBytes || this.pinnedBytes + cost <= this.bytesMax
   }
 
-  /** Keeps `[start, end)` in memory for a response. The caller has pinned it. Null if too much is lent. */
+  /** Lends the pinned range `[start, end)` to a response. Returns null if too much of the cache is lent already. */
   lend(segment: RemoteSegment, start: number, end: number): Loan | null {
     const known = this.#chunks.get(segment.id)!
     const chunks = known.slice(firstEndingAfter(known, start), firstEndingAfter(known, end - 1) + 1)
@@ -155,7 +155,7 @@ export class ChunkCache {
     return { slices, release }
   }
 
-  /** Pins chunks that were planned in this turn, and reads the missing ones. */
+  /** Pins chunks that `plan` has just returned, and starts to read the chunks that are not cached. */
   pin(chunks: readonly Chunk[], isNeeded: boolean): void {
     for (const chunk of chunks) {
       chunk.pins++
@@ -164,12 +164,12 @@ export class ChunkCache {
     for (const chunk of chunks) if (chunk.state === 'planned') this.#add(chunk, isNeeded)
   }
 
-  /** A reader waits for these pinned chunks. */
+  /** Gives the queued reads of these chunks priority over read-ahead, because a reader now waits for them. */
   hurry(chunks: readonly Chunk[]): void {
     for (const chunk of chunks) if (chunk.state === 'reading') this.#parts.slots.promote(chunk)
   }
 
-  /** A read that has begun goes on, and serves a later reader. */
+  /** Unpins chunks and cancels reads that are no longer needed. A read that has started continues, for the cache. */
   unpin(chunks: Iterable<Chunk>): void {
     for (const chunk of chunks) {
       if (--chunk.pins > 0) continue
@@ -208,7 +208,7 @@ export class ChunkCache {
     this.#bytes += chunk.cost
     this.#parts.budget.take(chunk.cost)
     this.trim(-Infinity)
-    // The pool keeps few large buffers, so the one that was just evicted is taken at once.
+    // Take the buffer right after the eviction, to reuse the evicted buffer. The pool keeps only a few large buffers.
     chunk.buffer = this.#parts.pool.take(chunk.end - chunk.start)
     this.#parts.slots.add(chunk, isNeeded)
   }

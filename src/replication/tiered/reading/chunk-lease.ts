@@ -4,7 +4,7 @@ import type { Chunk, ChunkCache, ChunkWaiter, OpenSegment } from './chunk-cache.
 import { HeldBytes } from './held-bytes.js'
 import type { ReadCounts } from './reader-parts.js'
 
-/** Reading ahead leaves the rest of the cache to readers that wait. */
+/** The share of the cache that read-ahead may fill. The rest is reserved for reads that a fetch waits for. */
 export const AHEAD_SHARE = 3 / 4
 
 /** The chunks that one reader has pinned: those that it uses now, and those that were read ahead for it. */
@@ -30,7 +30,7 @@ export class ChunkLease {
     return this.#waiter !== null
   }
 
-  /** A second lease on the chunks with bytes at or after a position. */
+  /** Creates a second lease that pins this lease's chunks from `position` on. */
   forkFrom(segment: RemoteSegment | null, position: number): ChunkLease {
     const fork = new ChunkLease(this.#cache, this.#counts)
     const ahead = [...this.#pinned].filter(chunk => chunk.state !== 'gone' && !isBehind(chunk, segment, position))
@@ -48,8 +48,8 @@ export class ChunkLease {
   }
 
   /**
-   * Pins `[start, end)`, and gives up what is before it. The result is valid until the next `hold` or `release`. A read
-   * has at least `readBytesMin` bytes if the segment has them.
+   * Pins and reads `[start, end)`, and unpins all earlier chunks. The result is valid until the next `hold` or
+   * `release`. A request to the store reads at least `readBytesMin` bytes if the segment has that many.
    */
   hold(of: OpenSegment, start: number, end: number, readBytesMin: number): Promise<HeldBytes> {
     const cache = this.#cache
@@ -99,12 +99,12 @@ export class ChunkLease {
     return true
   }
 
-  /** Gives up all chunks. */
+  /** Unpins all chunks of this lease. */
   release(): void {
     this.#unpin([...this.#pinned])
   }
 
-  /** Throws if the lease is closed. Its chunks may then have other contents. */
+  /** Throws if the lease is closed, because the buffers of its chunks may have been reused. */
   requireOpen(): void {
     if (this.#isClosed) throw givenUp()
   }

@@ -7,11 +7,11 @@ export interface Piece {
   readonly buffer: Buffer | null
 }
 
-/** Adjacent chunks as one range of bytes. Positions are those in the segment. */
+/** Presents adjacent chunks as one range of bytes. All positions are relative to the start of the segment. */
 export class HeldBytes {
   readonly start: number
   readonly end: number
-  /** Where `seek` has put the header. */
+  /** After `seek`, the batch header is in `buffer` at the index `at`. */
   buffer: Buffer
   at = 0
   readonly #pieces: readonly Piece[]
@@ -25,7 +25,7 @@ export class HeldBytes {
     this.buffer = pieces[0]!.buffer!
   }
 
-  /** Makes `buffer` and `at` show the header of the batch at `position`, as far as it is held. */
+  /** Points `buffer` and `at` to the batch header at `position`. A header that spans two chunks is copied. */
   seek(position: number): void {
     const pieces = this.#pieces
     if (position < pieces[this.#index]!.start) this.#index = 0

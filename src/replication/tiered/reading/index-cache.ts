@@ -23,12 +23,12 @@ export interface IndexCacheParts {
 }
 
 /**
- * The manifests and indexes that were used last. Each is read once, however many readers wait for it. One that is
- * larger than the whole cache is handed to them and not kept.
+ * An LRU cache of manifests and indexes. Concurrent readers of an entry share one request to the store. An entry that
+ * is larger than the whole cache is returned but not kept.
  */
 export class IndexCache {
   readonly #parts: IndexCacheParts
-  /** The least recently used entry is the first. */
+  /** The cached entries, the least recently used first. */
   readonly #kept = new Map<string, Kept>()
   readonly #reading = new Map<string, LimitedTask & { readonly result: Promise<unknown> }>()
   #bytes = 0
@@ -42,7 +42,7 @@ export class IndexCache {
     return this.#bytes
   }
 
-  /** Undefined if the value is not in memory. */
+  /** Returns a cached value and marks it as used. Returns undefined if it is not cached. */
   peek<T>(key: string): T | undefined {
     const kept = this.#kept.get(key)
     if (kept === undefined) return undefined
@@ -52,7 +52,7 @@ export class IndexCache {
     return kept.value as T
   }
 
-  /** `read` runs in a slot, so it must not wait for another entry. A failure is not remembered. */
+  /** Returns a cached value, or loads it. `read` must not call `get`, which could deadlock. Failures are not cached. */
   get<T>(key: string, read: () => Promise<Sized<T>>, isNeeded: boolean): Promise<T> {
     const { slots, counts } = this.#parts
     const value = this.peek<T>(key)
@@ -89,7 +89,7 @@ export class IndexCache {
     }
   }
 
-  /** Drops what exceeds the limit, and what was last used before `usedSince`. */
+  /** Evicts entries until the cache fits its limit, and all entries that were last used before `usedSince`. */
   trim(usedSince: Millis): void {
     for (const [key, { bytes, usedAt }] of this.#kept) {
       if (this.#bytes <= this.#parts.bytesMax() && usedAt >= usedSince) return

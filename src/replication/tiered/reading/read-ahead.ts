@@ -2,10 +2,10 @@ import type { ChunkLease } from './chunk-lease.js'
 import type { SegmentFiles } from './segment-files.js'
 import type { SegmentSpans, Span } from './segment-spans.js'
 
-/** A window of small segments ends after this many. */
+/** Read-ahead covers at most this many segments, however small they are. */
 const SEGMENTS_MAX = 32
 
-/** How far a reader reads ahead, and with how many bytes for each call of the store. */
+/** How many bytes to read ahead in all (`bytes`), and in each request to the store (`readBytes`). */
 export interface Window {
   readonly bytes: number
   readonly readBytes: number
@@ -19,8 +19,8 @@ export interface AheadRequest extends Window {
 }
 
 /**
- * Begins to read the window behind a position, across segments, up to the local log. A segment whose manifest is
- * missing is read when that has arrived. Failures are left to the read that needs the bytes.
+ * Starts to read ahead from a position, across segments, up to the start of the local log. Loads missing manifests
+ * first. Ignores failures: the read that later needs the bytes reports them.
  */
 export function readAhead(files: SegmentFiles, lease: ChunkLease, request: AheadRequest): void {
   const { spans, readBytes, isReadCommitted } = request

@@ -27,15 +27,15 @@ export interface ReadCounts {
   /** Reads of records that found all their bytes in memory, and those that had to wait for the store. */
   chunkHits: number
   chunkMisses: number
-  /** The same for manifests and indexes. */
+  /** Lookups of manifests and indexes that were served from the cache, and lookups that needed the store. */
   indexHits: number
   indexMisses: number
   /** The bytes of records that were read from the store, after decompression. */
   storeBytes: number
-  /** How often the fetch quota has held back records, and the sum of the times until it would allow them. */
+  /** How often the fetch quota has held back records, and the total throttle time. */
   throttles: number
   throttleMs: Millis
-  /** Reads that were put off because `remote.log.reader.max.pending.tasks` were waiting. */
+  /** Reads that were refused because the queue had reached `remote.log.reader.max.pending.tasks`. */
   refusals: number
   /** ListOffsets lookups that have timed out. */
   expiredLookups: number

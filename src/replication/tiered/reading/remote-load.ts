@@ -20,12 +20,12 @@ export interface RemoteRequest {
   readonly fetchOffset: number
   /** Only records before this offset are read. */
   readonly boundOffset: number
-  /** The first batch is read even if it is larger. */
+  /** The size limit of the read. The first batch is read even if it is larger. */
   readonly bytesMax: number
   readonly isReadCommitted: boolean
 }
 
-/** What a load hands to the load of the following records. */
+/** The state of a sequential reader, which each load passes on to the load of the following records. */
 export interface Heritage {
   readonly place: BatchPlace | null
   /** How far the reader needs to read ahead. */
@@ -36,15 +36,15 @@ export interface Heritage {
 
 export const NO_HERITAGE: Heritage = { place: null, aheadBytes: 0, aborted: null }
 
-/** The first batches of a load. */
+/** A prefix of a load's batches: its size, and the offset that follows it. */
 export interface Portion {
   readonly bytes: number
   readonly nextOffset: number
 }
 
 /**
- * The whole batches from one offset on, of one remote segment. Like a RecordLoad, it does not belong to a request: if
- * the fetch is answered without it, the next fetch of the same offset finds it.
+ * A background read of whole batches from one remote segment. A load outlives its request: if the fetch is answered
+ * first, the next fetch of the same offset picks up the result.
  */
 export class RemoteLoad implements Portion {
   readonly isRemote = true
@@ -52,13 +52,13 @@ export class RemoteLoad implements Portion {
   readonly log: PartitionLog
   readonly lease: ChunkLease
   readonly waiters = new Set<LoadWaiter>()
-  /** A dormant load only remembers where a reader will go on. */
+  /** A dormant load has not started to read. It only remembers where a reader is expected to continue. */
   state: 'dormant' | 'running' | 'done' = 'dormant'
   /** When a fetch first asked for the load; null while it only reads ahead. */
   askedAt: Millis | null = null
-  /** The read limit of the fetch that asked last. The load of the following records may go that far. */
+  /** The read limit of the latest fetch for this load. Read-ahead may go up to this offset. */
   askedBoundOffset: number
-  /** When a fetch last asked for the load, or when it was made or ended. */
+  /** The time of the load's latest event: its creation, its completion, or a fetch that asked for it. */
   wantedAt: Millis
   /** How long a fetch has waited for the load. */
   waitedMs: Millis = 0
@@ -91,7 +91,7 @@ export class RemoteLoad implements Portion {
     const { leaderEpoch } = partition
     const spans = await SegmentSpans.of(tools.catalog, partition)
     let endOffset = fetchOffset
-    // A topic that was once compacted can have segments without records at their end.
+    // Continue with the next segment until records are found. Earlier compaction can leave a gap at a segment's end.
     while (this.bytes === 0 && endOffset < boundOffset) {
       const offset = endOffset
       if (offset >= this.log.localStartOffset) {
@@ -144,7 +144,7 @@ export class RemoteLoad implements Portion {
     }
   }
 
-  /** Reads one batch, which takes the reader across the gap before the local log. */
+  /** Reads one batch of the local log, so that the reader gets past an offset gap at the end of the remote records. */
   async #readLocal(offset: number): Promise<void> {
     const result = await readRecordsUnblocked(this.log, offset, 1, this.request.boundOffset)
     if (result === null) return
@@ -157,17 +157,17 @@ export class RemoteLoad implements Portion {
     this.#isTransactional = true
   }
 
-  /** Whether the finished load is a correct answer. The history of the log must be loaded. */
+  /** Whether the finished load is still valid for a request. `log.loadHistory()` must have run. */
   answers({ partition, boundOffset }: RemoteRequest): boolean {
     if (partition.log !== this.log) return false
     if (this.bytes === 0) return boundOffset === this.request.boundOffset
     const { aborted } = this.heritage
     if (this.#isTransactional && aborted !== null && aborted.leaderEpoch !== partition.leaderEpoch) return false
-    // Two logs with the same epoch at an offset are the same up to there.
+    // If the last record still has the same leader epoch, no truncation has replaced the loaded records.
     return this.nextOffset <= boundOffset && this.log.epochOf(this.nextOffset - 1) === this.#lastEpoch
   }
 
-  /** The batches that fit into `bytesMax`, up to the one with `lastOffset`. `minOneBatch` allows a larger first one. */
+  /** Selects the batches up to `lastOffset` that fit into `bytesMax`. `minOneBatch` allows a larger first batch. */
   portion(bytesMax: number, minOneBatch: boolean, lastOffset = Infinity): Portion {
     if (this.bytes <= bytesMax && this.nextOffset - 1 <= lastOffset) return this
     const held = this.#held!
@@ -199,7 +199,7 @@ export class RemoteLoad implements Portion {
     return aborted === null || !this.#isTransactional ? [] : abortedWithin(aborted, this.request.fetchOffset, offset)
   }
 
-  /** Copies `length` bytes of the records, beginning with byte `from`. Valid only until the load is taken. */
+  /** Copies `length` bytes of the records, from the byte `from` on. Call this before `RemoteReader.take`. */
   copy(target: Buffer, at: number, from: number, length: number): void {
     this.lease.requireOpen()
     this.#held!.copy(target, at, this.position + from, length)

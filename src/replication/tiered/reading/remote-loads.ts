@@ -8,26 +8,26 @@ import type { ReadCounts } from './reader-parts.js'
 import { type Heritage, NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
 
 const LOADS_MAX = 20_000
-/** One load reads at most this much, and at most this share of the cache, unless its first batch is larger. */
+/** One load reads at most LOAD_BYTES_MAX and at most LOAD_SHARE of the cache, unless its first batch is larger. */
 const LOAD_BYTES_MAX = 8 * 1048576
 const LOAD_SHARE = 1 / 8
-/** The sizes of a call of the store. */
+/** The smallest and the largest size of one read from the object store. */
 const READ_BYTES_MIN = 65536
 const READ_BYTES_MAX = 4 * 1048576
 /**
- * A reader first reads this many times as far ahead as it has taken, and goes as many times further whenever it has
- * waited for WAITED_MS. So a look at a few records costs few bytes, and a fast store or a slow reader little memory.
+ * The read-ahead window starts at this multiple of the bytes that the reader has taken. It grows by the same factor
+ * whenever the reader has had to wait for WAITED_MS. So the window gets large only if the store is the bottleneck.
  */
 const AHEAD_FACTOR = 4
 const WAITED_MS: Millis = 5
-/** The window has this many more calls than there are slots, so that none is idle while the reader takes a chunk. */
+/** The read-ahead window holds this many requests per reader thread, so that no thread runs out of work. */
 const WINDOW_FACTOR = 1.5
 
 /** A load that no fetch has asked for is dropped after this time. */
 const UNWANTED_MS: Millis = 30_000
-/** It is dropped sooner if a fetch waits for its memory. */
+/** While memory is short, a load that no fetch has asked for is already dropped after this time. */
 const UNTAKEN_MS: Millis = 1000
-/** Clients repeat a fetch at once after an error, so the next load pauses. */
+/** The pause before a failed load is repeated. It is needed because clients retry at once. */
 const RETRY_MS: Millis = 250
 
 export interface RemoteLoadsParts {
@@ -74,8 +74,8 @@ export class RemoteLoads {
   }
 
   /**
-   * The load for a request, which is running or done. If there is none and `mayStart` is true, one starts. Null if too
-   * many are running. The history of the log must be loaded.
+   * Returns the running or finished load for a request. If there is none and `mayStart` is true, starts a load. Returns
+   * null if no load may start, or too many are running. `log.loadHistory()` must have run.
    */
   ask(wanted: RemoteRequest, mayStart: boolean): RemoteLoad | null {
     const { clock, slotsMax, pendingMax, counts } = this.#parts
@@ -102,7 +102,7 @@ export class RemoteLoads {
     return load
   }
 
-  /** A reader has taken the records before `nextOffset`, and will probably go on there. */
+  /** Records that a reader has taken the records before `nextOffset`, and prepares the load that continues there. */
   take(load: RemoteLoad, nextOffset: number): void {
     const request = { ...load.request, fetchOffset: nextOffset, boundOffset: load.askedBoundOffset }
     const { segment, log } = load
@@ -123,14 +123,14 @@ export class RemoteLoads {
     if (load.waiters.size === 0 && nextOffset !== load.request.fetchOffset) this.#drop(load)
   }
 
-  /** A reader has got the error of a load. */
+  /** Replaces a failed load after its error was delivered. The next attempt starts after a pause. */
   takeError(load: RemoteLoad): void {
     if (load.waiters.size > 0) return
     const next = this.#replace(load, load.request, load.heritage)
     next.startsAt = this.#parts.clock.now() + RETRY_MS
   }
 
-  /** Drops the loads that nobody wants. `isShort`: other parts of the broker wait for memory. */
+  /** Drops the loads that no fetch has asked for recently. `isShort` means that the broker is short of memory. */
   sweep(isShort: boolean): void {
     const now = this.#parts.clock.now()
     const loads = [...this.#loads.values()]
@@ -139,10 +139,10 @@ export class RemoteLoads {
     const starving = loads.filter(load => load.lease.isWaitingForMemory && load.waiters.size > 0)
     const { waiters } = this.#parts.chunks
     const abandoned = unasked(UNTAKEN_MS)
-    // Lookups by time wait for memory too, and are not among the loads.
+    // Any waiter for memory that is not a load is a lookup, such as a search by timestamp.
     const hasLookups = waiters.size > loads.filter(({ lease }) => lease.isWaitingForMemory).length
     if (!isShort && !hasLookups && starving.length === 0) return
-    // Loads that wait themselves go first. Otherwise they would get the memory, and be the next ones to lose it.
+    // First drop the abandoned loads that wait for memory. Otherwise they would take the memory that is freed below.
     for (const load of abandoned) if (load.lease.isWaitingForMemory) this.#drop(load)
     for (const load of abandoned) {
       if (!isShort && waiters.size === 0) return
@@ -163,12 +163,12 @@ export class RemoteLoads {
 
   #windowOf({ heritage, request }: RemoteLoad): Window {
     const calls = Math.ceil(this.#parts.slotsMax() * WINDOW_FACTOR)
-    // The rest of the share is for the rounding to whole chunks.
+    // Leave a quarter of the reader's share free, because reads are rounded up to whole chunks.
     const affordable = (this.#shareBytes * 3) / 4
     const wanted = Math.min(heritage.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
-    // Buffers have the sizes of powers of two, and few large calls cost less. A call has at least the size of a load,
-    // if the window has that.
+    // Prefer few large requests: at least the size of a load, if the window holds two of them. Round down to a power of
+    // two, which is the size of a pooled buffer.
     const perCall = Math.max(READ_BYTES_MIN, (2 * bytes) / calls, Math.min(request.bytesMax, bytes / 2))
     return { bytes, readBytes: Math.min(READ_BYTES_MAX, 2 ** Math.floor(Math.log2(perCall))) }
   }
@@ -189,7 +189,7 @@ export class RemoteLoads {
     return load
   }
 
-  /** Returns a dormant load with the same chunks. */
+  /** Replaces a load with a new, dormant load that keeps its chunks pinned. */
   #replace(load: RemoteLoad, request: RemoteRequest, heritage: Heritage): RemoteLoad {
     const lease = load.lease.forkFrom(null, 0)
     this.#drop(load)
@@ -205,7 +205,7 @@ export class RemoteLoads {
     if (this.#pauses.delete(load)) this.#running--
   }
 
-  /** Loads that nobody has asked for leave half of the queue to the others. */
+  /** Starts a load as read-ahead, unless the queue is half full. The other half is reserved for actual fetches. */
   #startAhead(load: RemoteLoad): void {
     const { slotsMax, pendingMax } = this.#parts
     if (this.#running < slotsMax() + pendingMax() / 2) this.#start(load)
@@ -241,12 +241,12 @@ export class RemoteLoads {
   }
 }
 
-/** Whether a load must be made again for this request. */
+/** Whether an existing load cannot serve this request and must be replaced. */
 function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
   if (load.state === 'running') return false
   if (load.log !== request.partition.log) return true
   if (load.state === 'dormant') return false
-  // A failure while reading ahead may be long past.
+  // Retry a load that failed as read-ahead, because the cause of its error may be long gone.
   if (load.error !== null) return load.askedAt === null
   return !load.answers(request) || load.request.bytesMax < request.bytesMax
 }

@@ -26,15 +26,15 @@ import { SegmentFiles } from './segment-files.js'
 import { SegmentSpans } from './segment-spans.js'
 import { TimeSearch } from './time-search.js'
 
-/** The shares of the caches in the memory for requests and responses. */
+/** The shares of the broker's memory budget that the chunk cache and the index cache may use. */
 const CHUNKS_SHARE = 3 / 16
 const INDEXES_SHARE = 1 / 16
 /** Chunks that no reader needs are freed after this time. */
 const IDLE_CHUNK_MS: Millis = 30_000
 const SWEEP_MS: Millis = 250
-/** A walk over segments lets other events run after this many. */
+/** A loop over segments yields to the event loop after this many steps. */
 const STEPS_PER_TURN = 4096
-/** Dead letters have ascending offsets, so the following batches will probably be needed too. */
+/** The read size for `batchAt`. It exceeds one batch, because the dead-letter writer often needs the next batch. */
 const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 262_144 }
 
 export class RemoteReader {
@@ -58,7 +58,7 @@ export class RemoteReader {
   readonly #tools: ReadTools
   readonly #quota: ReplicationQuota
   readonly #warnings: OnceLog
-  /** Those of the lookups in progress. */
+  /** The leases of the `search` and `batchAt` calls in progress. */
   readonly #leases = new Set<ChunkLease>()
   #sweep: Timer | null = null
 
@@ -93,7 +93,7 @@ export class RemoteReader {
     this.#warnings = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
   }
 
-  /** The memory that the caches use, and their limit. */
+  /** The memory that the chunk cache and the index cache use together. */
   get cacheBytes(): number {
     return this.#chunks.bytes + this.#indexes.bytes
   }
@@ -108,12 +108,12 @@ export class RemoteReader {
     return Math.min(wanted, Math.ceil(budget.bytesMax * INDEXES_SHARE))
   }
 
-  /** The reads that wait for the store or for memory. */
+  /** The number of reads that wait for the store or for memory. */
   get queueSize(): number {
     return this.#loads.running + this.#leases.size
   }
 
-  /** The calls of the store in progress, at most `remote.log.reader.threads`. */
+  /** The number of running requests to the store, at most `remote.log.reader.threads`. */
   get activeCalls(): number {
     return this.#slots.running
   }
@@ -124,9 +124,9 @@ export class RemoteReader {
   }
 
   /**
-   * The load of these records, which is running or done. It starts only if `mayStart` is true. Null if there is none,
-   * if the fetch quota is exceeded, or if too many reads wait. The history of the log must be loaded. Throws the error
-   * of a load that has failed, which clients retry.
+   * Returns the running or finished load for a request, and starts it if `mayStart` is true. Returns null if there is
+   * no load, the fetch quota is exceeded, or too many reads wait. If the load has failed, throws its error, which
+   * clients retry. `log.loadHistory()` must have run.
    */
   load(request: RemoteRequest, mayStart = true): RemoteLoad | null {
     if (this.#isThrottled()) return null
@@ -137,12 +137,12 @@ export class RemoteReader {
     throw load.error
   }
 
-  /** The first bytes of a finished load, valid until they are released. Null if they must be copied. */
+  /** Lends the first `bytes` of a finished load to a response. Returns null if the caller must copy them instead. */
   lend({ segment, position }: RemoteLoad, bytes: number): Loan | null {
     return segment === null ? null : this.#chunks.lend(segment, position, position + bytes)
   }
 
-  /** A response has taken `bytes` of a load, and its reader will go on at `nextOffset`. */
+  /** Counts the `bytes` that a response has taken from a load, and reads ahead from `nextOffset`. */
   take(load: RemoteLoad, bytes: number, nextOffset: number): void {
     const { count, clock } = this.#parts
     const topic = load.request.partition.topic.name
@@ -164,7 +164,7 @@ export class RemoteReader {
     return true
   }
 
-  /** The first batch that ends at or after a remote offset; null if there is none. */
+  /** Reads the first remote batch that ends at or after `fetchOffset`; null if there is none. */
   batchAt(partition: Partition, fetchOffset: number): Promise<Buffer | null> {
     const boundOffset = partition.log.logEndOffset
     const request = { partition, fetchOffset, boundOffset, bytesMax: 1, isReadCommitted: false }
@@ -181,8 +181,8 @@ export class RemoteReader {
   }
 
   /**
-   * Searches the records before the local log, for the first one with at least `timestamp`, or for the largest of
-   * those. The search began at `startedAt`, and may take `timeoutMs`, or the time of the broker's option if that is 0.
+   * Finds the first remote record with at least `timestamp`. With `isLargest`, finds the record with the largest such
+   * timestamp. The search fails `timeoutMs` after `startedAt`; 0 means `remote.list.offsets.request.timeout.ms`.
    */
   search(
     partition: Partition,
@@ -226,8 +226,8 @@ export class RemoteReader {
   }
 
   /**
-   * Returns the error for the client. Java's consumer and librdkafka retry KAFKA_STORAGE_ERROR at the same offset.
-   * Kafka sends UNKNOWN_SERVER_ERROR, which librdkafka reports to the application.
+   * Logs a failed read and returns the error for the client. A failure of the store becomes KAFKA_STORAGE_ERROR, which
+   * Java and librdkafka retry. Kafka sends UNKNOWN_SERVER_ERROR instead, which librdkafka passes to the application.
    */
   #report(partition: Partition, error: unknown): unknown {
     if (this.#closing.signal.aborted || partition.isRemoved) return apiError('NOT_LEADER_OR_FOLLOWER')
@@ -236,7 +236,7 @@ export class RemoteReader {
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) return apiError('REPLICA_NOT_AVAILABLE', (error as Error).message)
     const isRemoteFailure = error instanceof ApiError && code === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isOffline
     if (isExpectedError(error) && !isRemoteFailure) return error
-    // As in Kafka, the requests include those that fail.
+    // As in Kafka, a failed read also counts as a request.
     this.#parts.count(partition.topic.name, 'fetchRequests')
     this.#parts.count(partition.topic.name, 'fetchErrors')
     const fields = { topic: partition.topic.name, partition: partition.index }

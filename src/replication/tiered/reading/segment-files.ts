@@ -26,7 +26,7 @@ export class SegmentFiles {
     this.#signal = signal
   }
 
-  /** Undefined if its manifest is not in memory. */
+  /** Returns the opened segment if its manifest is cached, otherwise undefined. */
   peek({ id }: RemoteSegment): IndexedSegment | undefined {
     return this.#cache.peek(id)
   }
@@ -42,7 +42,7 @@ export class SegmentFiles {
     return { value: { segment, log, places: manifest.indexes }, bytes: log.keptBytes }
   }
 
-  /** An index that the segment lacks is empty. */
+  /** Reads and validates one index of a segment. Returns an empty buffer if the segment has no such index. */
   async index({ segment, places }: IndexedSegment, kind: IndexKind, isNeeded = true): Promise<Buffer> {
     const place = places[kind]
     if (place === null || place.size === 0) return NO_ENTRIES

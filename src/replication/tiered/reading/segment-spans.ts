@@ -15,11 +15,11 @@ import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
 
 export interface Span {
   readonly segment: RemoteSegment
-  /** Exclusive. */
+  /** The offset after the last record of the span. */
   readonly endOffset: number
 }
 
-/** The remote segments of a replica, by its history at one moment. */
+/** Finds the remote segments of a replica, using a snapshot of its leader epochs. */
 export class SegmentSpans {
   readonly partition: Partition
   readonly #catalog: Catalog
@@ -34,24 +34,24 @@ export class SegmentSpans {
     this.#lineage = { epochs: log.epochEntries(), logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset }
   }
 
-  /** Rejects with REPLICA_NOT_AVAILABLE while the catalog is not ready. */
+  /** Takes a snapshot of the partition's epochs. Rejects with REPLICA_NOT_AVAILABLE until the catalog is loaded. */
   static async of(catalog: Catalog, partition: Partition): Promise<SegmentSpans> {
     const spans = await lookUpIn(partition, () => new SegmentSpans(catalog, partition))
     if (catalog.isReady(spans.#of)) return spans
     throw apiError('REPLICA_NOT_AVAILABLE', `The list of the remote segments of ${partition.name} is not loaded yet`)
   }
 
-  /** -1 if it is unknown. */
+  /** The leader epoch of the replica's record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
     const { epochs } = this.#lineage
     return epochs[countUpTo(epochs, offset) - 1]?.[0] ?? -1
   }
 
-  /** The span with this offset; null if the catalog has none now. */
+  /** Finds the span that contains `offset`; null if the catalog has no such segment now. */
   find(offset: number): Span | null {
     const span = this.#spanOf(this.#catalog.segmentAt(this.#of, this.epochOf(offset), offset), offset)
     if (span !== null) return span
-    // The epoch may be unknown: records of old message formats have none.
+    // Search again without an epoch, because records in old message formats have none.
     const [first] = this.#catalog.segmentsFrom(this.#of, this.#lineage, offset)
     return this.#spanOf(first, offset)
   }
@@ -63,8 +63,9 @@ export class SegmentSpans {
   }
 
   /**
-   * Another broker may have copied the segment a moment ago, so the catalog catches up before a span counts as missing.
-   * Kafka answers OFFSET_OUT_OF_RANGE then, which would make consumers skip records that may still exist.
+   * Like `find`, but refreshes the catalog if the span is missing: another broker may have just uploaded it. If it is
+   * still missing, rejects with a retriable error. Kafka sends OFFSET_OUT_OF_RANGE here, which would make consumers
+   * skip records that may still exist.
    */
   async require(offset: number): Promise<Span> {
     const known = this.find(offset)
@@ -93,7 +94,7 @@ function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
   return low
 }
 
-/** The first offset from `offset` on that the segment lacks, or that has another epoch in it. */
+/** The first offset from `offset` on at which the segment ends, or its leader epoch differs from the replica's. */
 function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: number): number {
   const { epochs, endOffset } = segment
   for (let at = offset; at <= endOffset; ) {

@@ -7,16 +7,16 @@ import type { ChunkLease } from './chunk-lease.js'
 import type { ReadTools } from './read-tools.js'
 import type { SegmentSpans, Span } from './segment-spans.js'
 
-/** The index leads close to the record, so the first read is small. A search that goes on doubles its reads. */
+/** The first read is small, because the index points close to the record. Each further read doubles in size. */
 const FIRST_READ_BYTES = 65536
 const READ_BYTES_MAX = 2 * 1048576
 
-/** A span, from the first offset on that belongs to the log. */
+/** A span of a remote segment, with the offset at which the search in it starts. */
 interface Stretch extends Span {
   readonly startOffset: number
 }
 
-/** Searches the records that are only remote. It ends with an error when its lease is closed. */
+/** Searches remote records by timestamp. Closing the lease aborts the search with an error. */
 export class TimeSearch {
   readonly #tools: ReadTools
   readonly #spans: SegmentSpans
@@ -41,7 +41,7 @@ export class TimeSearch {
   async largest(timestampMin: number): Promise<TimestampOffset | null> {
     const candidates: Stretch[] = []
     for await (const stretch of this.#stretches(timestampMin)) candidates.push(stretch)
-    // The sort is stable, so the earliest of equal segments is first. Usually no other one is searched.
+    // Search the segment with the largest timestamp first; it is usually the only one needed. Ties keep their order.
     candidates.sort((a, b) => b.segment.maxTimestampMs - a.segment.maxTimestampMs)
     let best: TimestampOffset | null = null
     for (const stretch of candidates) {
@@ -56,7 +56,7 @@ export class TimeSearch {
     return best
   }
 
-  /** The stretches whose segments have at least this timestamp. */
+  /** Yields the remote ranges whose segments contain a timestamp of at least `timestamp`. */
   async *#stretches(timestamp: number): AsyncGenerator<Stretch, void, void> {
     const spans = this.#spans
     for (let next = 0, steps = 1; ; steps++) {
@@ -83,14 +83,14 @@ export class TimeSearch {
     return null
   }
 
-  /** Reads all of a stretch whose segment has its largest timestamp in a record that is not part of the log. */
+  /** Scans a range for its largest timestamp. This is needed if the segment's maximum lies outside of the range. */
   async #largestIn(stretch: Stretch): Promise<TimestampOffset | null> {
     let best: TimestampOffset | null = null
     const least = (): number => (best?.timestamp ?? -1) + 1
     for await (const cursor of this.#batches(stretch, stretch.startOffset, least)) {
       const { buffer, at } = cursor.held!
       const largest = maxTimestampAt(buffer, at)
-      // Only the first batch can have its largest timestamp in a deleted record.
+      // The batch's largest timestamp may be in a record before the log start offset. Then search its other records.
       let found = await this.#findIn(cursor, largest, stretch.startOffset)
       if (found !== null) best = found
       else while ((found = await this.#findIn(cursor, least(), stretch.startOffset)) !== null) best = found
@@ -98,7 +98,7 @@ export class TimeSearch {
     return best
   }
 
-  /** Stops at each batch from `offset` on that has at least the timestamp that `least` returns. */
+  /** Yields the cursor at each batch from `offset` on whose maximum timestamp is at least `least()`. */
   async *#batches(stretch: Stretch, offset: number, least: () => number): AsyncGenerator<BatchCursor, void, void> {
     const { files } = this.#tools
     const cursor = new BatchCursor(await files.open(stretch.segment), this.#lease, FIRST_READ_BYTES)

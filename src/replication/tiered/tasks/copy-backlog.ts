@@ -5,10 +5,10 @@ import type { Millis } from '../../../runtime/ports.js'
 export class CopyBacklog {
   segments = 0
   bytes = 0
-  /** Ascending: the segments up to `nextOffset` were due at `since`. */
+  /** Each mark says that the segments before `nextOffset` have been due for upload since `since`. Oldest first. */
   #marks: { readonly nextOffset: number; readonly since: Millis }[] = []
 
-  /** `due` is the beginning of `closed`. */
+  /** Updates the backlog. `closed` has all segments not uploaded yet, and `due` is the prefix that is due now. */
   update(closed: readonly ClosedSegment[], due: readonly ClosedSegment[], now: Millis): void {
     this.segments = closed.length
     this.bytes = closed.reduce((bytes, { size }) => bytes + size, 0)

@@ -1,16 +1,16 @@
 import { pauseUntil } from '../../../runtime/pause.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 
-/** The limit may change meanwhile, so a wait looks at it again after this time. */
+/** A waiting upload rechecks the quota at this interval, because the limit is a dynamic option. */
 const CHECK_MS: Millis = 1000
 
 /**
- * `remote.log.manager.copy.max.bytes.per.second`. A whole segment counts when its upload begins, and the next one waits
- * until that is paid off. So the limit also holds for segments that are larger than the quota's windows allow.
+ * Enforces `remote.log.manager.copy.max.bytes.per.second`. A segment is charged in full when its upload begins, and the
+ * next upload waits until the rate allows those bytes. So the limit also holds for very large segments.
  */
 export class CopyQuota {
   readonly #bytesPerSecond: () => number
-  /** An idle broker saves up for this long. */
+  /** Unused quota accumulates for at most this long. */
   readonly #windowMs: Millis
   readonly #clock: Clock
   #debt = -Infinity
@@ -23,7 +23,7 @@ export class CopyQuota {
     this.#paidAt = clock.now()
   }
 
-  /** Resolves with the time that it has waited. */
+  /** Waits until the quota allows an upload, and charges `bytes`. Resolves with the time waited. */
   async take(bytes: number, signal: AbortSignal): Promise<Millis> {
     const clock = this.#clock
     let waitedMs = 0
@@ -37,7 +37,7 @@ export class CopyQuota {
     return waitedMs
   }
 
-  /** Returns the time until the debt is paid off. */
+  /** Reduces the debt by the quota earned since the last call. Returns the time until the debt is zero. */
   #pay(): Millis {
     const bytesPerMs = this.#bytesPerSecond() / 1000
     const now = this.#clock.now()

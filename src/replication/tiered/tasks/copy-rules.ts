@@ -1,8 +1,8 @@
 import type { ClosedSegment, LogTiering } from '#storage/log/tiering-types.js'
 
 /**
- * The segments that the copy lag no longer holds back. `closed` are those that are not copied yet, and `activeBytes` is
- * the size of the active segment. An open transaction may still hold back some of the result.
+ * Selects the segments that are due for upload according to the topic's copy lag. `closed` has the closed segments that
+ * are not uploaded yet, and `activeBytes` is the size of the active segment. Open transactions are not considered here.
  */
 export function dueSegments(
   closed: readonly ClosedSegment[],

@@ -5,7 +5,7 @@ import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 import { deleteSegment } from '../segment-objects.js'
 import type { TaskContext } from './task-context.js'
 
-/** The segments of one step of a deletion. They share their writes to the metadata topic. */
+/** The most segments that are deleted as one group, with shared writes to the metadata topic. */
 export const DELETED_TOGETHER_MAX = 32
 
 export function updateOf({ nodeId, clock }: TaskContext, segment: RemoteSegment, state: SegmentState): SegmentRecord {
@@ -13,8 +13,8 @@ export function updateOf({ nodeId, clock }: TaskContext, segment: RemoteSegment,
 }
 
 /**
- * Deletes segments of one partition. The metadata says so before their objects go, and lists them until those are gone.
- * So after a crash at any point, the next leader finds what is left.
+ * Deletes segments of one partition in three steps: writes DELETE_STARTED, deletes the objects, and writes
+ * DELETE_FINISHED. After a crash at any point, the next leader can finish the deletion.
  */
 export async function deleteSegments(
   context: TaskContext,
@@ -30,7 +30,7 @@ export async function deleteSegments(
   const deleted: RemoteSegment[] = []
   let hasFailed = false
   const deleteOne = async (segment: RemoteSegment): Promise<void> => {
-    // A store that hangs would otherwise take its whole timeout for each of the waiting segments.
+    // Stop after the first failure. A hanging store would otherwise cost a full timeout for each remaining segment.
     if (hasFailed) return
     if (metadata.segmentsOf(of) !== known) throw new Error('the list of segments has lost records during a deletion')
     expectDeletionStarted(known, segment)

@@ -1,11 +1,11 @@
-/** Which remote segments the leader of a partition deletes. */
+/** The rules by which the leader of a partition chooses remote segments to delete. */
 import type { Lineage } from '../catalog.js'
 import { lastEpochOf, sharedEndOf } from '../metadata/lineage.js'
 import type { PartitionSegments, Piece } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 
 export interface Retention {
-  /** Both count local and remote records together; -1 for no limit. */
+  /** `retention.ms` and `retention.bytes`, which cover local and remote records together; -1 for no limit. */
   readonly retentionMs: number
   readonly retentionBytes: number
   /** Bytes of the local segments that are not copied. */
@@ -14,12 +14,12 @@ export interface Retention {
   readonly nowMs: number
 }
 
-/** The log start offset that retention asks for. It moves only over whole segments of this history. */
+/** Computes the log start offset that retention requires. It advances one remote segment of `lineage` at a time. */
 export function retainedStart(segments: PartitionSegments, lineage: Lineage, retention: Retention): number {
   const { retentionMs, retentionBytes, onlyLocalBytes, highWatermark, nowMs } = retention
   const pieces = () => segments.piecesFrom(lineage, 0)
   let excess = retentionBytes < 0 ? -1 : onlyLocalBytes + segments.finishedBytes - retentionBytes
-  // That total includes segments of other histories. The exact one takes longer, and is seldom needed.
+  // `finishedBytes` also counts segments outside of `lineage`. Compute the slower, exact sum only if it matters.
   const first = pieces().next().value
   if (first !== undefined && excess >= certainBytesOf(first)) {
     excess = onlyLocalBytes - retentionBytes
@@ -38,8 +38,8 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
 }
 
 /**
- * Nothing tells the size of a part of a segment, so a part counts as empty. Kafka counts the whole segment, and so
- * deletes records within `retention.bytes` if the segments of two leaders overlap.
+ * The bytes that a range counts towards `retention.bytes`. A partial segment counts as 0, because its size is unknown.
+ * Kafka counts the whole segment, and so deletes too much if the segments of two leaders overlap.
  */
 function certainBytesOf({ segment, fromOffset, endOffset }: Piece): number {
   return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
@@ -47,22 +47,22 @@ function certainBytesOf({ segment, fromOffset, endOffset }: Piece): number {
 
 export interface Leadership {
   readonly leaderEpoch: number
-  /** A replica that is not in sync may have another history, and an unclean election may bring that back. */
+  /** Whether all replicas are in the ISR. If not, an unclean election could make a diverged log current again. */
   readonly areAllInSync: boolean
-  /** The uploads of this leader that have failed before it tried to mark them as finished. */
+  /** The ids of this leader's uploads that failed before it tried to write COPY_FINISHED. */
   readonly failedIds: ReadonlySet<string>
-  /** Finished segments that are not below the log start are deleted if their last change is older than this. */
+  /** An unused segment above the log start offset is deleted only if its state last changed before this time. */
   readonly settledBeforeMs: number
   /** Records that are older than this are past `retention.ms`. */
   readonly expiredBeforeMs: number
 }
 
 /**
- * The segments that nobody needs, oldest first.
+ * Selects the segments to delete: finished segments below the log start offset, and leftover uploads and deletions.
  *
- * The record that finishes a copy may still be on its way, and replicas delete local segments as soon as they have read
- * it. So an unfinished copy is deleted only if it cannot be finished, or if other segments have its records. Its age
- * proves nothing: a frozen leader may finish it at any time.
+ * An unfinished upload needs care. Its COPY_FINISHED record may still be on its way, and replicas delete local segments
+ * as soon as they read that record. So it is deleted only if it can never finish, or if other segments have its
+ * records. Its age proves nothing: a frozen leader may finish it at any time.
  */
 export function uselessSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
   const { leaderEpoch, failedIds } = leader
@@ -76,14 +76,14 @@ export function uselessSegments(segments: PartitionSegments, lineage: Lineage, l
     const isGivenUp = state === SegmentState.DELETE_STARTED || failedIds.has(id)
     if (isGivenUp || segments.coveredEnd(lineage, startOffset, endOffset) >= endOffset) useless.push(segment)
   }
-  // A segment with a later epoch shows that there is a newer leader, whose history may be another one.
+  // Keep segments with a later epoch. They come from a newer leader, whose log may differ from this log.
   return useless.filter(segment => lastEpochOf(segment) <= leaderEpoch)
 }
 
 /**
- * Finished segments that the history does not use: copies that overlap others completely, and those of a history that
- * an unclean election has given up. No replica could set the records of those aside, so they stay for `retention.ms`.
- * This takes time for each segment of the partition.
+ * Selects the finished segments that `lineage` does not use: duplicates of other segments, and segments whose records
+ * were lost in an unclean election. Lost records are kept for `retention.ms`, because this may be their only copy. The
+ * cost is linear in the number of segments.
  */
 export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
   if (!leader.areAllInSync) return []
@@ -91,7 +91,7 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
   for (const { segment } of segments.piecesFrom(lineage, 0)) used.add(segment)
   const isSettled = (segment: RemoteSegment): boolean =>
     segment.eventMs < leader.settledBeforeMs && lastEpochOf(segment) < leader.leaderEpoch
-  // A replica that has lost its oldest epochs cannot tell the histories apart there.
+  // Delete nothing if the replica has lost its oldest epochs: it cannot tell which old segments are its own.
   const knownFrom = lineage.epochs[0]?.[1] ?? Infinity
   if (knownFrom > lineage.logStartOffset) return []
   const mayGo = (segment: RemoteSegment): boolean =>
@@ -99,7 +99,7 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
   return [...segments.finished].filter(segment => !used.has(segment) && isSettled(segment) && mayGo(segment))
 }
 
-/** Whether the segment has records above the log start that this history lacks. */
+/** Whether the segment has records above the log start offset that are not in the replica's log. */
 export function isOfOtherHistory(segment: RemoteSegment, lineage: Lineage): boolean {
   return sharedEndOf(segment, lineage, Math.max(segment.startOffset, lineage.logStartOffset)) < segment.endOffset
 }

@@ -7,7 +7,7 @@ import type { PartitionSegments } from '../metadata/partition-segments.js'
 import { SegmentState } from '../remote-segment.js'
 import { folderOf, isManifest, parseKey } from '../segment-objects.js'
 
-/** Returns the key of a forgotten copy that may have offsets in [from, to) which have not expired, or null. */
+/** Searches the store for a forgotten copy that may hold unexpired offsets in [from, to). Returns its key, or null. */
 export async function findForgottenCopy(
   store: ObjectStore,
   segments: PartitionSegments,
@@ -20,7 +20,7 @@ export async function findForgottenCopy(
       const name = isManifest(key) ? parseKey(key) : null
       if (name === null || name.startOffset >= to || segments.isAbandoned(name.id)) continue
       const listed = segments.byId(name.id)
-      // A key does not tell where its segment ends.
+      // Assume that an unlisted segment reaches into the range, because its key has no end offset.
       if (listed === undefined) return key
       const isOpen = listed.state === SegmentState.COPY_STARTED
       if (isOpen && listed.endOffset >= from && !segments.hasExpired(listed.endOffset)) return key

@@ -18,14 +18,14 @@ import { findForgottenCopy } from './forgotten-copies.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TaskContext } from './task-context.js'
 
-/** Each failed upload stays listed until it can be deleted. While neither works, one run in so many tries again. */
+/** While uploads and deletions both fail, only every tenth run uploads, because each attempt leaves a record behind. */
 const RUNS_PER_ATTEMPT = 10
 /** A segment that has waited this long for its upload is reported in the log. */
 const LATE_MS: Millis = 600_000
 
 /**
- * Copies and expires the segments of a partition, for one leader epoch and one log. A run first deletes and then
- * copies, so that the two never decide about the same segment at once.
+ * Uploads and expires the segments of a partition, for one leader epoch and one log. A run first deletes and then
+ * uploads, so that a segment is never deleted and uploaded at the same time.
  */
 export class LeaderTask {
   readonly #context: TaskContext
@@ -38,7 +38,7 @@ export class LeaderTask {
   readonly #failedIds = new Set<string>()
   readonly #startedAt: Millis
   #unusedSoughtAt: Millis
-  /** Whether the segments of all earlier leaders were read. */
+  /** Whether this broker has read the segment metadata that all earlier leaders wrote. */
   #isCaughtUp = false
   #isRunning = false
   #runsWithoutAttempt = 0
@@ -80,13 +80,13 @@ export class LeaderTask {
     }
   }
 
-  /** Starts a run. If one is in progress, only measures, so that an upload that hangs is noticed. */
+  /** Starts a run. If a run is in progress, only updates the backlog metrics, so that a hanging upload is noticed. */
   kick(): void {
     if (!this.#isRunning) void this.#run()
     else this.#log.readWithoutBlocking(() => this.#measure()).catch(() => {})
   }
 
-  /** Aborts what is in progress. */
+  /** Aborts the running upload or deletion and ends the task. */
   stop(): void {
     this.#stop.abort(new Error('this broker no longer leads the partition'))
   }
@@ -113,7 +113,7 @@ export class LeaderTask {
     this.#isRunning = false
   }
 
-  /** Returns the reason if the work has failed. */
+  /** Runs `work` and logs a failure. Returns the error message, or null after a success. */
   async #attempt(what: string, work: () => Promise<void>): Promise<string | null> {
     try {
       await work()
@@ -122,7 +122,7 @@ export class LeaderTask {
       const { message } = error as Error
       const { name } = this.#partition
       if (error instanceof AssertionError) this.#context.logger.error({ err: error }, `cannot ${what} of ${name}`)
-      // The reason has the key of an object, so it would make each warning a new one.
+      // Keep the reason out of the text: it contains an object key, and repeated warnings are suppressed by their text.
       if (this.isCurrent) this.#context.warnings.warn({ reason: message }, `cannot ${what} of ${name}`)
       return message
     }
@@ -148,7 +148,7 @@ export class LeaderTask {
     await this.#withLog(() => this.#reportOtherHistory())
   }
 
-  /** An unclean leader lacks the latest records, so it is enough to look from the end of its previous epoch on. */
+  /** Warns if the store has records that an unclean election has lost. They would follow this epoch's start offset. */
   #reportOtherHistory(): void {
     const lineage = lineageOf(this.#log)
     const finished = this.#segments?.finished
@@ -180,7 +180,7 @@ export class LeaderTask {
 
   /* ---- Copying ---- */
 
-  /** Returns whether segments are left after one interval. Expiry then has its turn before they are copied. */
+  /** Uploads segments for up to one task interval. Returns true if it ran out of time, so that more may be due. */
   async #copyForInterval(): Promise<boolean> {
     const { clock, intervalMs } = this.#context
     const until = clock.now() + intervalMs
@@ -266,17 +266,17 @@ export class LeaderTask {
       this.#deleting = await this.#withLog(() => this.#useless(seeksUnused))
     } else this.#holdReason = null
     const { isTiered } = this.#log
-    // After a crash, the log must not start in records that were deleted.
+    // Persist the log start offset first. Otherwise, after a crash, the log could start in deleted segments.
     if (this.#deleting.length > 0) await this.#partition.directory.checkpointLogStartOffsets()
     for (const some of batches(this.#deleting, DELETED_TOGETHER_MAX)) {
-      // If tiering is turned on again, the segments that are left may be needed.
+      // Stop if tiering was switched on or off meanwhile, because the remaining segments may be needed again.
       if (await this.#withLog(() => this.#log.isTiered !== isTiered)) return
       await deleteSegments(this.#context, some, this.#stop.signal)
     }
     if (seeksUnused) this.#unusedSoughtAt = clock.now()
   }
 
-  /** The first offset that is local or in a listed segment. */
+  /** The first readable offset: in a remote segment that the metadata lists, or in the local log. */
   #listedStart(): number {
     const log = this.#log
     if (!log.isTiered || !this.#context.metadata.isComplete) return log.logStartOffset
@@ -305,9 +305,9 @@ export class LeaderTask {
   }
 
   /**
-   * Moves the log start over records that neither tier has. An earlier leader may have deleted more than this replica
-   * has heard of. But the metadata may also have lost records, so the store is asked too: all segments below the new
-   * start would be deleted, even if the metadata were repaired.
+   * Advances the log start offset past records that are neither local nor in a listed segment. Usually an earlier
+   * leader has deleted them. But the metadata topic may also have lost their entries, so the store is searched first:
+   * once the start offset has moved, all segments below it get deleted.
    */
   async #skipMissingRecords(): Promise<void> {
     const { store, logger, warnings } = this.#context
@@ -324,7 +324,7 @@ export class LeaderTask {
       return
     }
     this.#holdReason = null
-    // The metadata may have changed during the listing.
+    // Check the start again, because the metadata may have changed while the store was searched.
     if (to <= from || (await this.#withLog(() => this.#listedStart())) < to) return
     if (!segments.accountsFor(from)) {
       logger.warn({ partition: name, from, to }, 'the log start offset moves over records that neither tier has')
@@ -345,7 +345,7 @@ export class LeaderTask {
     if (segments === undefined) return []
     if (!this.#log.isTiered) return this.#untiered(segments)
     const lineage = lineageOf(this.#log)
-    // The time as leader counts too: another unclean election may soon bring back the history before.
+    // A new leader waits for `safeAgeMs` too, because another unclean election may soon restore the previous log.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
     const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
     const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length
@@ -364,7 +364,10 @@ export class LeaderTask {
     return useless
   }
 
-  /** A topic is also not tiered if the cluster has gone back to older metadata. Then nobody agreed to a deletion. */
+  /**
+   * Selects the segments of a topic that is no longer tiered. Deleting them needs `remote.log.delete.on.disable`,
+   * because tiering may only be off after a rollback to older metadata.
+   */
   #untiered(segments: PartitionSegments): RemoteSegment[] {
     const { config, name } = this.#partition
     const all = [...segments.finished, ...segments.unsettled.values()]

@@ -10,12 +10,12 @@ export function idOf({ topic, index }: Partition): TieredPartitionId {
   return { topic: topic.name, topicId: topic.id, partition: index }
 }
 
-/** May throw ColdRead. */
+/** Takes a snapshot of a log's leader epochs and offsets. Throws ColdRead if the epochs are not in memory. */
 export function lineageOf(log: PartitionLog): Lineage {
   return { epochs: log.epochEntries(), logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset }
 }
 
-/** Tells the log of a replica how much of it the store has, and lets it delete local segments. May throw ColdRead. */
+/** Updates the log's highest remote offset, and runs local retention if it has risen. May throw ColdRead. */
 export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, partition: Partition): void {
   const { log } = partition
   const of = idOf(partition)
@@ -26,8 +26,8 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, pa
 }
 
 /**
- * A damaged `leader-epoch-checkpoint` is rebuilt from the local batches. This adds the epochs of the remote part, which
- * new followers ask the leader for. May throw ColdRead.
+ * Restores the leader epochs of remote records from the segment metadata, because new followers ask for them. They are
+ * missing after a damaged `leader-epoch-checkpoint` was rebuilt from the local batches. May throw ColdRead.
  */
 export function restoreLostEpochs({ metadata }: TaskContext, partition: Partition): void {
   const { log } = partition

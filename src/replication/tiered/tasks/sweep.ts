@@ -11,7 +11,7 @@ import { folderOf, isManifest, keysOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import type { TaskContext } from './task-context.js'
 
-/** A leader that has not heard of the deletion may still upload, so a short safe age must not end the watch. */
+/** The folder of a deleted partition is checked for at least this long, because an outdated leader may still upload. */
 const GRAVE_MS_MIN: Millis = 600_000
 /** A broker remembers the ids of this many deleted topics. */
 const DELETED_IDS_MAX = 10_000
@@ -24,10 +24,10 @@ export interface SweepParts {
   readonly signal: AbortSignal
 }
 
-/** What this broker has done about a deleted partition. */
+/** The schedule for cleaning up the objects of a deleted partition. */
 interface Grave {
   readonly foundAt: Millis
-  /** An upload that was given up may complete later, so the folder is looked at again, after growing pauses. */
+  /** When to list the folder again. An aborted upload may complete late, so the check repeats with growing pauses. */
   dueAt: Millis
 }
 
@@ -60,7 +60,7 @@ export class Sweep {
     if (ids.size > DELETED_IDS_MAX) ids.delete(ids.values().next().value!)
   }
 
-  /** Starts what is due and not in progress. */
+  /** Starts the sweeps of deleted and of live partitions, if they are due and not running. */
   kick(): void {
     const { clock, metadata } = this.#context
     void this.#forEach('deleted', (segments, shard) => this.#bury(segments, shard))
@@ -97,9 +97,10 @@ export class Sweep {
   }
 
   /**
-   * A topic that the metadata lacks may have been deleted while this broker was down. Or the cluster may have gone
-   * back to older metadata, or have got the list of another cluster's segments. So an operator gets the safe age to
-   * save the objects, or any time if the sweep is off.
+   * Whether the objects of an unknown topic must be kept for now; if so, logs a warning. The topic may have been
+   * deleted while this broker was down. But the cluster may also have gone back to older metadata, or the segments may
+   * belong to another cluster. So the operator gets `safeAgeMs` to save the objects, or unlimited time if the sweep is
+   * off.
    */
   #isInDoubt({ of, finished }: PartitionSegments, { foundAt }: Grave): boolean {
     const { clock, safeAgeMs, warnings } = this.#context
@@ -112,7 +113,7 @@ export class Sweep {
     return true
   }
 
-  /** Nobody can read a deleted topic, and its id is never used again. So its objects need not wait for the safe age. */
+  /** Deletes all objects of a deleted partition, whatever their age. Its topic id is never used again. */
   async #bury(segments: PartitionSegments, shard: Shard): Promise<void> {
     const { clock, metadata, store, confirmMetadata, safeAgeMs, intervalMs } = this.#context
     const { signal } = this.#parts
@@ -120,7 +121,7 @@ export class Sweep {
     const grave = this.#graves.get(segments) ?? { foundAt: clock.now(), dueAt: 0 }
     if (segments.size === 0 && clock.now() < grave.dueAt) return
     if (this.#graves.has(segments) && this.#isInDoubt(segments, grave)) return
-    // The topic may be so new that this broker has not heard of it.
+    // Refresh the metadata first. The topic may be new rather than deleted.
     await confirmMetadata()
     if (!this.#isDeleted(segments)) return
     this.#graves.set(segments, grave)
@@ -143,7 +144,7 @@ export class Sweep {
     const { signal } = this.#parts
     const folder = folderOf(segments.of)
     const oldBeforeMs = clock.wallTime() - safeAgeMs
-    /** The unlisted segments that have a manifest. Replicas may have relied on them, unless they were abandoned. */
+    /** The ids of segments that are fully uploaded but not in the metadata. They may be the only copy of records. */
     const completeIds = new Set<string>()
     const isOrphan = ({ key }: { readonly key: string }): boolean => {
       const name = parseKey(key)
@@ -180,7 +181,7 @@ export class Sweep {
 
   #reportLost(segments: PartitionSegments, unseen: ReadonlyMap<string, RemoteSegment>): void {
     const { store, warnings } = this.#context
-    // Segments may have expired during the listing.
+    // Ignore segments that expired while the store was being listed.
     const missing = [...unseen].filter(([, { id }]) => segments.byId(id)?.state === SegmentState.COPY_FINISHED)
     if (missing.length === 0) return
     const lost = unique(missing.map(([, segment]) => segment))
@@ -193,7 +194,7 @@ export class Sweep {
     warnings.warn({ store: store.url, key, segments: lost.length, from, to }, text)
   }
 
-  /** After this, the metadata lists every live segment that had an object before the call. */
+  /** Refreshes the metadata. Returns true if `segments` now lists every live segment uploaded before the call. */
   async #isUpToDate(segments: PartitionSegments): Promise<boolean> {
     const { metadata, confirmMetadata } = this.#context
     await confirmMetadata()
@@ -222,7 +223,7 @@ export class Sweep {
   }
 }
 
-/** The finished segments by the keys of their objects. Custom metadata may name a place outside of the folder. */
+/** Maps object keys to their finished segments. Skips segments with custom metadata, which may be stored elsewhere. */
 function expectedObjects({ finished }: PartitionSegments): Map<string, RemoteSegment> {
   const expected = new Map<string, RemoteSegment>()
   for (const segment of finished) {

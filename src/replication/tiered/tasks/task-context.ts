@@ -8,17 +8,17 @@ import type { MetadataTopic } from '../metadata/metadata-topic.js'
 import type { Tier } from '../tier.js'
 import type { CopyQuota } from './copy-quota.js'
 
-/** What the tasks of a broker share. */
+/** The services and settings that all tiering tasks of a broker share. */
 export interface TaskContext {
   readonly nodeId: number
   readonly store: ObjectStore
   readonly metadata: MetadataTopic
   readonly replicas: Pick<ReplicaManager, 'onLogStartMoved' | 'wallTime'>
-  /** Soon deletes the local segments that may go. */
+  /** Schedules local retention for a partition. */
   readonly enforceRetention: (partition: Partition) => void
   readonly count: Tier['count']
   readonly quota: CopyQuota
-  /** Limit the uploads, and the deletions, that are in progress. */
+  /** The limits on concurrent uploads and on concurrent deletions. */
   readonly copiers: Limiter
   readonly deleters: Limiter
   /** `remote.log.manager.task.interval.ms`. */
@@ -26,8 +26,8 @@ export interface TaskContext {
   /** `remote.log.sweep.min.age.ms`. */
   readonly safeAgeMs: Millis
   /**
-   * Resolves when this broker has all metadata that the controller had committed before the call; rejects otherwise. A
-   * broker that is cut off from the cluster may still reach the store, and must not delete by outdated knowledge.
+   * Waits until this broker has all metadata that the controller has committed, or rejects. Call this before a
+   * deletion: a broker that is cut off from the cluster may still reach the store, and must not act on old metadata.
    */
   readonly confirmMetadata: () => Promise<void>
   readonly clock: Clock

@@ -23,7 +23,7 @@ import { idOf, noteRemoteOffset } from './replica-view.js'
 import { Sweep } from './sweep.js'
 import type { TaskContext } from './task-context.js'
 
-/** Followers hear of a copy after at most this time. Readers do not depend on it. */
+/** The longest interval between polls of the metadata topic, from which followers learn of uploaded segments. */
 const POLL_MS_MAX: Millis = 5000
 /** The pause between attempts while the metadata topic is missing or not loaded. */
 const LOAD_MS: Millis = 250
@@ -109,7 +109,7 @@ export class TieredStorage implements MetadataSubscriber {
     }
   }
 
-  /** Call this when the broker has joined the cluster. */
+  /** Starts the background work. Call this when the broker has joined the cluster. */
   start(): void {
     this.#startedAt = this.#parts.clock.now()
     this.#chores.add(this.#polling)
@@ -141,7 +141,7 @@ export class TieredStorage implements MetadataSubscriber {
     this.#dropOldTasks()
     for (const name of configured) this.#visitSome(name, null)
     for (const { name, after, partitions } of topics.values()) {
-      // A large topic has many changes while it moves, so each of them visits only its own partitions.
+      // Visit only the changed partitions, because reassigning a large topic causes many small changes.
       if (!configured.has(name)) this.#visitSome(name, partitions)
       if (after !== null) continue
       this.counts.delete(name)
@@ -149,7 +149,7 @@ export class TieredStorage implements MetadataSubscriber {
     }
   }
 
-  /** `indexes`: null for all partitions. */
+  /** Runs the tiering work for some partitions of a topic, or for all of them if `indexes` is null. */
   #visitSome(topic: string, indexes: readonly number[] | null): void {
     if (topic === REMOTE_METADATA_TOPIC) this.#chores.hurry(this.#polling, 0)
     const hosted = this.#parts.replicas.topics.byName(topic)?.hosted ?? []
@@ -169,7 +169,7 @@ export class TieredStorage implements MetadataSubscriber {
       if (!this.catalog.exists) await createMetadataTopic()
       this.catalog.poll()
     } catch (error) {
-      // The other brokers may not have started yet.
+      // Do not warn during the initialization timeout, because the other brokers may not have started yet.
       if (this.#stop.signal.aborted || clock.now() - this.#startedAt! < settings.initializationTimeoutMs) return
       const text = `cannot create ${REMOTE_METADATA_TOPIC}, so nothing is copied: ${(error as Error).message}`
       this.#context.warnings.warn({}, text)
@@ -194,7 +194,7 @@ export class TieredStorage implements MetadataSubscriber {
     }
   }
 
-  /** A partition that is no longer tiered needs a task until its segments are deleted. */
+  /** Whether the leader needs a task: the partition is tiered, or still has remote segments to delete. */
   #needsTask(partition: Partition): boolean {
     return partition.log.isTiered || (this.catalog.segmentsOf(idOf(partition))?.size ?? 0) > 0
   }
@@ -210,7 +210,7 @@ export class TieredStorage implements MetadataSubscriber {
   #follow(partition: Partition): void {
     const { log } = partition
     if (!log.isTiered) return
-    // A log directory that fails reports that itself.
+    // Ignore errors here, because a failing log directory reports its own failure.
     log.readWithoutBlocking(() => noteRemoteOffset(this.#context, partition)).catch(() => {})
   }
 
