@@ -67,17 +67,17 @@ export interface BrokerRoleParts {
   readonly turn: Turn
   readonly pool: BufferPool
   readonly budget: MemoryBudget
-  /** For registration and heartbeats. */
+  /** The channel to the controller for registration and heartbeats. */
   readonly lifecycleChannel: ControllerChannel
-  /** For AlterPartition, AssignReplicasToDirs and ElectLeaders. */
+  /** The channel to the controller for AlterPartition, AssignReplicasToDirs and ElectLeaders. */
   readonly replicationChannel: ControllerChannel
-  /** For other requests. */
+  /** The channel to the controller for all other requests. */
   readonly controllerChannel: ControllerChannel
   readonly forwarder: Forwarder
   readonly authorizer: Authorizer | null
   /** Handles requests of this broker to itself. */
   readonly ownRequests: LocalRequests
-  /** The same for Produce, which has a raw handler. */
+  /** Handles Produce requests of this broker to itself. `ownRequests` cannot run their raw handler. */
   readonly ownProduce: LocalRequests
   /** Sends requests to any broker. */
   readonly brokers: Pick<OwnRequests, 'call'>
@@ -96,7 +96,7 @@ export class BrokerRole {
   readonly #consumerGroups: ConsumerGroups
   readonly #shareGroups: ShareGroups
   readonly shareDelivery: ShareDelivery
-  /** The memory of groups and transactions. */
+  /** Limits the memory that groups and transactions use for their state. */
   readonly stateBudget: StateBudget
   readonly #parts: BrokerRoleParts
   readonly #producerIds: ProducerIdBlocks
@@ -169,7 +169,7 @@ export class BrokerRole {
 
   readonly #image = (): MetadataImage => this.#parts.publisher.image
 
-  /** In the order in which they must receive metadata. */
+  /** The metadata subscribers of the broker, in the order in which they must be called. */
   get subscribers(): readonly MetadataSubscriber[] {
     const { config, directories, dynamic, incarnationId, ports } = this.#parts
     const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger)
@@ -210,7 +210,7 @@ export class BrokerRole {
     }
   }
 
-  /** Call this before the first metadata. Returns null if the broker has no tiered storage. */
+  /** Opens tiered storage, or returns null if it is off. Call this before the first metadata is published. */
   openTiering(): Promise<void> | null {
     const { dynamic, ports, ownProduce, forwarder, pool, budget } = this.#parts
     return this.#tiering.open({
@@ -257,7 +257,8 @@ export class BrokerRole {
 
   /** Writes the remaining records and checkpoints. */
   closeReplicas(): Promise<void> {
-    // The next process cannot see the damage any more, so it must not claim a clean shutdown.
+    // If a log is damaged, store no broker epoch. The next process cannot detect the damage, so it must register as
+    // after an unclean shutdown.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
   }
 
@@ -268,7 +269,7 @@ export class BrokerRole {
     this.replicas.halt()
   }
 
-  /** The broker continues with its other log directories. */
+  /** Takes the replicas of a failed log directory offline, and reports the directory to the controller. */
   onDirectoryFailure(failed: LogDirectory, error: Error): void {
     const { data } = this.#parts.directories
     this.replicas.onDirectoryFailure(failed, error)
@@ -295,7 +296,7 @@ export class BrokerRole {
       const begins = after?.inControlledShutdown === true && before?.inControlledShutdown !== true
       // Wait until all subscribers of this node have received the metadata.
       const heed = (): void => this.lifecycle.otherStops()
-      // The wait fails if this node stops, too.
+      // Ignore a rejection: it only means that this node is stopping, too.
       if (begins && after.id !== nodeId) this.#parts.publisher.waitFor(image.offset).then(heed, () => {})
     }
     const own = image.cluster.broker(nodeId)
@@ -373,7 +374,7 @@ export class BrokerRole {
 
   #makeStalls(): StallLink {
     const { config, directories, watches, quorum } = this.#parts
-    // Even if it is off, the replicas that an earlier process has handed over must return.
+    // Create the link even if stall detection is off: replicas that an earlier process handed over must still return.
     const isOff = config.get('log.dir.stall.timeout.ms') === 0
     const standings = new Standings({
       ...directories,
@@ -402,7 +403,7 @@ export class BrokerRole {
     const { node } = config
     const { data } = directories
     const answerMsMax = config.get('broker.session.timeout.ms') / 2
-    // The lock file stands for its directory, because no process writes or renames it.
+    // Identify each directory by its lock file, because no process writes or renames that file.
     const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
     const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
     const registration = () => ({

@@ -2,9 +2,9 @@ import type { MetadataImage } from '../metadata/image.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 
-/** A stopping broker waits this long for an active controller, ms. Elections take less. */
+/** A stopping broker waits this long for an active controller, ms. That is enough for an election. */
 const NO_CONTROLLER_MS_MAX = 1000
-/** How long it waits if the processes of most controllers have ended, ms. One of them may be restarting. */
+/** A stopping broker waits only this long if most controllers are down, ms. That covers a quick restart. */
 const NO_QUORUM_MS_MAX = 250
 /** A stopping controller waits this long for other stopping brokers, ms. */
 const OTHER_BROKERS_MS_MAX = 2000

@@ -34,7 +34,7 @@ export interface Broker {
   catchUp(): Promise<void>
   /** Resolves with the error if the node cannot continue. The node does not stop by itself. */
   readonly failed: Promise<Error>
-  /** Null until `start` is called. */
+  /** The parts of the running node. Null until `start` is called. */
   readonly parts: NodeParts | null
   /** True from the end of `start` until `leave`, `stop` or `abandon`. */
   readonly isServing: boolean
@@ -51,7 +51,7 @@ export interface BrokerHooks {
   readonly onRun?: (broker: Broker) => void
 }
 
-/** Creates a node. `start` starts it. */
+/** Creates a node without starting it. */
 export function createBroker(configured: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
   const config = withinMemory(configured, ports)
   let fail: (error: Error) => void = () => {}

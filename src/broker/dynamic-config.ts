@@ -43,7 +43,7 @@ export class DynamicConfig implements MetadataSubscriber {
     const isFirst = this.#image === null
     this.#image = image
     if (!delta.configs.some(({ type }) => type === ResourceType.BROKER)) {
-      // The node may have started with options from its own disk that the cluster has deleted since.
+      // Report the first metadata anyway: the node may have started with stored options that were deleted since.
       if (isFirst) this.#onChange(this.#current)
       return
     }
@@ -62,7 +62,7 @@ export class DynamicConfig implements MetadataSubscriber {
 
 const cache = new WeakMap<TopicConfig, TopicConfig & PartitionConfig>()
 
-/** The topic's options in the form that partitions use. The same object until they change. */
+/** Converts a topic's options to the form that partitions use. The result is cached until the options change. */
 function partitionConfig(topic: TopicConfig): TopicConfig & PartitionConfig {
   const known = cache.get(topic)
   if (known !== undefined) return known

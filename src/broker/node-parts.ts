@@ -18,7 +18,7 @@ import type { NodeSecurity } from './network/security.js'
 import type { NodeServices } from './network/serving.js'
 import type { BrokerPorts } from './ports.js'
 
-/** The parts of a node, for metrics and test controls. Change their state through requests. */
+/** The parts of a node, for metrics and test controls to read. To change their state, send requests. */
 export interface NodeParts {
   /** The published metadata. */
   readonly image: () => MetadataImage
@@ -34,9 +34,9 @@ export interface NodeParts {
   readonly watches: DirectoryWatches
   readonly setAside: Pick<SetAsideKeeper, 'lossesGivenUp'>
   readonly quorum: RaftDriver
-  /** Null without the role `broker`. */
+  /** The broker's parts. Null if the node does not have the role `broker`. */
   readonly broker: BrokerRole | null
-  /** Null without the role `controller`. */
+  /** The controller's parts. Null if the node does not have the role `controller`. */
   readonly controller: Pick<ControllerRole, 'driver' | 'balancing'> | null
   readonly server: Server
   readonly dispatcher: Dispatcher<NodeServices>

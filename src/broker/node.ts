@@ -84,12 +84,12 @@ export class Node {
   readonly #budget: MemoryBudget
   /** Whether the listeners serve clients. */
   #isOpen = false
-  /** Created by the first `call`. */
+  /** Sends this node's own requests to brokers. The first `call` creates it. */
   #ownRequests: OwnRequests | null = null
   #hasLeft = false
   #leaving: Promise<void> | null = null
 
-  /** Throws the errors of `expectNoTieredLogs`, `openDirectories` and `openQuorum`, and leaves nothing open. */
+  /** Opens the log directories and the metadata log, and creates all parts. If opening fails, nothing stays open. */
   constructor(config: BrokerConfig, ports: BrokerPorts, identity: NodeIdentity, fail: (error: Error) => void) {
     this.#config = config
     this.#ports = ports
@@ -175,7 +175,7 @@ export class Node {
 
   call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     if (this.#hasLeft) return Promise.reject(new PeerError('this broker is stopping'))
-    // An Envelope cannot carry the session of this node.
+    // Send forwardable requests straight to the controller, because an Envelope cannot carry this node's session.
     if (FORWARDABLE_KEYS.has(api.key)) return this.callController(api, request)
     this.#ownRequests ??= new OwnRequests(this.parts, this.#services)
     return this.#ownRequests.call(nodeId, api, request)
@@ -242,7 +242,7 @@ export class Node {
     for (const directory of this.#directories.all) directory.abandon()
   }
 
-  /** The replica manager has closed the directories with partitions. */
+  /** Closes the directories that hold no partitions. The replica manager closes the data directories. */
   async #closeDirectories(): Promise<void> {
     const { data, all } = this.#directories
     for (const directory of all) {
@@ -260,7 +260,7 @@ export class Node {
 
   async #updateLimits(): Promise<void> {
     const limit = (): void => this.#server.updateLimits(limitsOf(this.#options(), this.#overrides))
-    // Apply the other limits now. Resolving host names takes time.
+    // Apply the limits now, and again after the slow lookup of the host names in the overrides.
     limit()
     const { byAddress } = this.#overrides
     try {
@@ -274,7 +274,7 @@ export class Node {
     if (this.#overrides.byAddress !== byAddress) limit()
   }
 
-  /** The node continues with its other log directories. It fails with the metadata log or with the last directory. */
+  /** Handles a failed log directory. The node fails if it loses the metadata log or its last data directory. */
   #onDirectoryFailure(failed: LogDirectory, error: Error): void {
     const { data, metadata } = this.#directories
     const fail = (what: string): void => {
@@ -338,7 +338,7 @@ export class Node {
     })
   }
 
-  /** The requests of this broker to itself. */
+  /** Creates the handler for WriteTxnMarkers requests that this broker sends to itself. */
   #makeOwnRequests(): HandledRequests<NodeServices> {
     return new HandledRequests<NodeServices>({
       handlers: [writeTxnMarkers],
@@ -350,7 +350,7 @@ export class Node {
     })
   }
 
-  /** The active controller is the leader of the quorum. */
+  /** Locates the active controller, which is the leader of the quorum. Returns null if none is known. */
   readonly #findController = (): ControllerPlace | null => {
     const { leaderId, address } = this.#quorum.leaderPlace
     if (leaderId === this.#config.node.nodeId) return { kind: 'local' }
@@ -474,7 +474,7 @@ export class Node {
       innerRequests: this.#requests,
       ...(deadBrokers === null ? {} : { heartbeatWatch: deadBrokers }),
     }
-    // Without the role broker, the node serves no API that uses the other services.
+    // The cast is safe: a controller-only node serves no API that needs the broker's services.
     return this.#broker === null ? (ofAll as unknown as NodeServices) : { ...ofAll, ...this.#broker.services }
   }
 

@@ -7,7 +7,7 @@ import type { ObjectStore } from '../object-store/object-store.js'
 import type { BatchThreads, Clock, Logger, Network, Random, Web } from '../runtime/ports.js'
 import type { RequestTap } from '../server/request-tap.js'
 
-/** Everything outside the broker that it uses. */
+/** The broker's access to the outside world: time, randomness, network, disk and memory limits. */
 export interface BrokerPorts {
   readonly clock: Clock
   /** The time of groups, transactions and produced records, which tests can advance. By default `clock`. */
@@ -16,20 +16,20 @@ export interface BrokerPorts {
   readonly network: Network
   readonly disk: Disk
   /**
-   * An id that changes when the machine boots, and when one of these files is replaced by a copy. A process with the
-   * id of its predecessor can read all that the predecessor wrote. Null if it is not known. Waits for the disk.
+   * Returns an id that changes when the machine reboots or one of `files` is replaced by a copy; null if unknown. If a
+   * process gets the same id as its predecessor, no unsynced write was lost. This call blocks on the disk.
    */
   readonly pageCacheId?: (files: readonly string[]) => string | null
-  /** Decompress and compress large batches. Without them, the event loop does that. */
+  /** Worker threads that compress and decompress large batches. If omitted, the event loop does the work. */
   readonly batchThreads?: BatchThreads
   readonly logger: Logger
   /** Sees and changes the requests of clients. Only nodes with test controls have one. */
   readonly tap?: RequestTap
-  /** For the traces of test controls. */
+  /** Called for group rebalances, so that the test controls can trace them. */
   readonly onRebalance?: RebalanceListener
   /** Requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
-  /** Opens the store of tiered storage that the options name, without a request to it. */
+  /** Opens the configured object store for tiered storage. Sends no request to the store. */
   readonly openObjectStore?: (config: BrokerConfig) => Promise<ObjectStore>
   /** Java's system properties, from `KAFKA_OPTS` and similar variables. */
   readonly systemProperties?: SystemProperties

@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { ResourceType } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 
-/** The configuration with this node's dynamic options in the metadata on its own disk; null if there are none. */
+/** Applies this node's dynamic options from stored metadata records to `config`. Returns null if there are none. */
 export function withStoredOptions(config: BrokerConfig, records: Iterable<MetadataRecord>): BrokerConfig | null {
   const own = new Map<string, string>()
   for (const { type, value: record } of records) {

@@ -10,11 +10,11 @@ import type { BrokerPorts } from './ports.js'
 /** Loads client telemetry at its first request. */
 export class Telemetry {
   /**
-   * Whether the node exports metrics. The Docker image exports them without an option, so the metrics collector sets
-   * this too.
+   * Whether the node exports metrics. The metrics collector also sets this, because the Docker image exports metrics
+   * without any broker option.
    */
   isExported: boolean
-  /** Null before the first request. */
+  /** The metrics that clients have pushed. Null before the first telemetry request. */
   metrics: PushedMetrics | null = null
   readonly #parts: ClientTelemetryParts
   #loaded: Promise<ClientTelemetry> | null = null

@@ -2,10 +2,9 @@ import type { Millis } from '../runtime/ports.js'
 import type { Command } from './command.js'
 
 /**
- * Shortens the session of the previous quorum leader. A new controller gives every broker a full session, but the
- * quorum knows since when the old leader has been silent: the session counts from `since` (ms of this node's clock),
- * unless the new controller has received a heartbeat. So a frozen controller node is fenced as soon as any other
- * broker.
+ * Backdates the session of the previous quorum leader's broker to `since`, the time of its last contact, unless it has
+ * sent a heartbeat to this controller. Otherwise a new controller would give it a full session, and a frozen leader
+ * would be fenced later than any other broker.
  */
 export function brokerSilentSince(brokerId: number, since: Millis): Command<void> {
   return ({ sessions }) => {

@@ -25,7 +25,7 @@ export function isCordoned(cluster: ClusterImage, brokerId: number): boolean {
   return broker.directories.every(directory => broker.cordonedDirectories?.includes(directory) ?? false)
 }
 
-/** The directory of a new replica: the broker's only one, or UNASSIGNED, and the broker chooses. */
+/** The directory of a new replica: the broker's only directory, or UNASSIGNED if the broker must choose. */
 export function defaultDirectory(cluster: ClusterImage, brokerId: number): string {
   const directories = cluster.broker(brokerId)?.directories
   if (directories === undefined) return DirectoryId.UNASSIGNED
@@ -45,7 +45,7 @@ export function directoryOfReplica(partition: PartitionImage, brokerId: number):
   return partition.directories[partition.replicas.indexOf(brokerId)] ?? DirectoryId.UNASSIGNED
 }
 
-/** Whether the directory of a replica has failed, was replaced or is not mounted. `registered`: those of its broker. */
+/** Whether a replica's directory is missing from its broker's `registered` directories, as after a disk failure. */
 export function isDirectoryGone(
   cluster: ClusterImage,
   partition: PartitionImage,

@@ -37,7 +37,7 @@ export interface ControllerContext {
 export interface Outcome<Response> {
   readonly records: readonly MetadataRecord[]
   readonly response: Response
-  /** Log lines that the records do not imply. */
+  /** Extra log lines, besides those that the driver derives from the records. */
   readonly notes?: readonly Notable[]
 }
 
@@ -59,7 +59,7 @@ export function itemError(errorCode: ErrorCode, errorMessage: string | null = nu
   return { errorCode, errorMessage }
 }
 
-/** Turns an ApiError into the result of one item. An error that says no more than its name has no message. */
+/** Converts an ApiError to the result of one item. The message is null if it only repeats the error's name. */
 export function itemErrorOf(error: ApiError): ItemError {
   return { errorCode: error.code, errorMessage: error.message === errorName(error.code) ? null : error.message }
 }

@@ -23,17 +23,17 @@ import type { Command } from './command.js'
 import { Controller, type ControllerParts } from './controller.js'
 import { notableIn } from './notable-records.js'
 
-/** What the driver uses of this node's metadata publisher. */
+/** The methods of the metadata publisher that the driver needs. */
 export interface PublishedState {
   /** Waits until the node serves an image that contains the record at `offset`. */
   beginWait(offset: number): PublishedWait
-  /** A private copy of that image. */
+  /** Waits until the image contains the record at `offset`, and returns a private copy of the image. */
   copyAt(offset: number): Promise<MetadataState>
 }
 
 /** Follows the state of the active controller, with the records that are not committed yet. */
 export interface ControllerWatcher {
-  /** `delta` is null when the controller has become active. This must neither throw nor run a command. */
+  /** Called after each replay, and with a null `delta` on activation. It must not throw or run a command. */
   replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void
   /** This node is not the active controller any more. */
   dropped(): void
@@ -56,7 +56,7 @@ export interface RunOptions {
   readonly untilPublished?: boolean
 }
 
-/** What handlers and the broker's lifecycle use of the active controller. */
+/** The interface through which handlers and the broker's lifecycle run commands on the active controller. */
 export interface ControllerRequests {
   /**
    * Runs a command and resolves when its records, and those that it read, are committed. Rejects with the ApiError of
@@ -73,7 +73,7 @@ interface Request extends Parkable {
   readonly reject: (error: Error) => void
   /** The promise is settled. */
   done: boolean
-  /** The request waits until the image shows the committed records. */
+  /** The wait for the request's records to be published; null until that wait begins. */
   publishing: PublishedWait | null
 }
 
@@ -99,7 +99,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #waiting: Request[] = []
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
-  /** Since when they have waited without a commit, and without an extension of the broker sessions. */
+  /** Since when requests have waited for a commit. It is reset whenever the broker sessions are extended. */
   #heldSince: Millis = 0
   #committedOffset = -1
   #appendedOffset = -1
@@ -129,8 +129,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   }
 
   /**
-   * A connection answers in order. So while a heartbeat waits for a commit, for example on a stalled disk, its broker
-   * cannot be heard. That time does not count against the sessions.
+   * Extends the broker sessions by the time that requests waited for a commit, as on a stalled disk. A broker cannot
+   * send its next heartbeat while the previous one waits, so that time must not count as silence.
    */
   #excuseHeldTime(): void {
     const now = this.#parts.clock.now()
@@ -208,11 +208,11 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       }
       records.push({ type: 'AbortTransactionRecord', version: 0, value: { reason: 'Controller failover' } })
     }
-    // An image with any offset is initialized, even if its records are older than metadata.version.
+    // The log is new if it is empty or ends inside its bootstrap transaction. An old log may lack metadata.version.
     const isNew = state.offset === -1 || (state.inTransaction && !state.features.hasMetadataVersion)
     const { log, staticConfig } = this.#parts
     const minIsr = staticConfig.get('min.insync.replicas')
-    // A restore may leave this default to the first controller, as formatting does.
+    // The ELR needs a cluster default of min.insync.replicas. Add it if restored metadata lacks it.
     const lacksMinIsr =
       state.features.level('eligible.leader.replicas.version') > 0 &&
       !state.configs.of(ResourceType.BROKER, '').has('min.insync.replicas')
@@ -280,7 +280,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
 
   #arm(): void {
     const deadline = this.#controller?.deadline ?? Number.POSITIVE_INFINITY
-    // A timer that fires too early does nothing and sets the next one.
+    // Keep a timer that is set for an earlier time. When it fires, it sets the next timer.
     if (deadline >= this.#timerAt) return
     this.#timer?.cancel()
     this.#timerAt = deadline

@@ -13,8 +13,8 @@ import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.
 import { ReplicaReports } from './recovery/replica-reports.js'
 
 /**
- * If this process stalls for less than this part of a session timeout, broker sessions go on. After a longer stall each
- * broker has at least this much time for a heartbeat.
+ * The session timeout divided by this number is a grace period. If this process stalls for longer, broker sessions are
+ * extended, and each broker gets at least the grace period for its next heartbeat.
  */
 const stallsPerSession = 8
 
@@ -26,7 +26,7 @@ export interface ControllerParts {
   readonly state: MetadataState
   readonly kraftVersion: () => number
   readonly random: Random
-  /** Delegation tokens expire by wall time. */
+  /** The clock for the expiry of delegation tokens. */
   readonly clock: Pick<Clock, 'wallTime'>
 }
 

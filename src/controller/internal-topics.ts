@@ -65,8 +65,8 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
 }
 
 /**
- * Unless its own option is set, the topic has no more replicas than `__consumer_offsets`. Many configurations for one
- * or two nodes set only that, and Kafka's default of three would leave them without share groups.
+ * Chooses the replication of `__share_group_state`. By default it has no more replicas than `__consumer_offsets`. Small
+ * clusters often configure only that topic, and Kafka's default of three would break their share groups.
  */
 function shareTopicReplicas(config: BrokerConfig): { replicationFactor: number; minIsr: number } {
   const own = config.get('share.coordinator.state.topic.replication.factor')

@@ -65,7 +65,7 @@ function stopsOnlyBroker(records: readonly MetadataRecord[], { brokers }: Cluste
 function needOf(change: Change, topics: TopicsImage): Need | null {
   const { topicId, partitionId, leader, leaderRecoveryState, directories } = change
   if (leaderRecoveryState !== LeaderRecovery.RECOVERING) return leader === NO_LEADER ? 'leaderless' : null
-  // The ISR and the ELR are empty, but the last known leader is back (KIP-966).
+  // Distinguish the return of the last known leader (KIP-966) from other unclean elections.
   const lastKnown = topics.partitionById(topicId, partitionId)?.lastKnownElr ?? []
   return lastKnown.length === 1 && lastKnown[0] === leader && directories === null ? 'last leader' : 'unclean'
 }

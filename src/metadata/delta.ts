@@ -11,7 +11,7 @@ import type {
 export interface MetadataDelta {
   /** A snapshot replaced the image. The delta contains all differences from the previous image. */
   readonly fromSnapshot: boolean
-  /** By topic id. A topic that was deleted and created again appears twice, with both ids. */
+  /** The changed topics by id. A topic that was deleted and created again appears twice, with both ids. */
   readonly topics: ReadonlyMap<string, TopicChange>
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>
   readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>
@@ -27,9 +27,9 @@ export interface MetadataDelta {
 }
 
 export interface Change<Entry> {
-  /** null if the entry is new. */
+  /** The entry before the change; null if it is new. */
   readonly before: Entry | null
-  /** null if the entry was deleted. */
+  /** The entry after the change; null if it was deleted. */
   readonly after: Entry | null
 }
 

@@ -10,7 +10,7 @@ import {
 } from './image.js'
 import { METADATA_VERSION } from './metadata-version.js'
 
-/** The delta between two images, for subscribers that know `before`, for example when a snapshot replaces the image. */
+/** Computes the delta between two images, as when a snapshot replaces the current image. */
 export function imageDifference(before: MetadataImage, after: MetadataImage): MetadataDelta {
   return {
     fromSnapshot: true,
@@ -50,8 +50,7 @@ function topicChanges(before: TopicsImage, after: TopicsImage): ReadonlyMap<stri
 }
 
 function samePartition(a: PartitionImage, b: PartitionImage): boolean {
-  // Every change increases the partition epoch. Compare the rest too, because an old image may belong to another
-  // cluster.
+  // Equal partition epochs are not enough, because the old image may belong to another cluster.
   return a === b || (a.partitionEpoch === b.partitionEpoch && isDeepStrictEqual(a, b))
 }
 

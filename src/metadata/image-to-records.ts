@@ -102,9 +102,7 @@ function controllerRecords({ cluster, features }: MetadataImage): MetadataRecord
   }))
 }
 
-/**
- * The complete state of a partition in the format of a metadata.version. Fields that it does not support are left out.
- */
+/** Builds the PartitionRecord of a partition, without the fields that this metadata.version lacks. */
 export function partitionRecord(
   topicId: string,
   partitionId: number,

@@ -10,9 +10,9 @@ import type { AclLookup } from './acl/acl-index.js'
 export interface MetadataImage {
   /** Offset of the last replayed record; -1 if there is none. */
   readonly offset: number
-  /** Leader epoch of that record; -1 if there is none. */
+  /** Leader epoch of the last replayed record; -1 if there is none. */
   readonly epoch: number
-  /** Changes with every published step. Use it as a cache key. */
+  /** A number that increases whenever the published metadata changes. Use it as a cache key. */
   readonly changeNumber: number
   readonly features: FeaturesImage
   readonly cluster: ClusterImage
@@ -72,10 +72,7 @@ export interface BrokerRegistration {
   readonly isMigratingZkBroker: boolean
   /** Ids of the online log directories, in the order of `sortedUuids`. */
   readonly directories: readonly string[]
-  /**
-   * Directories that take no new replicas (KIP-1066), in the same order; null until the broker has sent a heartbeat
-   * with them.
-   */
+  /** The sorted ids of directories that take no new replicas (KIP-1066); null until a heartbeat has reported them. */
   readonly cordonedDirectories: readonly string[] | null
 }
 
@@ -94,13 +91,11 @@ export interface TopicsImage {
   byId(id: string): TopicImage | undefined
   partition(name: string, partition: number): PartitionImage | undefined
   partitionById(id: string, partition: number): PartitionImage | undefined
-  /** Whether an unclean election is known to have passed over a replica that has not been in the ISR since. */
+  /** Whether the replica on `nodeId` is known to have lost an unclean election, and has not rejoined the ISR. */
   isPassedOver(id: string, partition: number, nodeId: number): boolean
   /** All topics in any order. */
   all(): IterableIterator<TopicImage>
-  /**
-   * A topic whose name differs only in '.' and '_', which metric names cannot distinguish; undefined if there is none.
-   */
+  /** Finds a topic whose name differs from `name` only in '.' and '_', which metric names cannot distinguish. */
   collidingName(name: string): string | undefined
   /** All topic names in Kafka's order (by UTF-16 code unit). Sorted once per change. */
   sortedNames(): readonly string[]
@@ -109,7 +104,7 @@ export interface TopicsImage {
 export interface TopicImage {
   readonly name: string
   readonly id: string
-  /** By partition number. */
+  /** The partitions, indexed by their number. */
   readonly partitions: readonly PartitionImage[]
 }
 
@@ -155,7 +150,7 @@ export interface ConfigsImage {
 export interface QuotaEntityPart {
   /** 'user', 'client-id' or 'ip'. */
   readonly entityType: string
-  /** null for the default entity. */
+  /** The name of the user, client or address; null for the default entity. */
   readonly entityName: string | null
 }
 
@@ -200,7 +195,7 @@ export interface ScramCredential {
 }
 
 export interface ScramImage {
-  /** `mechanism`: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512. */
+  /** Looks up a user's credential. `mechanism` is 1 for SCRAM-SHA-256 and 2 for SCRAM-SHA-512. */
   credential(mechanism: number, user: string): ScramCredential | undefined
   /** Credentials by user. */
   users(mechanism: number): ReadonlyMap<string, ScramCredential>

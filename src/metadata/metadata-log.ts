@@ -6,12 +6,12 @@ import type { MetadataRecord } from './record.js'
 
 /** The topic of the metadata log. It has one partition. */
 export const METADATA_TOPIC = '__cluster_metadata'
-/** The id of this topic in every cluster. */
+/** The id of the metadata topic, which is the same in every cluster. */
 export const METADATA_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 
-/** The leader of the quorum is the active controller. */
+/** The leader of the quorum, which is the active controller, and its epoch. */
 export interface LeaderAndEpoch {
-  /** -1 if unknown. */
+  /** The node id of the leader; -1 if unknown. */
   readonly leaderId: number
   readonly epoch: number
 }
@@ -79,11 +79,11 @@ export interface AppendedRange {
 }
 
 export interface MetadataLog {
-  /** This node. */
+  /** The id of this node. */
   readonly nodeId: number
-  /** The leader that the listeners know. */
+  /** The leader that was last announced to the listeners. */
   readonly leader: LeaderAndEpoch
-  /** Everything below is committed; -1 if unknown. */
+  /** All records below this offset are committed; -1 if unknown. */
   readonly highWatermark: number
   /** The offset of the next record. */
   readonly endOffset: number
@@ -123,7 +123,7 @@ export class RecordBatchTooLargeError extends Error {
 export interface SnapshotImage {
   /** Offset of the last record. */
   readonly offset: number
-  /** Epoch of that record. */
+  /** Leader epoch of the last record. */
   readonly epoch: number
   /** The records that recreate the state. Iteration may take several turns of the event loop. */
   readonly records: Iterable<MetadataRecord>

@@ -72,7 +72,7 @@ const names = [
   '4.4-IV2',
 ]
 
-/** '4.4-IV2' for 33; undefined for an unknown level. */
+/** Returns the name of a level, such as '4.4-IV2' for 33; undefined for an unknown level. */
 export function metadataVersionName(level: number): string | undefined {
   return names[level - METADATA_VERSION_MIN]
 }

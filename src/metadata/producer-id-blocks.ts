@@ -6,7 +6,7 @@ export interface ProducerIdBlock {
   readonly producerIdLen: number
 }
 
-/** When this part of a block is used, request the next one. */
+/** The next block is requested when this fraction of the current block is used. */
 const prefetchAt = 0.9
 
 /** Hands out unique producer ids from the blocks that the controller allocates. */
@@ -31,7 +31,7 @@ export class ProducerIdBlocks {
    * not respond.
    */
   async next(): Promise<number> {
-    // While this call waited, others may have used the whole block. It has a thousand ids, so the loop ends.
+    // Loop, because other callers may use up the new block while this call waits for it.
     while (this.#next === this.#end) {
       if (this.#nextBlock !== null) {
         this.#use(this.#nextBlock)

@@ -38,7 +38,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
   readonly #subscribers: MetadataSubscriber[] = []
   readonly #onFault: (error: Error) => void
   #waiting: (CommittedBatch | Loaded)[] = []
-  /** Bounded by the number of waiting requests, which remove themselves when they time out. */
+  /** The callers that wait for an offset. The set is bounded, because requests leave it when they time out. */
   readonly #waiters = new Set<Waiter>()
   #publishedOffset = -1
   /** Last offset of the newest control batch. */
@@ -72,10 +72,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     return this.#publishedOffset
   }
 
-  /**
-   * Adds a subscriber, which is called after the earlier ones. Call this before the publisher is registered with the
-   * log.
-   */
+  /** Adds a subscriber after the existing ones. Call this before the publisher is registered with the log. */
   subscribe(subscriber: MetadataSubscriber): void {
     if (this.#state.changeNumber > 0)
       throw new Error(`${subscriber.name} subscribed after the first metadata was published`)
@@ -202,7 +199,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     this.#busy = false
   }
 
-  /** Replays the next snapshot, or all batches before it. */
+  /** Replays one waiting snapshot, or else all waiting batches up to the next snapshot. */
   #replayNext(): MetadataDelta {
     const steps = this.#waiting
     const first = steps[0]!

@@ -3,7 +3,7 @@ import { createHash, createHmac } from 'node:crypto'
 /** A variant of SCRAM (RFC 5802). */
 export interface ScramMechanism {
   readonly name: string
-  /** Its number in records and requests. */
+  /** The id of the mechanism in records and requests. */
   readonly type: number
   readonly hash: 'sha256' | 'sha512'
   /** Size of a hash. */
@@ -19,7 +19,7 @@ export const SCRAM_ITERATIONS_MIN = 4096
 export const SCRAM_ITERATIONS_MAX = 16384
 
 export interface ScramKeys {
-  /** Proves the password. A server never stores it. */
+  /** The key with which a client proves that it knows the password. A server never stores it. */
   readonly clientKey: Buffer
   readonly storedKey: Buffer
   readonly serverKey: Buffer

@@ -72,7 +72,7 @@ export interface SnapshotContent {
   /** Timestamp of the newest record, in milliseconds since 1970. */
   readonly lastContainedLogTimestamp: number
   readonly kraftVersion: number
-  /** Only with kraft.version 1; otherwise null. */
+  /** The voter set. Null with kraft.version 0, where voters are static. */
   readonly voters: VoterSet | null
 }
 
@@ -89,10 +89,7 @@ export class SnapshotWriter {
   #frameBytes = 0
   #isClosed = false
 
-  /**
-   * `nowMs` returns the timestamp for batches, in milliseconds since 1970. An existing `.part` file of the same name is
-   * replaced.
-   */
+  /** Creates the `.part` file, replacing an old one. `nowMs` returns the timestamp for batches, in ms since 1970. */
   constructor(disk: Disk, directory: string, content: SnapshotContent, nowMs: () => number) {
     this.id = content.id
     this.#disk = disk
@@ -128,8 +125,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Writes the last batch and the footer. The snapshot is durable when this resolves, or in a log directory with a
-   * queue when its folder is written.
+   * Writes the last batch and the footer, then syncs and renames the file. If the log directory queues its writes, the
+   * rename is durable only after the queue has written it.
    */
   async finish(): Promise<void> {
     this.#end()
@@ -137,7 +134,7 @@ export class SnapshotWriter {
     this.#publish()
   }
 
-  /** The same, but blocks the event loop. */
+  /** Like `finish`, but blocks the event loop during the sync. */
   finishNow(): void {
     this.#end()
     this.#file.syncNow()
@@ -188,7 +185,7 @@ function headerOf(content: SnapshotContent): { version: number; lastContainedLog
   return { version: 0, lastContainedLogTimestamp: content.lastContainedLogTimestamp }
 }
 
-/** A completely checked snapshot. */
+/** A snapshot whose checksums, header and footer were verified. */
 export interface OpenedSnapshot extends SnapshotContent {
   readonly path: string
   readonly sizeInBytes: number
@@ -266,9 +263,7 @@ function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<B
   }
 }
 
-/**
- * The timestamp of the newest record, from the header only, in milliseconds since 1970; null if the header is damaged.
- */
+/** Reads the time of a snapshot's newest record from its header, in ms since 1970. Null if the header is damaged. */
 export function readSnapshotTimestamp(disk: Disk, path: string): number | null {
   try {
     for (const { buffer, position } of batchesOf(disk, path)) {

@@ -6,8 +6,8 @@ import { batchesOf, compareSnapshots, metadataRecordsOf, openSnapshot, parseSnap
 import { MetadataState } from './state/metadata-state.js'
 
 /**
- * The metadata in the folder of a metadata log, committed or not. Unlike the quorum, it takes no lock and repairs
- * nothing, so it changes no file. It reads up to the first damage, such as a batch that a crash has cut.
+ * Reads the metadata from the folder of a metadata log, including uncommitted records. It takes no lock and changes no
+ * file. It stops at the first damage, such as a batch that a crash has cut off.
  */
 export function readStoredImage(disk: Disk, folder: string): MetadataImage {
   const state = new MetadataState()
@@ -16,7 +16,7 @@ export function readStoredImage(disk: Disk, folder: string): MetadataImage {
     const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
     const newest = snapshots.sort(compareSnapshots).at(-1)
     const start = newest?.endOffset ?? 0
-    // The snapshot at offset 0 holds the records from formatting, which the log repeats.
+    // Skip the snapshot at offset 0. It holds the bootstrap records, which are also in the log.
     for (const records of newest === undefined || start === 0 ? [] : openSnapshot(disk, folder, newest).batches()) {
       for (const record of records) state.replay(record)
     }

@@ -11,9 +11,9 @@ export const TRANSACTION_VERSION = 'transaction.version'
 
 export interface FeatureSupport {
   readonly name: string
-  /** The levels in ApiVersions and in the registrations of this node. */
+  /** The lowest supported level, as ApiVersions and this node's registrations report it. */
   readonly min: number
-  /** With a higher finalized level the node does not start, because it might misread records. */
+  /** The highest supported level. The node refuses to start above it, because it might misread records. */
   readonly max: number
   /** The levels that Kafka's formatting finalizes, by metadata.version in ascending order. */
   readonly defaults: readonly { readonly metadataVersion: number; readonly level: number }[]
@@ -22,7 +22,7 @@ export interface FeatureSupport {
   readonly reason: string
 }
 
-/** metadata.version, then the others by name. */
+/** All supported features: metadata.version first, then the others by name. */
 export const supportedFeatures: readonly FeatureSupport[] = [
   {
     name: METADATA_VERSION,
@@ -110,7 +110,7 @@ function describeUnknownFeature(name: string, level: number): string {
   )
 }
 
-/** Throws an error with that message if one of the finalized levels is unknown. */
+/** Throws if this version does not support one of the finalized feature levels. */
 export function expectKnownFeatures(levels: Iterable<readonly [name: string, level: number]>): void {
   for (const [name, level] of levels) {
     if (level > (byName.get(name)?.max ?? 0)) throw new Error(describeUnknownFeature(name, level))

@@ -1,7 +1,7 @@
 /**
- * Which voter reaches which, in DescribeQuorum. Followers call each other only during an election, so a wrong address
- * stays unnoticed until the leader stops. The report is a tagged field far above Kafka's numbers. A node tries its
- * links and adds the field only if the request has the tag too.
+ * A private tagged field of DescribeQuorum that reports which voters can reach each other. Followers call each other
+ * only during an election, so a wrong address would otherwise go unnoticed until the leader stops. A node probes the
+ * other voters and adds the field only if the request has the tag too.
  */
 
 import { ProtocolError } from '#protocol/errors.js'
@@ -12,15 +12,15 @@ import { privateMessageTag, privateTag, type Tagged } from '../base/private-tag.
 export interface VoterLink {
   readonly from: number
   readonly to: number
-  /** The address of `to` in the voter set of `from`. For the leader, it is the address that the leader advertises. */
+  /** The address that was probed: the one in the voter set, or the advertised address if `to` is the leader. */
   readonly address: string
-  /** What is wrong with that address; null if `to` answers there. */
+  /** Why `to` is not reachable at `address`; null if it is. */
   readonly problem: string | null
-  /** Another address, at which `from` has found `to` despite the problem. */
+  /** An alternative address at which `from` reaches `to` although `address` fails; null if there is none. */
   readonly detour: string | null
 }
 
-/** An advertised address that the leader does not store. */
+/** A voter's advertised address that the leader refused to store, because the voter did not answer there. */
 export interface RefusedAddress {
   readonly voter: number
   readonly address: string
@@ -54,12 +54,12 @@ const SCOPE_TAG = privateTag<LinkScope>(TAG, {
   decode: data => SCOPES[data[0] ?? -1] ?? null,
 })
 
-/** The fields with which a request asks for the report. */
+/** Builds the tagged fields with which a DescribeQuorum request asks for the link report. */
 export function askForLinks(scope: LinkScope): Tagged {
   return SCOPE_TAG.write(scope)
 }
 
-/** Null if the request does not ask for the report. */
+/** Reads which links a request asks for; null if it asks for no report. */
 export function readLinkScope(request: Tagged): LinkScope | null {
   return SCOPE_TAG.read(request)
 }
@@ -80,8 +80,8 @@ export function readLinkReport(response: Tagged): LinkReport {
 }
 
 /**
- * The links among `voters` that do not work. A voter that has not reported is expected to have the leader's problems,
- * and no detours: it is an older node, or the leader cannot reach it.
+ * Returns the links among `voters` that do not work. An older or unreachable voter sends no report. It is assumed to
+ * have the same problems as the leader, and no alternative addresses.
  */
 export function brokenLinks({ links }: LinkReport, leader: number, voters: readonly number[]): VoterLink[] {
   return voters.flatMap(from => {
@@ -93,7 +93,7 @@ export function brokenLinks({ links }: LinkReport, leader: number, voters: reado
   })
 }
 
-/** Whether `count` of the voters all reach each other. Then they elect a leader, whichever has the longest log. */
+/** Whether at least `count` voters can all reach each other, as an election requires. */
 export function hasConnectedGroup(voters: readonly number[], broken: readonly VoterLink[], count: number): boolean {
   if (voters.length < count) return false
   const link = broken.find(({ from, to }) => voters.includes(from) && voters.includes(to))

@@ -8,7 +8,7 @@ export const kraftVersions = { min: 0, max: 1 } as const
 /** A replica of the metadata log: a node and the log directory with its copy (KIP-853). */
 export interface ReplicaKey {
   readonly id: number
-  /** Kafka's text form; the zero uuid if unknown (static voters, old peers). */
+  /** The directory id as text; the zero uuid if it is unknown (static voters, old peers). */
   readonly directoryId: string
 }
 
@@ -27,7 +27,7 @@ export interface Voter {
   readonly maxKRaftVersion: number
 }
 
-/** Sorted by id, without duplicates. */
+/** The voters of the quorum, sorted by id and without duplicates. */
 export type VoterSet = readonly Voter[]
 
 export interface Address {
@@ -52,7 +52,7 @@ export function matchesVoter(voter: ReplicaKey, key: ReplicaKey): boolean {
   return voter.id === key.id && (!hasDirectory(voter) || voter.directoryId === key.directoryId)
 }
 
-/** 'id-directory', or only the id if the directory is unknown. */
+/** Formats a replica as 'id-directory', or as its id if the directory is unknown. */
 export function describeReplica(key: ReplicaKey): string {
   return hasDirectory(key) ? `${key.id}-${key.directoryId}` : String(key.id)
 }
@@ -83,7 +83,7 @@ export function addressOn(endpoints: readonly RaftEndpoint[], listenerName: stri
   return endpoints.find(endpoint => endpoint.name === listenerName) ?? null
 }
 
-/** False if one of them is null. */
+/** Whether two addresses are equal. False if either is null. */
 export function sameAddress(a: Address | null, b: Address | null): boolean {
   return a !== null && b !== null && a.host === b.host && a.port === b.port
 }
@@ -157,10 +157,7 @@ export function kraftVersionToRecord(kraftVersion: number): InputOf<typeof KRaft
   return { version: 0, kRaftVersion: kraftVersion }
 }
 
-/**
- * A voter set or kraft.version in a control record, with its offset. For a snapshot, the offset is its end offset minus
- * one.
- */
+/** A voter set or kraft.version from a control record. For a snapshot, `offset` is the last offset that it covers. */
 export interface QuorumChange {
   readonly offset: number
   readonly voters?: VoterSet
@@ -226,7 +223,7 @@ export class QuorumHistory {
     this.#changes = [...changes]
   }
 
-  /** Removes changes before `startOffset`, except the newest ones. */
+  /** Removes the changes before `startOffset`, but keeps the voter set and kraft.version that apply there. */
   trimBefore(startOffset: number): void {
     const voters = this.#changes.findLast(change => change.offset < startOffset && change.voters !== undefined)
     const version = this.#changes.findLast(change => change.offset < startOffset && change.kraftVersion !== undefined)

@@ -7,7 +7,7 @@ import type { LocalRequests } from './controller-channel.js'
 import { PeerError } from './peer.js'
 import { UnsupportedVersionError, VersionedPeer } from './versioned-peer.js'
 
-/** The client id of `Broker.call`. Faults and traces ignore its requests. It grants no permission. */
+/** The client id of a node's own requests. Fault injection and traces ignore it. It grants no permission. */
 export const OWN_CLIENT_ID = 'ottla-internal'
 
 /** Sends requests to any broker of the cluster, this one included. */
@@ -44,7 +44,7 @@ export interface ConnectedBrokersParts {
   readonly callsMax: number
 }
 
-/** Idle connections are closed a little before the other broker does so, which would reject a request on its way. */
+/** Idle connections close after this fraction of the idle timeout, before the peer could close one mid-request. */
 const IDLE_SHARE = 0.9
 
 /**
@@ -197,7 +197,7 @@ class Link {
         else resolve(peer)
       }, reject)
     })
-    // Every call handles the rejection, but the link may be closed without a call.
+    // Avoid an unhandled rejection if the link is closed while no call waits for it.
     this.peer.catch(() => {})
   }
 

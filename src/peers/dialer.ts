@@ -4,7 +4,7 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 import { SaslConnection } from './sasl-connection.js'
 import { isConnectionRefused } from './versioned-peer.js'
 
-/** How to connect to a listener. Null for what the listener does not use. */
+/** The TLS context and SASL mechanism for connecting to a listener. Each is null if the listener does not use it. */
 export interface DialSecurity {
   readonly tls: TlsContext | null
   readonly mechanism: ClientMechanism | null
@@ -13,21 +13,16 @@ export interface DialSecurity {
 export interface DialerParts {
   readonly network: Network
   readonly clock: Clock
-  /** Called for each connection, because certificates change. */
+  /** Returns the current security settings. It is called for each connection, because certificates change. */
   readonly security: () => DialSecurity
   /** Logs failed handshakes and logins, because callers retry them without a log line. */
   readonly log?: OnceLog
 }
 
-/**
- * The TLS handshake and the login each get at least this time, even if the caller's timeout for connecting is shorter.
- */
+/** The minimum timeout of the TLS handshake and of the login, even if the caller's connect timeout is shorter. */
 const HANDSHAKE_MS_MIN = 10_000
 
-/**
- * The network for everything that opens connections: fetchers, the quorum, calls to controllers and brokers, and the
- * command. `connect` resolves after the TLS handshake and the login.
- */
+/** Wraps a network so that `connect` also performs the TLS handshake and the SASL login. */
 export function createDialer({ network, clock, security, log }: DialerParts): Network {
   const secure = async (options: ConnectOptions, { tls, mechanism }: DialSecurity): Promise<Connection> => {
     const { host, port } = options

@@ -28,7 +28,7 @@ export interface ForwarderParts {
   readonly waitFor: (offset: number) => PublishedWait
   readonly clock: Clock
   readonly logger: Logger
-  /** `request.timeout.ms`. Kafka always waits one minute. */
+  /** The timeout of a forwarded request: `request.timeout.ms`. Kafka uses a fixed minute instead. */
   readonly requestTimeoutMs: Millis
 }
 
@@ -37,10 +37,7 @@ const READ_ONLY_KEYS: ReadonlySet<number> = new Set([DescribeQuorum.key, ListPar
 /** How often to ask for the high watermark while the quorum does not know it, ms. */
 const ASK_AGAIN_MS: Millis = 20
 
-/**
- * Forwards requests of clients to the active controller, in an Envelope with the client's principal and address
- * (KIP-590).
- */
+/** Forwards client requests to the active controller, in an Envelope with their principal and address (KIP-590). */
 export class Forwarder {
   readonly #parts: ForwarderParts
 
@@ -83,7 +80,7 @@ export class Forwarder {
     return response
   }
 
-  /** Waits until this node has the current committed metadata. The request has succeeded even if this fails. */
+  /** Waits until this node has all committed metadata. A failure is only logged, as the change itself succeeded. */
   async catchUp(deadline: Millis): Promise<void> {
     try {
       await this.confirm(deadline)

@@ -4,7 +4,7 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Network, Timer } from '../runtime/ports.js'
 import { frameBuffer } from './spare-frames.js'
 
-/** A response that announces more bytes is invalid. */
+/** The largest response that is accepted from a peer. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 
 /** The peer could not be reached, closed the connection, or sent no valid response in time. */
@@ -140,7 +140,7 @@ export class Peer {
     return true
   }
 
-  /** The size or the whole frame has arrived. */
+  /** Handles a full receive buffer, which holds either the size prefix or the whole frame. */
   #advance(partial: Buffer): void {
     if (partial.length === FRAME_SIZE_BYTES) {
       const size = partial.readInt32BE(0)

@@ -5,10 +5,7 @@ import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 const PATIENCE_MS: Millis = 5000
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
-/**
- * A failure after a longer pause counts as a new outage. Callers retry far more often, so nobody needed the peer during
- * such a pause.
- */
+/** A failure this long after the previous failure starts a new outage, because the peer was not called in between. */
 const PAUSE_MS_MAX: Millis = 60_000
 const ADDRESSES_MAX = 1000
 /** The logged cause is cut to this length, because it may quote text from the peer. */
@@ -27,23 +24,23 @@ interface Outage {
   isReported: boolean
 }
 
-/** Logs the peers that stay unreachable, and their return. All connections to one kind of listener share it. */
+/** Logs when a peer stays unreachable and when it returns. Connections to one kind of listener share an instance. */
 export class Reachability {
   readonly #peer: string
   readonly #clock: Clock
   readonly #logger: Logger
-  /** By address. An entry outlives its outage, so that a peer that comes and goes does not flood the log. */
+  /** The outages by address. Ended outages are kept, so that a flapping peer does not flood the log. */
   readonly #outages = new Map<string, Outage>()
   #openCount = 0
 
-  /** `peer`: what the log calls the nodes, such as 'broker'. */
+  /** `peer` is the word for the peers in log messages, such as 'broker'. */
   constructor(peer: string, clock: Clock, logger: Logger) {
     this.#peer = peer
     this.#clock = clock
     this.#logger = logger
   }
 
-  /** A connection or a request that began at `beganAt` has failed or timed out. */
+  /** Records that a connection or request that began at `beganAt` has failed or timed out. */
   failed(peer: Address, cause: string, beganAt: Millis): void {
     const now = this.#clock.now()
     const address = describeAddress(peer)
@@ -58,7 +55,7 @@ export class Reachability {
     this.#logger.warn({ address }, `${text}: ${cause.slice(0, CAUSE_LENGTH_MAX)}`.replace(/\p{Cc}/gu, ' '))
   }
 
-  /** The peer has sent a valid response. This is called for every fetch. */
+  /** Records a valid response, which ends the peer's outage. This must be cheap, because every fetch calls it. */
   responded(peer: Address): void {
     if (this.#openCount === 0) return
     const address = describeAddress(peer)

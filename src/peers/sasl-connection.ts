@@ -7,7 +7,7 @@ import { FrameCounter } from '../base/frame-counter.js'
 import type { Clock, Connection, ConnectionHandler, Millis } from '../runtime/ports.js'
 import type { ClientMechanism } from '../security/sasl/mechanism.js'
 
-/** The share of a session's lifetime after which the next request waits for a new login. */
+/** The connection logs in again after this fraction of the session's lifetime. */
 const RENEWAL_SHARE = 0.75
 const LOGIN_RESPONSE_BYTES_MAX = 1048576
 const CLOSED = 'the peer closed the connection during the login'
@@ -16,7 +16,7 @@ export interface SaslConnectionParts {
   readonly mechanism: ClientMechanism
   readonly host?: string
   readonly clock: Clock
-  /** Time for one login. */
+  /** The timeout of one login. */
   readonly timeoutMs: Millis
 }
 
@@ -26,9 +26,9 @@ interface HeldWrite {
 }
 
 /**
- * An outgoing connection that logs in with SASL, and again before its session expires (KIP-368). Its user notices
- * neither: requests are held until earlier ones have their responses and the login is complete. Each `write` must be
- * one request that has a response.
+ * An outgoing connection that logs in with SASL, and again before its session expires (KIP-368). For a renewal, it
+ * holds new requests until earlier ones are answered and the login is complete. Each `write` must be exactly one
+ * request that has a response.
  */
 export class SaslConnection implements Connection {
   readonly remoteAddress: string
@@ -41,7 +41,7 @@ export class SaslConnection implements Connection {
   #requests = 0
   #renewAt: Millis = Infinity
   #held: HeldWrite[] = []
-  /** Not null during a login. */
+  /** Aborts the running login; null if no login is running. */
   #abortLogin: ((error: Error) => void) | null = null
   #onLoginResponse: ((frame: Buffer) => void) | null = null
   #received: Buffer = Buffer.alloc(0)
@@ -113,7 +113,7 @@ export class SaslConnection implements Connection {
       void this.#logIn()
   }
 
-  /** Never rejects: a failure closes the connection. */
+  /** Logs in, then sends the held requests. A failure closes the connection instead of rejecting. */
   async #logIn(): Promise<void> {
     const { clock, timeoutMs } = this.#parts
     const startedAt = clock.now()
@@ -133,7 +133,7 @@ export class SaslConnection implements Connection {
     }
   }
 
-  /** Resolves with the lifetime of the session; 0 if it does not expire. */
+  /** Exchanges the SASL messages. Resolves with the lifetime of the session, or 0 if it does not expire. */
   async #exchange(): Promise<Millis> {
     const { mechanism, host } = this.#parts
     const { errorCode, mechanisms } = await this.#call(SaslHandshake, { mechanism: mechanism.name })
@@ -154,7 +154,7 @@ export class SaslConnection implements Connection {
     return lifetimeMs
   }
 
-  /** Every Kafka with KRaft serves version 1 of both APIs. */
+  /** Sends SaslHandshake or SaslAuthenticate in version 1, which every Kafka with KRaft supports. */
   async #call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     if (this.#isClosed) throw new Error(CLOSED)
     const frame = await new Promise<Buffer>(resolve => {
@@ -198,8 +198,7 @@ export class SaslConnection implements Connection {
 
   #onClose(error: Error | null): void {
     this.#isClosed = true
-    // The peer's refusal may have arrived just before the connection closed. In that case the login reports the
-    // refusal, because it has the reason.
+    // Abort the login only if it awaits a response. If a refusal has just arrived, its message is the better error.
     if (this.#onLoginResponse !== null) this.#abortLogin?.(error ?? new Error(CLOSED))
     for (const { done } of this.#held.splice(0)) done?.()
     this.#handler?.onClose(this.#failure ?? error)

@@ -1,6 +1,6 @@
 /**
- * Buffers for large responses. A new one costs page faults and makes the garbage collector run, which takes about as
- * long as receiving it. So a client that reads gigabytes hands each buffer back when it has copied the records.
+ * A pool of buffers for large responses. Allocating such a buffer takes about as long as receiving its bytes, because
+ * of page faults and garbage collection. So bulk readers return each buffer after copying its records.
  */
 
 const FRAME_BYTES_MIN = 256 * 1024
@@ -13,7 +13,7 @@ export function frameBuffer(size: number): Buffer {
   return at < 0 ? Buffer.allocUnsafe(size) : Buffer.from(spares.splice(at, 1)[0]!, 0, size)
 }
 
-/** `part` is any part of a response that a Peer has received. Nothing may use that response afterwards. */
+/** Returns a response's buffer to the pool, given any slice of it. The response must not be used afterwards. */
 export function recycleFrame({ buffer }: Uint8Array): void {
   if (buffer.byteLength < FRAME_BYTES_MIN || spares.includes(buffer)) return
   let bytes = 0

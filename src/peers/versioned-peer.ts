@@ -17,7 +17,7 @@ export class UnsupportedVersionError extends Error {
   }
 }
 
-/** What a connection needs to report whether its peer responds. */
+/** The objects that a connection needs to report the reachability of its peer. */
 interface Watch {
   readonly network: PeerNetwork
   readonly clock: Clock
@@ -104,7 +104,7 @@ export class VersionedPeer {
   }
 }
 
-/** Nothing listens at the address, or the host name no longer exists, as after the end of a container. */
+/** The error codes for a peer that is down: nothing listens, or its host name is gone, as with a stopped container. */
 const NOT_LISTENING: readonly unknown[] = ['ECONNREFUSED', 'ENOTFOUND']
 
 /** Whether a connection failed because nothing listens at the address. Looks through the causes of the error. */

@@ -54,7 +54,7 @@ export interface RaftDriverOptions {
   /** `controller.quorum.append.linger.ms`. With 0, the appends of one turn of the event loop are written at its end. */
   readonly lingerMs: Millis
   readonly snapshotLimits: SnapshotLimits
-  /** See DiskLimits. */
+  /** The node fetches no more metadata while this many bytes wait to be written. */
   readonly unwrittenBytesMax: number
   /** Called once when the metadata log cannot be written or read any more. The node must stop. */
   readonly onFault: (error: Error) => void
@@ -143,11 +143,11 @@ export class RaftDriver implements MetadataLog {
 
   /** Joins the quorum. If this node is the only voter, it is the leader when this method returns. */
   start(): void {
-    // A listener already failed on the initial state, which was reported.
+    // Do not start if a listener has failed on the initial state. `onFault` has already reported that.
     if (this.#state === 'faulty') return
     if (this.#state !== 'new') throw new Error('the raft driver was already started')
     this.#state = 'running'
-    // The recovery may have repaired files.
+    // Hold back all messages until the files that the recovery repaired are written.
     this.#guarded(() => this.#holdUntilWritten())
     this.guard.announceRecovery()
     this.#post({ type: 'start' })
@@ -177,7 +177,7 @@ export class RaftDriver implements MetadataLog {
     return this.#lastHeardLeader
   }
 
-  /** Whether this node learns no metadata before its disk has caught up. */
+  /** Whether this node has stopped fetching metadata until its pending writes are complete. */
   get waitsForDisk(): boolean {
     return this.#raft.waitsForDisk
   }
@@ -336,7 +336,7 @@ export class RaftDriver implements MetadataLog {
       this.#history.close()
       this.#receiver.discard()
     } catch (error) {
-      // The next start removes the file.
+      // Only log the error, because the next start removes the incomplete snapshot.
       this.#options.logger.debug({ error: String(error) }, 'cannot delete an incomplete snapshot')
     }
     this.#options.channel.close()
@@ -365,9 +365,7 @@ export class RaftDriver implements MetadataLog {
 
   // The machine
 
-  /**
-   * Passes an event to the machine; null only flushes buffered appends. Events that arrive during a step are queued.
-   */
+  /** Passes an event to the machine, or queues it during a step. Null only flushes the buffered appends. */
   #post(event: RaftEvent | null): void {
     if (this.#state === 'closed' || this.#state === 'faulty') return
     if (event !== null) this.#queue.push(event)
@@ -385,7 +383,7 @@ export class RaftDriver implements MetadataLog {
     })
   }
 
-  /** Buffered appends go first, because their offsets were already returned to callers. */
+  /** Passes buffered appends to the machine. They precede other events, because callers already have their offsets. */
   #stepAppends(): void {
     if (this.#buffer.recordCount === 0) return
     this.#isFlushDue = false
@@ -409,7 +407,7 @@ export class RaftDriver implements MetadataLog {
     if (leaderHighWatermark >= 0) this.#feed.noteLeaderHighWatermark(leaderHighWatermark)
   }
 
-  /** Continues the delivery after a read. As in a step, events from the listeners wait until it has ended. */
+  /** Resumes the delivery of committed records after a read. Events that listeners post meanwhile are queued. */
   #resumeFeed(resume: () => void): void {
     this.#whileRunning(() => {
       this.#isStepping = true
@@ -434,7 +432,7 @@ export class RaftDriver implements MetadataLog {
     })
   }
 
-  /** An error here leaves log and machine inconsistent, so the node must stop. */
+  /** Runs `work`, and stops the node if it throws, because the log and the machine may then disagree. */
   #guarded(work: () => void): void {
     try {
       work()
@@ -456,7 +454,7 @@ export class RaftDriver implements MetadataLog {
       throw error
     })
 
-  /** Holds back all later messages until the changes so far are written and, if they ask for it, synced. */
+  /** Holds back all later messages until the queued writes, including their syncs, are complete. */
   #holdUntilWritten(): void {
     const { log } = this.#options
     if (log.isWritten) return
@@ -522,7 +520,7 @@ export class RaftDriver implements MetadataLog {
   #call(effect: Extract<RaftEffect, { type: 'call' }>): void {
     const { call, correlationId } = effect
     const send = (): void => this.#send(effect)
-    // No majority counts the fetch of an anonymous replica or of a plain broker, so it promises nothing.
+    // Fetches of anonymous replicas and of brokers need not wait for the disk, because they never count for a commit.
     const isFetch = call.api === 'fetch' || call.api === 'fetchSnapshot'
     if (isFetch && (call.replica.id < 0 || !this.#options.config.isController)) send()
     else this.#outbox.add(send, () => this.#raft.awaits(correlationId))
@@ -566,7 +564,7 @@ export class RaftDriver implements MetadataLog {
 
   #sync(token: number): void {
     const synced = this.#options.log.sync()
-    // The only voter commits by its own sync, so the result waits for its election like a message to another voter.
+    // Report the sync through the outbox, so that a sole voter commits nothing before its election is on disk.
     const report = (): void => this.#post({ type: 'synced', token })
     synced.then(() => this.#outbox.add(report, () => true), this.#fail)
     this.#watch.watch(synced)

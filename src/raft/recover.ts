@@ -69,13 +69,13 @@ export function recoverMetadata(log: RaftLog, logger: Logger): Recovered {
   }
 }
 
-/** Removes snapshots that end before the log starts, if a newer one reaches it. */
+/** Removes the snapshots that end before the log starts, provided that a newer snapshot covers the log start. */
 function dropCovered(snapshots: SnapshotStore, log: RaftLog): void {
   const first = snapshots.all.find(snapshot => snapshot.id.endOffset >= log.logStartOffset)
   if (first !== undefined) snapshots.removeDeleted(snapshots.forgetBefore(first.id))
 }
 
-/** If the log is empty, the node needs the snapshot 0-0 from formatting. */
+/** Throws MetadataStartError if the log is empty and the bootstrap snapshot (0-0) is damaged. */
 function checkBootstrap(snapshots: SnapshotStore, log: RaftLog): void {
   const { latest } = snapshots
   if (latest === null || latest.endOffset > 0 || log.logEndOffset > 0) return

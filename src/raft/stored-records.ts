@@ -6,11 +6,11 @@ import type { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const READ_BYTES = 1024 * 1024
 
-/** The records of the newest snapshot and of the log after it, committed or not. Iterate without a pause. */
+/** Yields the records of the newest snapshot and the log after it, committed or not. Do not await while iterating. */
 export function* storedRecords(log: RaftLog, snapshots: SnapshotStore): Iterable<MetadataRecord> {
   const { latest } = snapshots
   let next = log.logStartOffset
-  // The snapshot at offset 0 holds the records from formatting, which are not part of the log yet.
+  // Skip the snapshot at offset 0. Its bootstrap records count only once they are in the log.
   if (latest !== null && latest.endOffset > 0) {
     for (const records of snapshots.open(latest).batches()) yield* records
     next = latest.endOffset

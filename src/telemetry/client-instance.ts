@@ -4,7 +4,7 @@ import { compressionTypes } from '#protocol/records/compression/compression.js'
 import type { Millis } from '../runtime/ports.js'
 import type { ClientSubscription } from './subscriptions.js'
 
-/** Clients count whole milliseconds, so a punctual request may be early by a fraction. */
+/** A request may come this much too early, because clients count whole milliseconds. */
 const TOLERANCE_MS: Millis = 1
 const LIFETIME_MS_MIN: Millis = 60_000
 
@@ -13,9 +13,9 @@ export class ClientInstance {
   readonly subscription: ClientSubscription
   #askedAt: Millis = -Infinity
   #pushedAt: Millis = -Infinity
-  /** The first push may come at any time, because clients spread it randomly. */
+  /** Whether the next push is the first. It may come at any time, because clients delay it randomly. */
   #isFirstPush = true
-  /** The last push was refused with an error after which clients ask for their subscription at once. */
+  /** Whether the last push failed with an error that makes the client request its subscription again at once. */
   #mustAskAgain = false
   #isTerminating = false
 
@@ -28,7 +28,7 @@ export class ClientInstance {
     return Math.max(LIFETIME_MS_MIN, 3 * this.subscription.intervalMs)
   }
 
-  /** GetTelemetrySubscriptions. */
+  /** Checks that a GetTelemetrySubscriptions request does not come too early, and returns its error code. */
   ask(now: Millis): ErrorCode {
     if (this.#isDue(Math.max(this.#askedAt, this.#pushedAt), now)) {
       this.#askedAt = now

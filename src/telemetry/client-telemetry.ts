@@ -25,7 +25,7 @@ export const INSTANCES_MAX = 16_384
 const RESERVED_IDS = [ZERO_UUID, 'AAAAAAAAAAAAAAAAAAAAAQ']
 /** A client uses the first of these compression types that it supports. */
 const COMPRESSIONS = ['zstd', 'lz4', 'gzip', 'snappy'] as const
-/** The last values of a client that has closed stay long enough for a scrape or an export. */
+/** How long the last metrics of a closed client are kept, so that a scrape or an export still sees them. */
 const LAST_VALUES_MS: Millis = 120_000
 
 export interface ClientTelemetryParts {
@@ -46,12 +46,12 @@ interface KnownInstance {
   stopWatching: () => void
 }
 
-/** Tells clients which metrics to push, and receives them (KIP-714). Refusals are rejections with ApiError. */
+/** Tells clients which metrics to push, and receives them (KIP-714). Rejects invalid requests with ApiError. */
 export class ClientTelemetry {
   readonly metrics = new PushedMetrics()
   readonly #parts: ClientTelemetryParts
   readonly #warnings: OnceLog
-  /** In the order of their last request. */
+  /** The client instances by id, least recently used first. */
   readonly #instances = new Map<string, KnownInstance>()
   #subscriptions: Promise<readonly Subscription[]> = Promise.resolve([])
   #compiledText = ''
@@ -111,7 +111,7 @@ export class ClientTelemetry {
     }
   }
 
-  /** An instance begins anew when it has expired, when its first connection closes, and when subscriptions change. */
+  /** Finds a client's state. It is reset on expiry, on a subscription change and when its first connection closes. */
   async #instanceOf(id: string, client: TelemetryClient): Promise<ClientInstance> {
     const subscriptions = await this.#currentSubscriptions()
     const now = this.#parts.clock.now()

@@ -23,11 +23,11 @@ export interface Point {
   readonly isDelta: boolean
   readonly resource: readonly Attribute[]
   readonly attributes: readonly Attribute[]
-  /** NaN if there is none. */
+  /** The value of the point; NaN if it has none. */
   readonly value: number
 }
 
-/** Throws ProtocolError for invalid bytes, possibly after some points. Fields may come in any order. */
+/** Calls `onPoint` for each point in MetricsData. Throws ProtocolError for invalid bytes, possibly after some calls. */
 export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void {
   for (const data = new ProtobufReader(bytes); data.find(DATA.resourceMetrics); ) {
     const head = data.message()
@@ -44,7 +44,7 @@ export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void
   }
 }
 
-/** Reads the current field of `metric`. A gauge is a sum that has only points. */
+/** Reads the points of a sum or a gauge. One function serves both, because a gauge has a subset of a sum's fields. */
 function readSum(metric: ProtobufReader, name: string, resource: Attribute[], onPoint: (point: Point) => void): void {
   let isCounter = false
   let isDelta = false
@@ -77,7 +77,7 @@ function attributesOf(message: ProtobufReader, field: number): Attribute[] {
   return attributes
 }
 
-/** Empty for lists, maps and bytes. */
+/** Converts an attribute value to text. Lists, maps and bytes become the empty string. */
 function attributeText(value: ProtobufReader): string {
   value.next()
   if (value.field === VALUE.string) return value.string()

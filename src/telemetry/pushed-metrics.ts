@@ -3,7 +3,7 @@ import { type Attribute, type Point, readPoints } from './otlp-points.js'
 import { ALL_METRICS } from './subscriptions.js'
 
 export const SERIES_PER_CLIENT_MAX = 5000
-/** The estimated memory of all series: about 50,000 usual ones, and never more than 66,000. */
+/** The memory limit for all series. It allows about 50,000 typical series, and at most 66,000. */
 const BYTES_MAX = 16 * 1024 * 1024
 const SERIES_BYTES = 256
 const CLIENT_BYTES = 1024
@@ -14,7 +14,7 @@ const SWEEP_INTERVAL_MS: Millis = 1000
 export interface Push {
   readonly instanceId: string
   readonly clientId: string
-  /** Other metrics are ignored. */
+  /** The subscribed prefixes of metric names. Metrics without such a prefix are ignored. */
   readonly prefixes: readonly string[]
   /** MetricsData, not compressed. */
   readonly bytes: Buffer
@@ -22,7 +22,7 @@ export interface Push {
 }
 
 export interface ClientSeries {
-  /** A valid name for Prometheus, as are those of the labels. Only counters end with `_total`. */
+  /** The Prometheus name of the series. Only counters end with `_total`. */
   readonly name: string
   readonly labels: readonly Attribute[]
   readonly value: number
@@ -51,7 +51,7 @@ export class PushedMetrics {
     this.#bytesMax = bytesMax
   }
 
-  /** Throws ProtocolError for invalid bytes, and then changes nothing. */
+  /** Stores the values of a push. Throws ProtocolError for invalid bytes, and then changes nothing. */
   add(push: Push, now: Millis): void {
     const { points, refused } = wantedPoints(push)
     this.dropped += refused
@@ -75,13 +75,13 @@ export class PushedMetrics {
       if (isDelta) summed.add(id)
     }
     if (values.size === 0) return
-    // A slice alone would keep the whole text in memory.
+    // Copy the client id, because a sliced string would keep the whole original in memory.
     const clientId = Buffer.from(push.clientId.slice(0, TEXT_LENGTH_MAX)).toString()
     this.#clients.set(push.instanceId, { clientId, values, summed, bytes, expiresAt: push.expiresAt })
     this.#bytes += bytes
   }
 
-  /** Pushes during the iteration do not change it. */
+  /** Yields all series as they are at the start of the iteration. */
   *series(now: Millis): Generator<ClientSeries, void, void> {
     this.#sweep(now)
     for (const [instanceId, { clientId, values }] of [...this.#clients]) {
@@ -108,7 +108,7 @@ function bytesOf(id: string): number {
   return Math.max(SERIES_BYTES, 64 + 2 * id.length)
 }
 
-/** The subscribed points that have a value, by series, and how many others exceed a limit. */
+/** Reads the subscribed points of a push by series, and counts the points that a limit excludes. */
 function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, Point>; refused: number } {
   const points = new Map<string, Point>()
   let wanted = 0
@@ -123,7 +123,7 @@ function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, 
   return { points, refused }
 }
 
-/** Null if the point has too many attributes, or too long texts. */
+/** Builds the key of a point's series from its name and labels. Null if they are too many or too long. */
 function seriesIdOf({ name, isCounter, resource, attributes }: Point): string | null {
   if (name.length > TEXT_LENGTH_MAX || resource.length + attributes.length > ATTRIBUTES_MAX) return null
   const labels = new Map<string, string>()

@@ -9,7 +9,7 @@ import type { RequestContext } from '../request/request-context.js'
 import type { Logger, Millis } from '../runtime/ports.js'
 
 export const ALL_METRICS = '*'
-/** As in Kafka, this is also the longest interval that a client gets. */
+/** The default push interval. As in Kafka, it is also the longest interval that a client gets. */
 const INTERVAL_MS_DEFAULT: Millis = 300_000
 
 export type TelemetryClient = Pick<RequestContext, 'clientId' | 'clientAddress' | 'connection' | 'onClose'>
@@ -18,13 +18,13 @@ export type TelemetryClient = Pick<RequestContext, 'clientId' | 'clientAddress' 
 export interface Subscription {
   readonly prefixes: readonly string[]
   readonly intervalMs: Millis
-  /** By attribute of the client. All must match. */
+  /** Pairs of a client attribute and a pattern. The subscription applies if all patterns match. */
   readonly patterns: readonly (readonly [string, IdPattern])[]
 }
 
-/** What the subscriptions together ask of one client. */
+/** The combination of all subscriptions that match one client. */
 export interface ClientSubscription extends Omit<Subscription, 'patterns'> {
-  /** The same on every broker, also on Kafka's, so that the client can push to any of them. */
+  /** The subscription id. All brokers, including Kafka's, compute the same id, so a client can push to any broker. */
   readonly id: number
 }
 

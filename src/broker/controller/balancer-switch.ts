@@ -14,8 +14,8 @@ export async function loadBalancer(): Promise<void> {
 }
 
 /**
- * Starts automatic balancing on the active controller when it is enabled, or has left something to remove. Until then,
- * none of its code is loaded.
+ * Starts the balancer on the active controller if automatic balancing is enabled, or if its stored state must be
+ * cleaned up. The balancer's code is loaded only then.
  */
 export class BalancerSwitch implements ControllerWatcher {
   driver: BalancerDriver | null = null

@@ -37,12 +37,12 @@ export interface ControllerRoleParts {
 /** The parts of a node with the role `controller`. */
 export class ControllerRole {
   readonly driver: ControllerDriver
-  /** Null if `dead.process.detection.enable` is false. */
+  /** Detects brokers whose process has ended. Null if `dead.process.detection.enable` is false. */
   readonly deadBrokers: DeadBrokers | null
   readonly balancing: BalancerSwitch
   readonly #parts: ControllerRoleParts
   #registrar: ControllerRegistrar | null = null
-  /** The contact with another leader that was last passed to the controller. */
+  /** The value of `quorum.lastHeardLeader` that was last reported to the controller. */
   #lastHeard: RaftDriver['lastHeardLeader'] = null
 
   constructor(parts: ControllerRoleParts) {
@@ -86,7 +86,7 @@ export class ControllerRole {
       : null
   }
 
-  /** Keeps this controller registered. This is separate from the constructor, because the channel needs the driver. */
+  /** Creates the subscriber that keeps this controller registered. `channel` does not exist yet in the constructor. */
   registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
     const { config, ports, identity, incarnationId, quorum } = this.#parts
     const { clock, logger } = ports
@@ -108,7 +108,7 @@ export class ControllerRole {
     this.#registrar?.controllerChanged()
     this.deadBrokers?.controllerChanged(leads)
     const last = quorum.lastHeardLeader
-    // A contact from before this node's previous leadership says nothing about the brokers that have registered since.
+    // Report each contact with a previous leader only once. Later, its broker may have registered again.
     if (!leads || last === null || last.nodeId === leaderId || last === this.#lastHeard) return
     this.#lastHeard = last
     this.driver.run(brokerSilentSince(last.nodeId, last.at)).catch((error: unknown) => {
@@ -122,7 +122,7 @@ export class ControllerRole {
     })
   }
 
-  /** Refuses further requests. The quorum continues. */
+  /** Stops the controller, so that it refuses further requests. The node stays in the quorum. */
   close(): void {
     this.#registrar?.close()
     this.deadBrokers?.close()

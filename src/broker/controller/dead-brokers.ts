@@ -19,7 +19,7 @@ export interface DeadBrokersParts {
   readonly localId: number
 }
 
-/** Pauses before each attempt to connect after a heartbeat connection has closed, ms. A listener may close later. */
+/** The pauses before each probe of a broker, ms. A dying process may close its listener after its connections. */
 const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
 /** How often brokers without a heartbeat connection are checked, ms. */
 const SWEEP_MS: Millis = 1000
@@ -52,7 +52,7 @@ export class DeadBrokers implements HeartbeatWatch {
     this.#parts = parts
   }
 
-  /** A heartbeat was received. */
+  /** Records a broker's heartbeat, and watches its connection so that the broker is probed when that closes. */
   heard(
     brokerId: number,
     epoch: number,
@@ -74,8 +74,8 @@ export class DeadBrokers implements HeartbeatWatch {
   }
 
   /**
-   * Another process wants to register with this broker id. A running broker has a connection to this controller, or
-   * opens one as soon as it knows the controller.
+   * Handles the registration of a new process with a known broker id. Fences the old process if it is silent and has no
+   * connection to this controller, because a running broker would have one.
    */
   async registering(brokerId: number, incarnationId: string): Promise<void> {
     const { image, clock } = this.#parts
@@ -88,7 +88,7 @@ export class DeadBrokers implements HeartbeatWatch {
     )
   }
 
-  /** `leads`: whether this node is the active controller now. */
+  /** Starts or stops the periodic probes. `leads` says whether this node is the active controller now. */
   controllerChanged(leads: boolean): void {
     this.#sweepTimer?.cancel()
     this.#sweepTimer = null

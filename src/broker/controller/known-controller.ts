@@ -6,9 +6,9 @@ const WAIT_MS_MAX: Millis = 10_000
 const CHECK_INTERVAL_MS: Millis = 20
 
 /**
- * The id of the active controller. During an election the response waits: after a response of -1, Kafka's admin client
- * does not ask again until its metadata expires, and its calls time out. Resolves with -1 if the election takes too
- * long, or if the connection closes.
+ * Resolves with the id of the active controller, and waits for it during an election. Returns -1 only if the election
+ * takes too long or the connection closes: after -1, Kafka's admin client does not ask again until its metadata
+ * expires, and its calls time out.
  */
 export async function knownController(
   clock: Clock,

@@ -24,7 +24,7 @@ export class LocalController implements LocalRequests {
   readonly #controller: ControllerRequests
   readonly #others: LocalRequests
   readonly #timeoutMs: Millis
-  /** The last registration of the broker still waits, or has timed out. */
+  /** Whether the broker's last registration is still waiting or has timed out. */
   #isRegistrationLate = false
 
   /** `timeoutMs` is the timeout of the direct calls. */
@@ -38,8 +38,8 @@ export class LocalController implements LocalRequests {
     const command = directCommand(api.key, request)
     if (command === null) return this.#others.call(api, request)
     const isRegistration = api.key === BrokerRegistration.key
-    // Nothing is published while the logs are loaded, which may take longer than a broker tries to register. So a retry
-    // waits only for the commit, as with a controller in another process.
+    // A retried registration waits only for its commit, not until it is published. No metadata is published while the
+    // logs are loading, and loading may take longer than the registration timeout.
     const untilPublished = !(isRegistration && this.#isRegistrationLate)
     let hasTimedOut = false
     if (isRegistration) this.#isRegistrationLate = true

@@ -53,7 +53,7 @@ export function openQuorum(
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     }),
-    // With 0, the records of one turn of the event loop share one write and one sync. Kafka's default would delay them.
+    // Default to 0, because Kafka's default delays each commit. Records of one event loop turn still share one sync.
     lingerMs: config.staticConfig.has(LINGER) ? config.get(LINGER) : 0,
     snapshotLimits: {
       recordBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),
@@ -89,7 +89,7 @@ function raftConfigOf(
       return localEndpoints().map(({ name, host, port }) => ({ name, host, port }))
     },
     staticVoters: voterSet(voters),
-    // As in Kafka, the static list leads to the leader also after the log has named other voters.
+    // Without bootstrap servers, ask the static voters for the leader, as Kafka does.
     bootstrapServers:
       node.quorumBootstrapServers.length > 0
         ? node.quorumBootstrapServers

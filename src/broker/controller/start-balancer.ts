@@ -11,10 +11,10 @@ import { PeerError } from '../../peers/peer.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import type { BrokerPorts } from '../ports.js'
 
-/** A broker that hangs delays a round of the balancer by this long. */
+/** The timeout of the balancer's requests to brokers. */
 const ANSWER_MS_MAX: Millis = 5000
 const CALLS_MAX = 1000
-/** In the order of their numbers in a registration. */
+/** The security protocols, indexed by their id in a broker registration. */
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 
 export interface BalancerParts {
@@ -23,7 +23,7 @@ export interface BalancerParts {
   readonly counts: MoveCounts
   /** The options in force on this node. */
   readonly config: () => BrokerConfig
-  /** Only of a node that is a broker too: its connections to other brokers, and its requests to itself. */
+  /** The network to other brokers and the handler of local requests. Null if this node is not a broker. */
   readonly broker: { readonly network: Network; readonly local: LocalRequests } | null
 }
 
@@ -45,7 +45,7 @@ export function startBalancer(parts: BalancerParts, image: MetadataImage, config
   })
 }
 
-/** Own connections, so that no waiting request of another part delays an answer. */
+/** Creates separate broker connections for the balancer, so that other slow requests do not delay it. */
 function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: BrokerConfig): BrokerClients {
   const { nodeId, interBrokerListenerName, securityProtocols } = config.node
   const listener = interBrokerListenerName.toUpperCase()
@@ -84,8 +84,9 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
 }
 
 /**
- * A node that is only a controller has not opened the stores and the login for the brokers' listener, and must start
- * without them. They are opened for the first connection, and again after a failure or a change of their options.
+ * Creates the network with which a controller-only node connects to brokers. Such a node must be able to start without
+ * TLS stores and a SASL login for the brokers' listener. So they are loaded for the first connection, and again after a
+ * failure or a change of their options.
  */
 function controllersNetwork({ ports, config }: BalancerParts, listener: string, closed: AbortSignal): Network {
   let opened: {

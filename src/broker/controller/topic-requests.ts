@@ -18,7 +18,7 @@ export interface TopicRequestsParts {
   readonly logger: Logger
 }
 
-/** The CreateTopics requests for missing topics. The active controller authorizes them like any others. */
+/** Sends CreateTopics requests for automatically created topics. The active controller authorizes them as usual. */
 export class TopicRequests {
   readonly #parts: TopicRequestsParts
   /** The internal topics whose denied creation has already been logged. */
@@ -39,7 +39,7 @@ export class TopicRequests {
     const { correlationId, clientId, session } = client
     const header = { apiVersion: CreateTopics.versions.to, correlationId, clientId, session }
     const response = await this.#parts.forwarder.forward(CreateTopics, header, request)
-    // A Metadata response has no field for the reason, so the log must have it.
+    // Log why a topic name was refused, because the client's Metadata response has no field for the reason.
     for (const { errorCode, errorMessage } of response.topics) {
       if (errorCode !== ErrorCode.INVALID_TOPIC_EXCEPTION) continue
       this.#refusals.warn({ clientId }, `cannot create a topic automatically: ${errorMessage}`)
@@ -51,7 +51,7 @@ export class TopicRequests {
     const { channel, publisher, clock } = this.#parts
     const deadline = clock.now() + request.timeoutMs
     let response = await channel.call(CreateTopics, request, deadline)
-    // The channel retries only if NOT_CONTROLLER is the error of the whole response.
+    // Retry here if a topic has NOT_CONTROLLER. The channel retries only if the whole response has that error.
     while (response.topics.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)) {
       await this.#nextMetadata(clock.now() + RETRY_MS)
       response = await channel.call(CreateTopics, request, deadline)

@@ -8,12 +8,12 @@ import type { Partition } from '../../replication/partition/partition.js'
 import { errorCodeOf } from '../../replication/replication-error.js'
 
 /**
- * What a shard may append while the queue of its directory is full. Producers fill that queue on every slow disk, and
- * that alone must not make heartbeats and commits fail.
+ * The bytes that a coordinator shard may append while the write queue of its directory is full. Producers fill that
+ * queue on any slow disk, which must not make heartbeats and offset commits fail.
  */
 const OVERDRAFT_BYTES_MAX = 256 * 1024
 
-/** The log of a partition, as the coordinator shard that is stored in it uses it. */
+/** Wraps a partition as the log of a coordinator shard. */
 export function shardLogOf(partition: Partition, wallTime: () => number): ShardLog {
   let overdraftBytes = 0
   const isBehind = (): boolean => partition.log.io.isFull && !partition.log.isWritten

@@ -1,7 +1,7 @@
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import { ShareLeader, type ShareLeaderOptions } from '../../share-delivery/share-leader.js'
 
-/** The delivery of records to share groups. Its parts are made at the first request. */
+/** Delivers records to share groups. Creates its ShareLeader at the first request. */
 export class ShareDelivery {
   readonly #options: () => ShareLeaderOptions
   #leader: ShareLeader | null = null

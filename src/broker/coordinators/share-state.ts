@@ -25,10 +25,7 @@ export interface ShareStateParts extends BrokerConnectionParts {
   readonly replicas: () => ReplicaManager
 }
 
-/**
- * The share coordinator of a broker, the client of all share coordinators, and dead letters. They are created at first
- * use.
- */
+/** Holds a broker's share coordinator, share state client and dead-letter writer. Each is created at first use. */
 export class ShareState implements MetadataSubscriber {
   readonly name = 'share state'
   readonly client: ShareStateClient = shareStateClient(operation => this.#openRouter().run(operation))
@@ -171,7 +168,7 @@ export class ShareState implements MetadataSubscriber {
   }
 }
 
-/** The record was delivered, so it is committed, even if the high watermark of a new leader is still below it. */
+/** Reads the batch of a delivered record, even above the high watermark, which may lag on a new leader. */
 async function batchAt(partition: Partition, offset: number): Promise<Uint8Array | null> {
   const { log } = partition
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null

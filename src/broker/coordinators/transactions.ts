@@ -28,7 +28,7 @@ export interface TransactionsParts {
   readonly ownRequests: LocalRequests
 }
 
-/** The transaction coordinator of a broker, and what it shares with the leaders of partitions. */
+/** Holds a broker's transaction coordinator, marker sender and partition verifier. */
 export class Transactions {
   readonly coordinator: TransactionCoordinator & TransactionCoordinatorControl
   readonly verifier: PartitionVerifier
@@ -43,7 +43,7 @@ export class Transactions {
     const logger = ofNode.child({ component: 'transactions' })
     const start = config()
     const timeoutMs = start.get('request.timeout.ms')
-    // Markers wait for replication. They must not delay verifications, for which producers wait.
+    // Use separate connections: markers wait for replication, and must not delay the verification of producers.
     const markerConnections = connectBrokers(parts, `markers-${start.node.nodeId}`)
     const verifierConnections = connectBrokers(parts, `verification-${start.node.nodeId}`)
     this.#connections = [markerConnections, verifierConnections]
@@ -73,7 +73,7 @@ export class Transactions {
     })
   }
 
-  /** In the order in which they must receive metadata. */
+  /** The metadata subscribers for transactions, in the order in which they must be called. */
   get subscribers(): readonly MetadataSubscriber[] {
     return [...this.#connections, this.#markers]
   }

@@ -51,7 +51,7 @@ export function openDirectories(
     const damage = formatIfEmpty(config, ports, path, clusterId)
     if (damage !== null) return offline(path, damage)
     let directory: LogDirectory | undefined
-    // The node cannot handle a failure before it has all its directories.
+    // Ignore failure callbacks while this directory is still being opened. The `catch` below handles those failures.
     const onLateFailure: typeof onFailure = (failed, error) =>
       opened.includes(failed) ? onFailure(failed, error) : undefined
     try {
@@ -98,7 +98,7 @@ function expectOneOnline(data: readonly LogDirectory[]): void {
   throw new LogError('KAFKA_STORAGE_ERROR', `no directory of log.dirs can be used. ${reasons}`)
 }
 
-/** Windows has no queues. The default gives way there, but a mode that somebody has asked for is refused. */
+/** Chooses the I/O mode. Windows supports only inline I/O: it is the default there, and other modes are refused. */
 function ioModeOf(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
   const mode = config.get('log.dir.io.mode') as IoMode
   if (mode === 'inline' || (disk.threads?.() ?? null) !== null) return mode
@@ -108,8 +108,8 @@ function ioModeOf(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
 }
 
 /**
- * Formats the directories of a new single node. Returns the cluster id. A node counts as new only if all its
- * directories can be read, because one that cannot may have its data.
+ * Formats the directories of a new single node, and returns the cluster id. The node counts as new only if all its
+ * directories are readable, because an unreadable directory may contain data.
  */
 function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly string[]): string {
   const { metadataLogDir } = config.node
@@ -146,7 +146,7 @@ function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, c
   }
 }
 
-/** No node may start before a restore has completed all its directories. */
+/** Whether the directory belongs to an unfinished restore, in which case the node must not start. */
 function isRestoring(disk: Disk, path: string): boolean {
   try {
     return restoringClusterId(disk, path) !== null
@@ -167,7 +167,7 @@ function formatDirectories(
   for (const line of lines) logger.debug({}, line)
 }
 
-/** Whether the node is the whole cluster. Only then it may choose the cluster id. */
+/** Whether this node is the whole cluster, and may therefore choose the cluster id itself. */
 function isAlone({ node }: BrokerConfig): boolean {
   const [voter] = node.quorumVoters
   return node.roles.broker && node.roles.controller && node.quorumVoters.length === 1 && voter!.nodeId === node.nodeId

@@ -40,7 +40,7 @@ export class DirectoryLoader implements MetadataSubscriber {
       try {
         await this.#loadOne(directory)
       } catch (error) {
-        // The directory is offline now, and has reported it. The node continues with the others.
+        // After a LogError the directory has taken itself offline. Continue with the other directories.
         if (!(error instanceof LogError)) throw error
         this.#logger.error({ err: error, directory: directory.path }, 'cannot load a log directory')
       }

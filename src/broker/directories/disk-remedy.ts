@@ -1,4 +1,4 @@
-/** What the operator can do about a failed log directory, by the error code of the operating system. */
+/** Suggests how to repair a failed log directory, based on the error code of the operating system. */
 export function remedyOf(error: Error): string {
   switch ((error.cause as NodeJS.ErrnoException | undefined)?.code) {
     case 'ENOSPC':

@@ -4,10 +4,10 @@ import type { Network } from '../../runtime/ports.js'
 
 const OPTION = 'max.connections.per.ip.overrides'
 
-/** `max.connections.per.ip.overrides` by address. Like Kafka, looks up host names when the option changes. */
+/** Resolves the hosts in `max.connections.per.ip.overrides` to addresses when the option changes, as Kafka does. */
 export class AddressOverrides {
   readonly #network: Network
-  /** The option whose limits are in effect or being looked up; null after a lookup has failed. */
+  /** The last value of the option that `update` has seen. Null after a failed lookup, so that it is repeated. */
   #text: string | null = ''
   #byAddress: ReadonlyMap<string, number> = new Map()
 
@@ -20,8 +20,8 @@ export class AddressOverrides {
   }
 
   /**
-   * Throws Error if a host name cannot be resolved. The limits of all other hosts apply anyway, and the next call looks
-   * the names up again.
+   * Resolves the hosts of the option if it has changed. Throws if a host cannot be resolved. The limits of the other
+   * hosts then apply anyway, and the next call repeats the lookups.
    */
   async update(config: BrokerConfig): Promise<void> {
     const text = config.get(OPTION)

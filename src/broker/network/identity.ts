@@ -32,7 +32,7 @@ export class NodeIdentity {
     this.#hostname = hostname
   }
 
-  /** The listener with this name was opened on this port. */
+  /** Records the port on which a listener was opened. */
   bound(name: string, port: number): void {
     this.#ports.set(name, port)
   }

@@ -4,9 +4,8 @@ import { type Endpoint, readEndpoints, readMap } from '../../config/listeners.js
 const PROTOCOL_MAP = 'listener.security.protocol.map'
 
 /**
- * The error if the dynamic options of `next` describe other listeners than the node has opened, or null. A listener
- * keeps the address and the protocol that it started with. Accepting a change would promise a protection that the
- * listener does not have.
+ * Returns an error message if the dynamic options of `next` would change the node's listeners; otherwise null. An open
+ * listener keeps its address and protocol, so an accepted change could make a plaintext listener look secure.
  */
 export function listenersProblem(next: BrokerConfig): string | null {
   const { listeners, securityProtocols } = next.node
@@ -22,7 +21,7 @@ export function listenersProblem(next: BrokerConfig): string | null {
   return 'Ottla opens its listeners only at start. Change listeners in the static configuration, and restart the node'
 }
 
-/** The error for a TLS option that no listener would read, because its prefix has capitals; or null. */
+/** Returns an error message if an option's listener prefix has capitals, which no listener would match; else null. */
 export function prefixProblem(names: readonly string[]): string | null {
   const name = names.find(name => /^listener\.name\.[^.]*[A-Z]/.test(name))
   return name === undefined ? null : `${name} would have no effect. Write the name of the listener in lower case`

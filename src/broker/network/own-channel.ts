@@ -55,7 +55,7 @@ export class OwnChannel implements Channel, Responses, Response {
     return this
   }
 
-  /** Copies the response after the turn, because a failed write may still change it. */
+  /** Resolves `frame` with a copy of the response. It copies after the turn, as a failed write may alter the bytes. */
   send(chunks: readonly Uint8Array[], release?: () => void): void {
     this.#resolve(
       Promise.resolve().then(() => {

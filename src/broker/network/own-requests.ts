@@ -25,8 +25,8 @@ export interface OwnRequestsParts extends Omit<BrokerConnectionParts, 'ownReques
 }
 
 /**
- * Sends requests with the permissions of this node: to other brokers on the listener for brokers, and to this broker
- * without a connection. Those pass no dispatcher, so quotas, faults, traces and request metrics do not see them.
+ * Sends requests with this node's permissions: to other brokers over the inter-broker listener, and to this broker
+ * directly. Direct requests bypass the dispatcher, so quotas, faults, traces and request metrics do not see them.
  */
 export class OwnRequests {
   readonly #parts: OwnRequestsParts

@@ -53,8 +53,8 @@ export class NodeSecurity {
         if (web === undefined) throw new Error('SASL needs the port web')
         this.#sasl = await NodeSasl.open({ config, ports: { ...this.#ports, web, systemProperties }, ...metadata })
       }
-      // Controllers log in at each other before any metadata is published. A password or trust store that was replaced
-      // dynamically must not work again until then.
+      // Apply the dynamic options from this node's disk now, because controllers authenticate each other before any
+      // metadata is published. Otherwise a replaced password or trust store would work again during the start.
       if (controllerListenerNames.some(name => this.#protocolOf(name) !== 'PLAINTEXT')) {
         const stored = withStoredOptions(config, metadata.stored().storedRecords())
         if (stored !== null) this.onOptions(stored)
@@ -65,12 +65,12 @@ export class NodeSecurity {
     if (this.#isClosed) throw new Error('the node was stopped before it was ready')
   }
 
-  /** Null before `open`, and without TLS. */
+  /** The TLS contexts of this node. Null before `open`, or if the node does not use TLS. */
   get tls(): NodeTls | null {
     return this.#tls
   }
 
-  /** Null for PLAINTEXT. */
+  /** Returns the TLS and SASL settings of a listener, or null for a PLAINTEXT listener. */
   ofListener({ name, securityProtocol: protocol }: Endpoint): ListenerSecurity | null {
     if (protocol === 'PLAINTEXT') return null
     return {
@@ -83,10 +83,9 @@ export class NodeSecurity {
   }
 
   /**
-   * The error for a client that proposes these changes, or null. Only what they affect is checked, so that a missing
-   * file or a bad stored option does not prevent other changes.
-   *
-   * `next`: the resulting configuration; null if the options belong to another node.
+   * Validates proposed option changes, and returns an error message or null. It checks only the affected settings, so
+   * that a missing file or a bad stored option does not block other changes. `next` is the resulting configuration, or
+   * null if the options belong to another node.
    */
   checkChange(changes: readonly NamedValue[], next: BrokerConfig | null): OptionsProblem {
     const changesOf = (pattern: RegExp) => changes.filter(({ name }) => pattern.test(name))

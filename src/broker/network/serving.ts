@@ -16,7 +16,7 @@ import type { NodeSecurity } from './security.js'
 /** Limits the requests in progress per connection, and the memory that they may keep. */
 const IN_FLIGHT_REQUESTS_MAX = 1000
 const IN_FLIGHT_BYTES_MAX = 128 * 1048576
-/** While more bytes of responses than this wait for a client to read them, none of its requests starts. */
+/** A connection starts no further request while its unsent responses exceed this size. */
 const UNSENT_BYTES_MAX = 8 * 1048576
 
 /** The services that the handlers of all listeners use. */
@@ -36,10 +36,7 @@ export interface ServingParts {
   readonly isMetadataOutdated: () => boolean
 }
 
-/**
- * The configuration in force: a `socket.request.max.bytes` that does not fit into memory is lowered, so that clients
- * and DescribeConfigs see the real limit.
- */
+/** Lowers `socket.request.max.bytes` if it does not fit into memory, so that DescribeConfigs shows the real limit. */
 export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: BrokerPorts): BrokerConfig {
   const name = 'socket.request.max.bytes'
   const configured = config.get(name)
@@ -49,7 +46,7 @@ export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: 
   return BrokerConfig.ofStatic(config.node, new Map([...config.staticConfig, [name, String(requestBytesMax)]]))
 }
 
-/** Creates the server and its dispatcher. New connections wait until `updateLimits(limitsOf(config, overrides))`. */
+/** Creates the server and its dispatcher. New connections wait until `updateLimits` admits them. */
 export function openServer(parts: ServingParts): { server: Server; dispatcher: Dispatcher<NodeServices> } {
   const { ports, turn, pool, budget, services, config } = parts
   const { clock, logger, network } = ports
@@ -98,7 +95,7 @@ export async function listen(
   }
 }
 
-/** Limits with which all new connections wait. */
+/** Builds the server limits for the start of a node, which make all new connections wait. */
 export function closedLimitsOf(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
   return { ...limitsOf(config, overrides), connectionsMax: 0, protectedListener: null }
 }

@@ -20,12 +20,12 @@ export interface TieringParts extends BrokerConnectionParts {
 }
 
 export interface Tiering extends Pick<MetadataSubscriber, 'onMetadata'> {
-  /** Call this when the broker has joined the cluster. */
+  /** Starts the background tasks of tiered storage. Call this when the broker has joined the cluster. */
   start(): void
   close(): void
 }
 
-/** Gives the replicas their tier. It sends no request to the store, so one that is down does not delay the start. */
+/** Sets up tiered storage for the replicas. It sends no request, so an unreachable store does not delay the start. */
 export async function openTiering(parts: TieringParts): Promise<Tiering> {
   const { config, ports, replicas, topicMaker, settings } = parts
   if (ports.openObjectStore === undefined) throw new Error('this node was created without a port for object stores')
@@ -62,8 +62,8 @@ export async function openTiering(parts: TieringParts): Promise<Tiering> {
 }
 
 /**
- * Kafka's options, and three more. Local segments are deleted as soon as a record says that they are copied, so no
- * power failure, election or default of the broker may lose that record.
+ * Defines the topic of remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
+ * has no size limit. A record must never be lost, because local segments are deleted once it says they were copied.
  */
 function metadataTopicOf({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
   const configs = {

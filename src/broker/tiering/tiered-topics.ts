@@ -18,7 +18,7 @@ import type { Logger } from '../../runtime/ports.js'
 
 /** A message names no more topics than this. */
 const NAMED_MAX = 10
-/** Kafka's index cache, and the topic that lists the remote segments. */
+/** Matches folders that only tiered storage creates: Kafka's index cache and the remote metadata topic. */
 const TIERING_FOLDER = /^(remote-log-index-cache|__remote_log_metadata-\d+)$/
 const REMEDY =
   'Start it with remote.log.storage.system.enable=true and the remote.log.storage.url of the store that has the ' +
@@ -46,8 +46,8 @@ export function expectNoTieredLogs(config: BrokerConfig, disk: Disk): void {
 }
 
 /**
- * Whether a log in this directory may be tiered. A tiered log is in the checkpoint of log start offsets even if it
- * starts at or before its first segment. That is rare for other logs.
+ * Whether this directory may contain a tiered log. One sign is a checkpointed log start offset at or before the first
+ * local segment, which is rare for other logs.
  */
 function hasSignsOfTiering(disk: Disk, path: string): boolean {
   try {
@@ -58,12 +58,12 @@ function hasSignsOfTiering(disk: Disk, path: string): boolean {
       return offsets.length > 0 && offsets.every(offset => offset >= startOffset)
     })
   } catch {
-    // The directory is new, or opening it reports the problem. `TieredTopics` still checks the published metadata.
+    // Ignore a missing or unreadable directory here. `TieredTopics` checks the published metadata later.
     return false
   }
 }
 
-/** The subscribers that keep tiered topics from a broker without a store; none for other nodes. */
+/** Returns the subscriber that checks for tiered topics, if this node is a broker without an object store. */
 export function tieredTopicChecks(config: BrokerConfig, logger: Logger): MetadataSubscriber[] {
   return lacksStore(config) ? [new TieredTopics(config, logger)] : []
 }
@@ -73,11 +73,11 @@ function lacksStore(config: BrokerConfig): boolean {
 }
 
 /**
- * Stops the start if the cluster's metadata gives this broker a replica of a tiered topic. It must come before the
- * subscribers that load logs.
+ * Fails the start of a broker without an object store if the metadata assigns it a replica of a tiered topic. It must
+ * run before the subscribers that load logs.
  *
- * A running broker only logs an error, so that one topic does not take all others down. That loses nothing: a replica
- * that it already has is complete and stays so, and a new one that needs remote records never joins the ISR.
+ * A running broker only logs an error, so that its other topics stay available. No records are lost: its existing
+ * replicas stay complete, and a new replica that needs remote records never joins the ISR.
  */
 class TieredTopics implements MetadataSubscriber {
   readonly name = 'tiered topics'

@@ -5,7 +5,7 @@ import type { openTiering, Tiering, TieringParts } from './start-tiering.js'
 
 let open: typeof openTiering | null = null
 
-/** Loads the code of tiered storage. After that, a broker opens it without reading files. */
+/** Loads the code of tiered storage, so that a later `open` need not wait for the import. */
 export async function loadTiering(): Promise<void> {
   open ??= (await import('./start-tiering.js')).openTiering
 }
@@ -16,7 +16,7 @@ export class TieringSwitch implements MetadataSubscriber {
   #tiering: Tiering | null = null
   #isClosed = false
 
-  /** Call this before the first metadata. Returns null if there is nothing to wait for. */
+  /** Opens tiered storage, or returns null if it is off. Call this before the first metadata is published. */
   open(parts: Omit<TieringParts, 'settings'>): Promise<void> | null {
     const settings = tieringSettingsOf(parts.config())
     return settings === null ? null : this.#open({ ...parts, settings })

@@ -87,7 +87,7 @@ function hostProblem(host: string, metadataVersion: number): ItemError | null {
   return typeof range === 'string' ? invalid(`Invalid CIDR notation '${host}': ${range}`) : null
 }
 
-/** Messages repeat parts of the request, and must still fit into a string of the response. */
+/** Error messages are cut to this length, because they quote the request and must fit into a protocol string. */
 const MESSAGE_LENGTH_MAX = 1000
 
 function invalid(message: string): ItemError {

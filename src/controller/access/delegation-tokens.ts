@@ -13,7 +13,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { isTokenExpired, tokenHmac, tokenSecretOf } from '../../security/delegation-token.js'
 import type { Command, ControllerContext, Outcome } from '../command.js'
 
-/** Every user may create tokens, so their number and the length of all principals of one token are bounded. */
+/** Limits on the number of tokens and on the total length of a token's principals, as any user may create tokens. */
 export const TOKENS_MAX = 50_000
 const PRINCIPALS_LENGTH_MAX = 4096
 /** The most tokens that one sweep removes. */
@@ -53,7 +53,7 @@ export function createToken(asked: NewToken, now: Millis): Command<CreatedToken>
   }
 }
 
-/** Responds with the new expiry time. */
+/** Renews a token, and responds with its new expiry time. */
 export function renewToken({ hmac, requester, periodMs }: TokenChange, now: Millis): Command<Millis> {
   return context => {
     const token = findToken(context, hmac)
@@ -63,7 +63,7 @@ export function renewToken({ hmac, requester, periodMs }: TokenChange, now: Mill
   }
 }
 
-/** Responds with the new expiry time. A negative period removes the token at once. */
+/** Lets a token expire after `periodMs`, and responds with that time. A negative period removes it at once. */
 export function expireToken({ hmac, requester, periodMs }: TokenChange, now: Millis): Command<Millis> {
   return context => {
     const token = findToken(context, hmac)
@@ -86,9 +86,7 @@ function availability({ config, image }: ControllerContext): ErrorCode {
   return isSupported ? ErrorCode.NONE : ErrorCode.UNSUPPORTED_VERSION
 }
 
-/**
- * Caches the HMAC of each token. That is safe because a token object belongs to one node, whose secret never changes.
- */
+/** Caches the HMAC of each token. A token object belongs to one node, whose secret never changes. */
 const hmacs = new WeakMap<DelegationToken, Buffer>()
 
 function findToken(context: ControllerContext, hmac: Uint8Array): DelegationToken {

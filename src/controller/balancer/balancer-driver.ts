@@ -16,9 +16,9 @@ import { balanceSettingsOf } from './settings.js'
 import type { DirectoryReport } from './survey.js'
 
 const SLICE_MS: Millis = 1
-/** A heartbeat takes several turns of the event loop. Without a rest between slices, it would wait in each. */
+/** The pause between slices of planning. It lets a heartbeat run its several event loop turns without delay. */
 const REST_MS: Millis = 2
-/** How many nodes are asked for all replicas at a time. Responses that arrive together are decoded in one turn. */
+/** The most concurrent DescribeLogDirs requests for all replicas. Decoding many at once would block the event loop. */
 const LARGE_REQUESTS_MAX = 2
 
 export interface BalancerDriverParts {
@@ -27,7 +27,7 @@ export interface BalancerDriverParts {
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly controller: ControllerRequests
-  /** Its calls must have a time limit. The driver closes it. */
+  /** The connections to the brokers. Their calls must have a timeout. The driver closes them when it stops. */
   readonly brokers: BrokerClients
   readonly counts: MoveCounts
   readonly clock: Clock
@@ -50,7 +50,7 @@ export class BalancerDriver {
     this.#arm()
   }
 
-  /** For metrics. Null after a failure, until the next balancer starts. */
+  /** The running balancer, for metrics. Null after a failure, until the next balancer starts. */
   get balancer(): Pick<Balancer, 'journal' | 'runningMoves' | 'plannedMoves'> | null {
     return this.#balancer
   }
@@ -93,7 +93,7 @@ export class BalancerDriver {
     }
   }
 
-  /** A bug here must not harm the controller. A new balancer starts later from the stored state. */
+  /** Drops the balancer after an unexpected error, to protect the controller, and schedules the start of a new one. */
   #fail(error: unknown): void {
     if (this.#isClosed) return
     const { clock, logger } = this.#parts
@@ -109,7 +109,7 @@ export class BalancerDriver {
 
   #arm(): void {
     const deadline = this.#balancer?.deadline ?? Number.POSITIVE_INFINITY
-    // A timer that fires too early does nothing and sets the next one.
+    // Keep a timer that is set for an earlier time. When it fires, it sets the next timer.
     if (deadline >= this.#timerAt) return
     this.#timer?.cancel()
     this.#timerAt = deadline
@@ -123,7 +123,7 @@ export class BalancerDriver {
     const { clock, controller } = this.#parts
     if (request.type === 'describe') return this.#describe(request.nodes, request.topics)
     if (request.type === 'compute') {
-      // Otherwise the last slice of one work and the first of the next would share a turn.
+      // Yield first, so that two computations do not run in the same turn of the event loop.
       await new Promise<void>(resolve => clock.soon(resolve))
       const isOver = () => balancer !== this.#balancer
       return inSlices(request.work, { clock, sliceMs: SLICE_MS, restMs: REST_MS, isOver })
@@ -174,7 +174,7 @@ export class BalancerDriver {
   }
 }
 
-/** Before version 3, a refusal is an empty response. */
+/** Explains why DescribeLogDirs failed. Before version 3, a denied request gets an empty response without an error. */
 function refusalText(errorCode: number): string {
   const isDenied = errorCode === ErrorCode.NONE || errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
   return isDenied ? 'this node needs DESCRIBE on the cluster' : errorName(errorCode)

@@ -29,7 +29,7 @@ export type BalancerEvent =
 
 /** The pause between two rounds while there are moves. */
 const POLL_MS: Millis = 1000
-/** One round chooses among this many moves of a plan, which bounds its time and its records. */
+/** The most planned moves that one round considers. This bounds the duration of a round and the records it writes. */
 const CANDIDATES_MAX = 100
 
 /** The moves of a plan that have not started. */
@@ -39,9 +39,8 @@ interface Queue extends Task {
 }
 
 /**
- * Automatic balancing, for one epoch of the active controller. docs/internals/planner.md has its rules. It works in
- * rounds, one
- * at a time. The controller goes on between the steps of a round, so only `writeMoves` sees a state that is certain.
+ * Automatic balancing for one epoch of the active controller: see README.md. It runs one round at a time. The metadata
+ * can change between the steps of a round, so `writeMoves` checks each move again before it starts.
  *
  *   each check interval    census -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
  *   each round             review the running moves -> cancel some, start some of the queue, adjust throttles
@@ -59,18 +58,18 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #round: Round | null = null
   #checkAt: Millis
   #pollAt: Millis
-  /** The nodes that are not new. Null until the first check has found them, and while balancing is off. */
+  /** The nodes that need not be filled with replicas. Null before the first check, and while balancing is off. */
   #settled: Set<number> | null
   #census: Census | null = null
   #isBlind = false
   #queue: Queue | null = null
-  /** Counts the events after which a plan is outdated. */
+  /** Counts the events that invalidate a plan, so that planning can detect a change while it ran. */
   #upsets = 0
-  /** No plan is made for a reason before this time. */
+  /** The earliest time of the next plan, for each reason to move replicas. */
   readonly #retryAt = new Map<Reason, Millis>()
-  /** When someone else was last seen to move replicas. */
+  /** When an administrator or a tool was last seen to move replicas. */
   #othersAt: Millis = Number.NEGATIVE_INFINITY
-  /** Whether their moves may still be running. Only a census can tell that they are not. */
+  /** Whether moves of an administrator or a tool may still be running. The next check updates this. */
   #areOthersBusy = false
   #claim: string | null
   #claimAt: Millis
@@ -88,7 +87,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#now = this.#checkAt = this.#pollAt = this.#claimAt = now
     this.#claim = claimOf(image.configs.of(ResourceType.BROKER, ''))
     const stored = storedState(image)
-    // The state of a controller that was removing its moves has no nodes.
+    // An empty list of settled nodes means "unknown": it was stored while balancing was being switched off.
     this.#settled = stored?.settled.length && this.#settings.isEnabled ? new Set(stored.settled) : null
     this.#running = new RunningMoves(image)
     this.#running.replace(stored?.moves ?? [])
@@ -111,7 +110,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (event.type === 'replayed') this.#observe(event.delta, event.config)
     else if (event.type === 'done') return this.#resume(event.result)
     else if (now >= this.deadline) {
-      // This process has stood still, and the heartbeats of that time are unread.
+      // If this process was paused, restart the down times of all nodes, because their heartbeats are still unread.
       if (now - this.deadline > this.#settings.calmMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
       this.#round = this.#work()
       return this.#resume(undefined)
@@ -131,7 +130,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (offset === this.#ownOffset) return
     for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#upset()
     if (delta.brokers.size > 0 && topics.partitionCount === 0 && this.#settings.isEnabled) {
-      // There is nothing to fill a node with, and the replicas of the first topics may be placed by hand.
+      // Mark all nodes of an empty cluster as settled, so that manual placements of the first topics stay as they are.
       this.#settled = new Set(cluster.brokers.keys())
       this.#pollAt = this.#now
     }
@@ -144,7 +143,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     for (const { key, losers } of othersMovesIn(delta, this.#running.byKey)) {
       const move = this.#running.byKey.get(key)
       if (move !== undefined) this.journal.ended(move, 'someone else has reassigned it')
-      // To fill a node further would undo that someone has taken a replica from it.
+      // Stop filling a node from which an administrator removes replicas, because filling would undo that.
       for (const id of losers) this.#settled?.add(id)
       this.#running.release(key)
       this.#yieldToOthers()
@@ -184,7 +183,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
       this.#checkAt = this.#settings.isEnabled ? this.#now + this.#settings.checkIntervalMs : Number.POSITIVE_INFINITY
       const due = this.#checkAt
       yield* this.#check()
-      // A long check must not be followed by the next at once.
+      // After a long check, pause before the next check.
       if (this.#checkAt === due) this.#checkAt = Math.max(due, this.#nextPoll)
     }
     const isWritten = yield* this.#advance()
@@ -204,7 +203,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (!this.#settings.isEnabled) return this.journal.waits(null)
     this.#updateSettled(census)
     const { reports, failures } = yield* describe(this.#upNodes, [])
-    // Balancing was switched off or on meanwhile. A repair could not record now that its node must be filled again.
+    // Abort if balancing was switched off or on meanwhile. That resets the settled nodes, which a repair must update.
     if (this.#settled === null) return
     this.#isBlind = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
     this.journal.unanswered(failures, this.#isBlind)
@@ -229,7 +228,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#settled ??= new Set(holders)
     if (this.#image.topics.partitionCount === 0) this.#settled = new Set(cluster.brokers.keys())
     for (const id of this.#settled) {
-      // A drained node is filled when it is no longer cordoned.
+      // Treat a removed or drained node as new, so that it is filled when it accepts replicas again.
       if (!cluster.brokers.has(id) || (isCordoned(cluster, id) && !replicas.has(id))) this.#settled.delete(id)
     }
   }
@@ -244,7 +243,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return { reason, nodes: ascending(chosen.map(({ id }) => id)) }
   }
 
-  /** Deleted files stay for a while. Without this credit, a disk that was just relieved would be relieved again. */
+  /** Counts leaving replicas as free space on full disks, so that their delayed deletion causes no further moves. */
   #credited(nodes: readonly NodeLayout[]): NodeLayout[] {
     const { fullPercent } = this.#settings
     const leaving = this.#running.leavingBytes(this.#settings, this.#now)
@@ -260,7 +259,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   get #wait(): Wait | null {
     const { calmMs, patienceMs } = this.#settings
-    // The claim of a command that was killed stays until the next command runs.
+    // Wait while a command has claimed the cluster, but not for ever: a killed command leaves its claim behind.
     if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < patienceMs) {
       return { cause: 'administrator', text: 'a command is moving replicas' }
     }
@@ -273,7 +272,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return { image: this.#image, config: this.#config, reports, isBlind: this.#isBlind }
   }
 
-  /** Fills the queue, if the task needs moves. Returns false if the cluster was upset meanwhile. */
+  /** Plans the moves of a task and queues them. Returns false if a change in the cluster invalidated the plan. */
   *#plan(task: Task, census: Census, spaces: Reports): Round<boolean> {
     const upsets = this.#upsets
     const { reason } = task
@@ -292,7 +291,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (plan.moves.length > 0) this.#queue = { ...task, moves: plan.moves, plannedAt: this.#now }
     else if (this.runningMoves > 0) return true
     else if (reason === 'fill') {
-      // The replicas for a new node may be those of a node that has not answered.
+      // Do not mark the new nodes as filled while a node is silent, because it may have replicas to give them.
       if (silent.length > 0) return true
       for (const id of task.nodes) this.#settled?.add(id)
     }
@@ -300,7 +299,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return true
   }
 
-  /** Returns false if the controller has refused the write. */
+  /** Reviews the running moves, then cancels and starts moves. Returns false if the controller refused the write. */
   *#advance(): Round<boolean> {
     const queue = this.#queue
     const candidates = queue?.moves.slice(0, CANDIDATES_MAX) ?? []
@@ -326,7 +325,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
         reason: queue?.reason ?? 'fill',
         throttled: this.#throttled,
       })
-      // The controller replays these records before it does anything else.
+      // Remember the last offset of these records, so that their replay is not taken for an administrator's change.
       if (outcome.records.length > 0) this.#ownOffset = context.nextOffset + outcome.records.length - 1
       this.#adopt(outcome.response)
       return outcome

@@ -3,11 +3,11 @@ import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { throttledPartitions } from '../../planner/throttles.js'
 import { isReassigning, keyOf } from './state.js'
 
-/** What one pass over the metadata finds. It decides whether a plan is worth its time. */
+/** A cheap summary of the replicas in the metadata. The balancer uses it to decide whether it needs a plan. */
 export interface Census {
-  /** By node. A node without replicas is not listed. */
+  /** The number of replicas on each node. Nodes without replicas are omitted. */
   readonly replicas: ReadonlyMap<number, number>
-  /** The nodes with a replica. One outside the ISR does not count if it is leaving, or if balancing is adding it. */
+  /** The nodes that have a replica. Ignores out-of-sync replicas that are being removed, or added by the balancer. */
   readonly holders: ReadonlySet<number>
   /** The nodes with a replica that is not in sync. */
   readonly lagging: ReadonlySet<number>
@@ -16,7 +16,7 @@ export interface Census {
   readonly throttled: readonly string[]
 }
 
-/** Counts the topics as they are at the first step. `own` has the keys of the moves of automatic balancing. */
+/** Summarizes the replicas of all topics, in slices. `own` has the keys of the partitions that the balancer moves. */
 export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps<Census> {
   const replicas = new Map<number, number>()
   const holders = new Set<number>()

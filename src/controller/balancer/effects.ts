@@ -1,10 +1,10 @@
-/** What the balancer asks of its driver. A round is a generator that yields a request and goes on with its result. */
+/** The effects of the balancer. A round is a generator that yields a request and is resumed with its result. */
 import type { DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import type { Steps } from '../../base/slices.js'
 import type { Command } from '../command.js'
 import type { Reports } from './survey.js'
 
-/** The result of each request is the next `done` event. */
+/** A request of the balancer to its driver, which returns the result in a `done` event. */
 export type Request =
   /** Runs work in slices. */
   | { readonly type: 'compute'; readonly work: Steps<unknown> }
@@ -35,7 +35,7 @@ export type Round<Result = void> = Generator<Request, Result, unknown>
 
 export interface Described {
   readonly reports: Reports
-  /** Why each other node has not answered. */
+  /** The error message for each node that did not report its directories. */
   readonly failures: ReadonlyMap<number, string>
 }
 

@@ -11,17 +11,17 @@ const WHY: Readonly<Record<Reason, (nodes: string) => string>> = {
   fill: nodes => `to fill ${nodes}`,
 }
 
-/** The moves that have ended. The node keeps the counts when its epoch ends. */
+/** The number of ended moves, by reason and result. The counts survive a change of the controller epoch. */
 export type MoveCounts = Partial<Record<`${Reason} ${'completed' | 'cancelled'}`, number>>
 
-/** The log lines and counters of the decisions, and the other effects that need no answer. No line is repeated. */
+/** Collects the balancer's log lines, counters and directory moves. It suppresses repeated log lines. */
 export class Journal {
-  /** Why there is work that does not start. */
+  /** Why pending moves cannot start; null if nothing blocks them. */
   wait: Wait | null = null
   /** How many nodes did not report their disks at the last check. */
   silentNodes = 0
   #effects: (LogLine | Redirect)[] = []
-  /** The last line about each subject. */
+  /** The last logged message for each subject, to suppress repetitions. */
   readonly #said = new Map<string, string>()
   readonly #counts: MoveCounts
 
@@ -74,7 +74,7 @@ export class Journal {
     this.#log('info', fields, `automatic balancing moves ${keyOf(move)} ${whyOf(task)}`)
   }
 
-  /** `failure` is null if the move has arrived. */
+  /** Counts an ended move, and logs it if it failed. `failure` is null if the move has completed. */
   ended(move: OwnMove, failure: string | null): void {
     const { reason, from, to } = move
     const kind = `${reason} ${failure === null ? 'completed' : 'cancelled'}` as const

@@ -5,18 +5,18 @@ import { isActiveBroker } from '../cluster-view.js'
 import type { Census } from './census.js'
 import type { BalanceSettings } from './settings.js'
 
-/** Why no move starts. */
+/** A reason for which the balancer starts no moves at present. */
 export interface Wait {
   readonly cause: 'restart' | 'outage' | 'administrator'
   readonly text: string
 }
 
-/** If several nodes are down and they are more than this part of the cluster, they probably share a passing cause. */
+/** If several nodes are down and exceed this share of the cluster, the balancer assumes a temporary outage. */
 const OUTAGE_SHARE = 0.25
 
 /**
- * Since when each node is up or down. The metadata has no such times, so they count from the start of the watch at the
- * earliest. A change of the controller can therefore delay a repair, but never hasten it.
+ * Tracks since when each node has been up or down. The metadata has no such times, so a new controller starts counting
+ * from zero. A change of the controller can therefore delay a repair, but never make it start early.
  */
 export class NodeWatch {
   readonly #cluster: ClusterImage
@@ -47,7 +47,7 @@ export class NodeWatch {
       if (!this.#cluster.brokers.has(id) && !replicas.has(id)) this.#states.delete(id)
   }
 
-  /** -1 for a node that is up. */
+  /** How long a node has been down; -1 if it is up. */
   downMs(id: number, now: Millis): Millis {
     return isActiveBroker(this.#cluster, id) ? -1 : now - this.#sinceOf(id)
   }

@@ -3,14 +3,14 @@ import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import { isHeadingFor, keyOf, type OwnMove, targetOf } from './state.js'
 
-/** What someone else has done to the replicas of a partition. */
+/** A change of a partition's replicas that the balancer did not make. */
 export interface OthersMove {
   readonly key: string
-  /** The nodes that are to lose a replica which they had. A move that is cancelled has none. */
+  /** The nodes that lose an existing replica by this change. Empty if the change cancels a move. */
   readonly losers: readonly number[]
 }
 
-/** The moves that begin, change or end in a delta, except for `own` ones that go on as they were started. */
+/** Finds the replica moves in a delta that the balancer did not make. `own` has the balancer's running moves. */
 export function othersMovesIn({ topics }: MetadataDelta, own: ReadonlyMap<string, OwnMove>): OthersMove[] {
   const found: OthersMove[] = []
   for (const { name, before, after, partitions } of topics.values()) {
@@ -32,7 +32,7 @@ function isMoved(old: PartitionImage, next: PartitionImage): boolean {
   const differ = (one: readonly number[], other: readonly number[]) => one !== other && one.join() !== other.join()
   if (differ(old.replicas, next.replicas) || differ(old.removingReplicas, next.removingReplicas)) return true
   if (old.directories === next.directories) return false
-  // A broker also reports the first directory of a replica, and one that has failed.
+  // Ignore changes from or to a reserved directory id. They report a new or failed replica, not a move.
   return old.directories.some((id, at) => {
     const other = next.directories[at] ?? id
     return id !== other && !isReservedDirectoryId(id) && !isReservedDirectoryId(other)

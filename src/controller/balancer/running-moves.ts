@@ -8,21 +8,21 @@ import type { BalanceSettings } from './settings.js'
 import { isReassigning, keyOf, type OwnMove } from './state.js'
 import { isAbove, placesOf, type Reports } from './survey.js'
 
-/** A node that has not begun to copy a replica to another directory after this many requests keeps it where it is. */
+/** A move between directories is given up if the broker has not begun to copy after this many requests. */
 const REDIRECTS_MAX = 5
 
 export interface Review {
   readonly reports: Reports
   readonly nodes: NodeWatch
   readonly settings: BalanceSettings
-  /** Whether a repair needs the turns of the other moves. */
+  /** Whether a repair is queued. Less urgent moves are then cancelled to make room for it. */
   readonly isRepairing: boolean
   readonly now: Millis
 }
 
 export interface Ended {
   readonly move: OwnMove
-  /** Null if the move has arrived. */
+  /** Why the move failed; null if it has completed. */
   readonly failure: string | null
 }
 
@@ -34,19 +34,19 @@ export interface Reviewed {
 }
 
 interface Progress {
-  /** When the move was last seen to be at work. */
+  /** When the move was last seen to be running. */
   activeAt: Millis
   redirects: number
-  /** Why its copies between directories are being taken back. */
+  /** Why the move's copies between directories are being cancelled; null while they should continue. */
   failure: string | null
 }
 
-/** Follows the moves of automatic balancing until they end, and remembers those that have arrived for a while. */
+/** Tracks the balancer's moves until they end, and remembers completed moves for a while. */
 export class RunningMoves {
   readonly #image: MetadataImage
   readonly #moves = new Map<string, OwnMove>()
   readonly #progress = new WeakMap<OwnMove, Progress>()
-  /** By key, the oldest first. */
+  /** The recently completed moves by partition key, oldest first. */
   readonly #arrived = new Map<string, { readonly move: OwnMove; readonly at: Millis }>()
 
   constructor(image: MetadataImage) {
@@ -66,12 +66,12 @@ export class RunningMoves {
     for (const move of moves) this.#moves.set(keyOf(move), move)
   }
 
-  /** Leaves a partition to someone else. */
+  /** Stops tracking the move of a partition, because an administrator has reassigned it. */
   release(key: string): void {
     this.#moves.delete(key)
   }
 
-  /** The moves that have arrived within `ms`. */
+  /** Returns the moves that completed within the last `ms`. */
   arrivedWithin(ms: Millis, now: Millis): OwnMove[] {
     return [...this.#arrived.values()].filter(({ at }) => now - at < ms).map(({ move }) => move)
   }
@@ -90,7 +90,7 @@ export class RunningMoves {
     return leaving
   }
 
-  /** Forgets the moves that have ended, and says what the others need. */
+  /** Checks all running moves. Returns the ended moves, the moves to cancel, and the directory moves to request. */
   review(review: Review): Reviewed {
     const { settings, now } = review
     const reviewed: Reviewed = { ended: [], unwanted: new Map(), redirects: [] }
@@ -112,7 +112,7 @@ export class RunningMoves {
     return reviewed
   }
 
-  /** What a failed move has done if it has reached its nodes, but not its directories. */
+  /** Returns the completed part of a failed move whose replicas reached their nodes but not their directories. */
   #arrivalAtNodes(move: OwnMove): OwnMove | null {
     const { from, to } = move
     const isThere = this.#image.topics.partitionById(move.topicId, move.partition)?.replicas.join() === to.join()
@@ -158,7 +158,7 @@ export class RunningMoves {
     return null
   }
 
-  /** Sends replicas to their planned directories, or keeps them where they are. Returns whether any is on its way. */
+  /** Starts or cancels the directory copies of a move. Returns whether a copy is still in progress. */
   #steer(
     move: OwnMove,
     progress: Progress,
@@ -187,7 +187,7 @@ export class RunningMoves {
         progress.failure ??= `node ${node} does not move it to ${directory}`
       }
       const isWanted = progress.failure === null
-      // A request for the current directory cancels a copy.
+      // Request the planned directory to start a copy, or the current directory to cancel one.
       if (isWanted === (future === undefined)) {
         redirects.push({ type: 'redirect', node, topic, partition, path: isWanted ? directory : current })
       }

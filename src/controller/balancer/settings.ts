@@ -3,7 +3,7 @@ import type { Millis } from '../../runtime/ports.js'
 
 export interface BalanceSettings {
   readonly isEnabled: boolean
-  /** Infinity if the replicas of a fenced node are never re-created. */
+  /** How long a node must be down before its replicas are re-created elsewhere; Infinity for never. */
   readonly nodeTimeoutMs: Millis
   readonly fullPercent: number
   readonly bytesPerSecond: number
@@ -11,11 +11,11 @@ export interface BalanceSettings {
   readonly checkIntervalMs: Millis
   /** No move starts for this long after a node has come or gone, or after someone else has moved a replica. */
   readonly calmMs: Millis
-  /** The pause after a plan of which no move has arrived, such as an empty one. */
+  /** How long to wait before planning again if no move of the last plan has completed. */
   readonly retryMs: Millis
-  /** The longest wait for what may never happen: that a node returns or catches up, or that a command goes on. */
+  /** The longest wait for a node to return or catch up, or for a command to release its claim. */
   readonly patienceMs: Millis
-  /** A partition that was moved is not moved for a full disk for this long. */
+  /** After a move, a partition is not moved again to relieve a full disk for this long. */
   readonly restMs: Millis
   /** How long the files of a removed replica stay on its disk. */
   readonly deleteDelayMs: Millis

@@ -1,13 +1,13 @@
 /**
- * What the next controller needs to go on. It is the value of a dynamic option of the cluster, because Kafka's nodes
- * can read that, and it is written in one batch with the reassignments and throttles that it describes.
+ * The stored state of the balancer, from which the next controller continues. It is kept in a dynamic cluster option,
+ * which Kafka's nodes can replay, and is written in one batch with its reassignments and throttles.
  */
 import { type MetadataImage, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { Move } from '../../planner/goal.js'
 
 export const STATE_OPTION = 'auto.balance.state'
 
-/** The most urgent reason comes first. */
+/** The reasons to move replicas, most urgent first: a lost node, a full disk, a new node. */
 export const REASONS = ['repair', 'relief', 'fill'] as const
 export type Reason = (typeof REASONS)[number]
 
@@ -18,7 +18,7 @@ export interface OwnMove extends Move {
 }
 
 export interface BalanceState {
-  /** The nodes that are not to be filled. */
+  /** The nodes that need not be filled with replicas. All other nodes count as new. */
   readonly settled: readonly number[]
   readonly moves: readonly OwnMove[]
 }
@@ -34,7 +34,7 @@ export function storedStateText({ configs }: MetadataImage): string | null {
   return configs.of(ResourceType.BROKER, '').get(STATE_OPTION) ?? null
 }
 
-/** Null if there is none, or if someone has damaged it. Moves that someone else has ended or changed are left out. */
+/** Parses the stored state; null if it is missing or invalid. Omits moves whose partition now has another target. */
 export function storedState(image: MetadataImage): BalanceState | null {
   let parsed: { settled?: unknown; moves?: unknown } | null
   try {

@@ -10,14 +10,14 @@ import { isActiveBroker, isCordoned } from '../cluster-view.js'
 import { isReassigning, keyOf, targetOf } from './state.js'
 
 export type DirectoryReport = DescribeLogDirsResponse['results'][number]
-/** By node. A node that has not answered is missing. */
+/** The reported log directories of each node. Nodes that did not respond are omitted. */
 export type Reports = ReadonlyMap<number, readonly DirectoryReport[]>
 
 export interface Survey {
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly reports: Reports
-  /** No other node answers, so nodes without a report count as having room. Otherwise they get no replicas. */
+  /** Whether no other node responded. Only then are nodes without a report assumed to have free space. */
   readonly isBlind: boolean
 }
 
@@ -43,7 +43,7 @@ export function isAbove({ space }: Pick<DirectoryLayout, 'space'>, percent: numb
   return space !== null && space.totalBytes - space.freeBytes + moreBytes > (space.totalBytes * percent) / 100
 }
 
-/** The directories of a replica and of its future replica on one node, as far as the report has them. */
+/** Finds the directories of a partition's current and future replica in one node's report. */
 export function placesOf(reports: readonly DirectoryReport[], topic: string, partition: number) {
   const pathOf = (isFuture: boolean) =>
     reports.find(({ topics }) =>
@@ -65,7 +65,7 @@ export function minIsrOf({ image, config }: Survey, topic: string): number {
   return topicConfigOf(config, image.configs.of(ResourceType.TOPIC, topic)).minInsyncReplicas
 }
 
-/** A partition whose size and directories are not known. */
+/** Builds the layout of a partition from the metadata alone, without its size and directories. */
 export function draftOf(topic: string, partition: number, image: PartitionImage, minIsr: number): Draft {
   const replicas = targetOf(image)
   const leader = image.leader === NO_LEADER ? null : image.leader
@@ -81,8 +81,8 @@ export interface Surveyed {
 }
 
 /**
- * The layout at the first step: the entries of an image do not change, so later records do not affect it. The
- * partitions in `pinned` count as moving.
+ * Builds the planner's layout of the cluster, in slices. It captures the topics at the start, so later records do not
+ * affect it. The partitions in `pinned` are marked as moving, so that the planner leaves them alone.
  */
 export function* layoutOf(survey: Survey, pinned: Iterable<{ topic: string; partition: number }>): Steps<Surveyed> {
   const nodes = nodesOf(survey)

@@ -1,4 +1,4 @@
-/** Turns what there is to do into moves. The planner places the replicas; this file narrows its plans. */
+/** Turns a task of the balancer into moves: calls the planner, then filters and orders its moves. */
 import { groupBy, sortedBy, sum } from '../../base/lists.js'
 import { isPause, type Steps } from '../../base/slices.js'
 import type { Goal, Move, MoveBlocker } from '../../planner/goal.js'
@@ -42,7 +42,7 @@ export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<Task
   for (const [at, planned] of plan.moves.entries()) {
     if (isPause(at)) yield
     const move = firstSwapOf(planned, racks)
-    // A silent node may be the one that would keep the racks apart, so wait until it answers.
+    // Skip a move that worsens the rack spread while a node in an unused rack has not responded.
     const isCrowding = crowdingOf(move.to, racks) > crowdingOf(move.from, racks)
     if (isCrowding && silentRacks.some(rack => !move.to.some(id => racks.get(id) === rack))) continue
     if (reason !== 'fill' || evensCounts(move, nodes, counts)) moves.push(move)
@@ -58,14 +58,14 @@ export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<Task
 
 type Racks = ReadonlyMap<number, string | null>
 
-/** Lower if the replicas are spread more evenly over racks. */
+/** Scores how many replicas share a rack. A lower score means a more even spread. */
 function crowdingOf(replicas: readonly number[], racks: Racks): number {
   return sum(replicas.map(id => replicas.filter(other => racks.get(other) === racks.get(id)).length))
 }
 
 /**
- * Replaces only one replica; the next plan has the others. Such a reassignment ends when its new replica is in sync.
- * So to cancel it never removes a replica from the ISR.
+ * Reduces a move to the replacement of one replica; later plans replace the rest. Such a reassignment ends as soon as
+ * its new replica is in sync, so cancelling it never removes a replica from the ISR.
  */
 function firstSwapOf(move: Move, racks: Racks): Move {
   const { from, to } = move
@@ -79,8 +79,8 @@ function firstSwapOf(move: Move, racks: Racks): Move {
 }
 
 /**
- * Whether a move takes a replica from an old node, or from a new one that has clearly more. New nodes that traded
- * replicas for even bytes might never finish, because sizes change. Updates `counts`.
+ * Whether a move helps to fill the new nodes, in which case `counts` is updated. A move between two new nodes must even
+ * out their replica counts. Evening out their bytes might never finish, because sizes change.
  */
 function evensCounts({ from, to }: Move, filled: readonly number[], counts: Map<number, number>): boolean {
   const giver = from.find(id => !to.includes(id))

@@ -15,15 +15,15 @@ import type { BalanceSettings } from './settings.js'
 import { isReassigning, type OwnMove, type Reason, STATE_OPTION, stateText, storedStateText } from './state.js'
 import { draftOf, isAbove, minIsrOf, nodesOf, type Survey } from './survey.js'
 
-/** No further move starts if the state has this many bytes. The value of an option is limited to 32,767. */
+/** No further move starts once the stored state has this size, because an option value has at most 32,767 bytes. */
 const STATE_BYTES_MAX = 24_000
-/** File systems of one size whose free space differs by less than this part of it may be the same. */
+/** Two directories of equal size may share a file system if their free space differs by at most this fraction. */
 const LOOKALIKE_SHARE = 0.001
 
 export interface MoveChanges {
   readonly survey: Survey
   readonly settings: BalanceSettings
-  /** Null if automatic balancing is off, or has not yet found out. */
+  /** The nodes that need not be filled. Null while balancing is off, and before its first check. */
   readonly settled: readonly number[] | null
   readonly running: readonly OwnMove[]
   /** Running moves to cancel. */
@@ -38,7 +38,7 @@ export interface MoveChanges {
 export interface Written {
   readonly started: readonly OwnMove[]
   readonly cancelled: readonly OwnMove[]
-  /** The candidates that have started, or that no longer can. */
+  /** The planned moves to remove from the queue, because they have started or have become impossible. */
   readonly used: ReadonlySet<Move>
   readonly running: readonly OwnMove[]
   readonly settled: readonly number[] | null
@@ -71,7 +71,7 @@ function without(ids: readonly number[], others: readonly number[]): number[] {
   return ids.filter(id => !others.includes(id))
 }
 
-/** Returns to the old replicas in their old order. That must wait while it would take a replica out of the ISR. */
+/** Cancels a move by restoring the old replica list. Returns false if it cannot, as when the ISR would shrink. */
 function cancel(context: ControllerContext, move: OwnMove, records: MetadataRecord[]): boolean {
   const topic = context.image.topics.byId(move.topicId)
   const partition = topic?.partitions[move.partition]
@@ -94,11 +94,11 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
     if (image === undefined) return []
     const draft = draftOf(move.topic, move.partition, image, minIsrOf(survey, move.topic))
     const isRunning = running.some(({ topic, partition }) => topic === move.topic && partition === move.partition)
-    // A size of 0 may only be unknown, so such moves count towards the limit too.
+    // Count at least one byte, so that a move of unknown size also counts towards the limit of parallel moves.
     return { ...draft, bytes: Math.max(move.bytes, 1), isMoving: draft.isMoving || isRunning }
   })
   const scheduled = schedule({ nodes, partitions }, candidates, running, settings.parallelMoves)
-  // The moves in progress may make room. Without any, waiting is of no use.
+  // Drop blocked moves from the queue. Keep a move that only lacks space, if running moves may still free some.
   for (const [move, blockReason] of scheduled.blocked)
     if (blockReason !== 'space' || running.length === 0) used.add(move)
   const percent = settings.fullPercent - (reason === 'repair' ? 0 : HEADROOM_PERCENT)
@@ -114,8 +114,8 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
 }
 
 /**
- * Whether the copies of a move keep their file systems below `percent`. Several directories or nodes may share a file
- * system, which no response tells. So all that is on its way to a file system that looks the same counts too.
+ * Whether the target file systems of a move stay below `percent`. DescribeLogDirs does not tell which directories share
+ * a file system, so other moves to directories with the same size and free space count too.
  */
 function fits(move: Move, others: readonly Move[], nodes: readonly NodeLayout[], percent: number): boolean {
   const targetsOf = (one: Move) =>
@@ -134,7 +134,7 @@ function looksAlike({ space: one }: DirectoryLayout, { space: other }: Directory
   return Math.abs(one.freeBytes - other.freeBytes) <= LOOKALIKE_SHARE * one.totalBytes
 }
 
-/** Unlike AlterPartitionReassignments, this lets a replica stay on a node that is no longer registered. */
+/** Starts a reassignment. Unlike AlterPartitionReassignments, it lets a replica stay on an unregistered node. */
 function reassign(context: ControllerContext, move: Move, records: MetadataRecord[]): boolean {
   const { from, to } = move
   const topic = context.image.topics.byName(move.topic)!
@@ -158,7 +158,7 @@ function change(
   if (record !== null) records.push(record)
 }
 
-/** A node keeps its rates until no move is left, because each change makes all brokers apply their options again. */
+/** Builds the throttle records. Rates stay until no move is left, because each change makes brokers reload options. */
 function throttleRecords(image: MetadataImage, changes: MoveChanges, running: readonly OwnMove[]): MetadataRecord[] {
   const { configs, cluster } = image
   const byTopic = groupBy(running, ({ topic }) => topic)
@@ -176,7 +176,7 @@ function throttleRecords(image: MetadataImage, changes: MoveChanges, running: re
   return [...rates, ...lists]
 }
 
-/** The records that apply `changesOf` to a resource until it asks for nothing more. */
+/** Builds the ConfigRecords for a resource by applying `changesOf` repeatedly until it returns no changes. */
 function optionRecords(
   { configs }: MetadataImage,
   type: number,
@@ -187,7 +187,7 @@ function optionRecords(
   const values = new Map<string, string | null>()
   for (let operations = changesOf(options); operations.length > 0; operations = changesOf(options)) {
     const altered = applyIncremental(type === ResourceType.TOPIC ? 'topic' : 'broker', options, operations)
-    // A list that a user wrote in another notation may have entries that cannot be subtracted.
+    // Stop if nothing changes. SUBTRACT cannot remove list entries that a user wrote in another notation.
     if (!altered.ok || altered.changes.length === 0) break
     options = altered.config
     for (const { name, value } of altered.changes) values.set(name, value)

@@ -64,14 +64,14 @@ export function alterClientQuotas(
   }
 }
 
-/** The order in which Kafka lists entities: that of a hash table. */
+/** Sorts entities as Kafka lists them, in the iteration order of a Java HashMap. */
 export function inEntityOrder<T extends { readonly entity: Entity }>(items: readonly T[]): T[] {
   const add = (sum: number, part: QuotaEntityPart): number =>
     (sum + (javaHash(part.entityType) ^ javaHash(part.entityName ?? ''))) | 0
   return hashMapOrder(items, ({ entity }) => entity.reduce(add, 31))
 }
 
-/** Kafka keeps the parts and the quotas of an entity in small hash tables. */
+/** Sorts the entity types or quota keys of one entity as Kafka lists them, in the order of a small Java HashMap. */
 export function inKeyOrder(keys: readonly string[]): string[] {
   const slotOf = (key: string): number => hashMapSlot(javaHash(key), keys.length < 4 ? 4 : 8)
   return [...inHashOrder(keys)].sort((a, b) => slotOf(a) - slotOf(b))
@@ -91,7 +91,7 @@ function checkEntity(entity: Entity, unknownHosts: ReadonlySet<string>): void {
   }
   const host = entity.find(({ entityType }) => entityType === 'ip')?.entityName
   if (host === undefined) return
-  // Kafka's message lacks a space.
+  // The missing space in "shouldnot" is deliberate: the message matches Kafka's.
   if (entity.length > 1)
     refuse('Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId')
   if (host !== null && unknownHosts.has(host)) refuse(`${host} is not a valid IP or resolvable host.`)

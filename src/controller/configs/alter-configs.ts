@@ -74,9 +74,9 @@ export function legacyAlterConfigs(
 }
 
 /**
- * Whether AlterConfigs deletes all options of a broker that leaves: it is cordoned, fenced or unregistered. Kafka
- * accepts that only from the broker itself or at a controller listener, and only while the node is registered. Its
- * cordon would have to go first, and it could get new replicas.
+ * Whether this AlterConfigs deletes all options of a cordoned, fenced or unregistered broker. Any node accepts such a
+ * request, so that a leaving broker can be cleaned up last. In Kafka the broker must still be registered, so deleting
+ * its `cordoned.log.dirs` could give it new replicas.
  */
 export function clearsLeavingBroker(
   { cluster, configs }: MetadataImage,
@@ -118,7 +118,7 @@ function alter<Entry extends NamedValue>(
 
 function denialOf(permissions: Permissions, resource: Resource<unknown>, asked: AskedNode): ItemError | null {
   const denial = configDenial(permissions, 'ALTER_CONFIGS', resource)
-  // A Kafka broker refuses changes of broker options itself, without a message.
+  // Omit the message when a broker denies a change of broker options, as Kafka does.
   const isOfBroker = asked === 'broker' && resource.resourceType === ResourceType.BROKER
   return denial !== null && isOfBroker ? itemError(denial.errorCode) : denial
 }
@@ -145,7 +145,7 @@ function alterOne<Entry extends NamedValue>(
   const isOfOtherBroker = isClearing || (asked === 'controller' && isOtherNode(context, scope, resourceName))
   const target: AlterTarget = {
     scope,
-    // The checks compare the name with this node's id.
+    // For another broker's options, pass this node's id, because the validation accepts no other id.
     resourceName: isOfOtherBroker ? String(context.identity.nodeId) : resourceName,
     isOfOtherBroker,
     topicNameProblem: scope === 'topic' ? topicNameProblem(resourceName) : null,
@@ -186,14 +186,14 @@ function brokerProblem({ image: { cluster } }: ControllerContext, name: string):
   return itemError(ErrorCode.BROKER_ID_NOT_REGISTERED, `No node with id ${id} found.`)
 }
 
-/** A registered node that is not this one. */
+/** Whether `name` is the id of a registered node other than this one. */
 function isOtherNode({ image, identity }: ControllerContext, scope: OptionScope, name: string): boolean {
   if (scope !== 'broker' || !/^\d{1,10}$/.test(name)) return false
   const id = Number(name)
   return id !== identity.nodeId && (image.cluster.brokers.has(id) || image.cluster.controllers.has(id))
 }
 
-/** A changed min.insync.replicas invalidates the ELR, so clear it: for one topic, or for all topics (''). */
+/** Builds ClearElrRecords, because a new min.insync.replicas invalidates the ELR. The name '' means all topics. */
 export function clearElrRecords(records: readonly MetadataRecord[]): readonly MetadataRecord[] {
   const topicNames = new Set<string>()
   for (const record of records) {

@@ -20,9 +20,7 @@ export interface FeaturesUpdated {
   readonly newKRaftVersion: number | null
 }
 
-/**
- * Changes finalized feature levels, all or none. Every registered broker and controller must support the new levels.
- */
+/** Changes finalized feature levels, all or none. Every registered node must support the new levels. */
 export function updateFeatures(request: UpdateFeaturesRequest): Command<FeaturesUpdated> {
   return context => {
     const { featureUpdates, validateOnly } = request

@@ -6,15 +6,15 @@ import { isActiveBroker, isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 
-/** The event for which leaders and ISRs change. */
+/** A change of a broker's state that affects leaders and ISRs. */
 export interface BrokerEvent {
   /** This broker leaves all ISRs and loses its leaderships. */
   readonly removed?: number
   /** This broker may become a leader, although the image does not show it as active yet. */
   readonly added?: number
-  /** Where the removed broker may lack committed records, so that it leaves the ELR too. */
+  /** Selects the partitions in which the removed broker may lack committed records. It leaves their ELRs too. */
   readonly mayLackRecords?: PartitionFilter
-  /** Where it then leaves the ISR as its last member, even without the ELR feature. */
+  /** Selects which of the `mayLackRecords` partitions may end up with an empty ISR, even without the ELR feature. */
   readonly mayEmptyIsr?: PartitionFilter
 }
 
@@ -92,8 +92,8 @@ export function enterControlledShutdown(
 }
 
 /**
- * Ends the part of a broker's previous process in its partitions. The broker also leaves the ELRs where it may lack
- * committed records: in all partitions unless `hasAllWrites`, and in those whose directory the new process lacks.
+ * Removes a restarted broker from its ISRs. It also leaves the ELR of each partition in which it may lack committed
+ * records: all partitions if `hasAllWrites` is false, otherwise only those whose directory is gone.
  */
 export function brokerStopped(
   context: ControllerContext,
@@ -110,9 +110,7 @@ export function brokerStopped(
   return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr }, concerns)
 }
 
-/**
- * Unregisters a broker for good. It stays in ELRs: if it returns, it registers as a broker after an unclean shutdown.
- */
+/** Builds the records that unregister a broker. It stays in ELRs, because a return counts as an unclean shutdown. */
 export function unregisterRecords(context: ControllerContext, brokerId: number, brokerEpoch: number): MetadataRecord[] {
   return [
     ...leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId)),
@@ -129,7 +127,7 @@ interface RegistrationChange {
   readonly cordonedLogDirs?: readonly string[]
 }
 
-/** `version`: the lowest record version with the changed field. */
+/** Builds a BrokerRegistrationChangeRecord. `version` is the lowest record version that has the changed field. */
 export function registrationChange(version: number, change: RegistrationChange): MetadataRecord {
   return {
     type: 'BrokerRegistrationChangeRecord',

@@ -30,9 +30,9 @@ import { checkBrokerEpoch } from './register-broker.js'
 export type BrokerState = 'FENCED' | 'UNFENCED' | 'CONTROLLED_SHUTDOWN' | 'SHUTDOWN_NOW'
 
 /**
- * Renews the session of a broker and moves the broker to the state that it requests, if that is possible already. The
- * session ends when the broker may stop, so that its next process can register at once; in Kafka the session must time
- * out first. `isThisProcess`: as for `registerBroker`.
+ * Renews a broker's session, and moves the broker to its requested state if possible. The session ends as soon as the
+ * broker may stop, so its next process can register at once; Kafka waits for the session timeout. `isThisProcess` means
+ * that the broker runs in the controller's process.
  */
 export function processHeartbeat(
   request: BrokerHeartbeatRequest,
@@ -50,9 +50,10 @@ export function processHeartbeat(
     const transition = staysFenced
       ? distrustDamaged(context, brokerId, damaged)
       : transitionRecords(context, broker, state, next)
-    // Each transition either unfences a broker without newly failed directories or removes the broker from all ISRs.
+    // After a transition, skip the ISR changes for failed directories: either none has failed, or the broker has just
+    // left all its ISRs.
     const changes = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
-    // Elections must start from the result of those changes, so they wait for a heartbeat that repeats the log ends.
+    // Elect leaders only if nothing else changes, because elections need a current image. Brokers repeat log ends.
     const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
     const records = elections?.records ?? changes
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY

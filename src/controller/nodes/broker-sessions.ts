@@ -1,7 +1,7 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** What the active controller knows about a broker besides its registration. It is not in the log. */
+/** The heartbeat state of a broker. Only the active controller has it, in memory. */
 export interface BrokerSession {
   readonly id: number
   /** The epoch of the registration that the session belongs to. */
@@ -28,7 +28,7 @@ export class BrokerSessions {
         epoch: broker.epoch,
         lastContact: broker.fenced ? Number.NEGATIVE_INFINITY : now,
         metadataOffset: -1,
-        // The offset of the registration is unknown. The end of the current image is not before it.
+        // The offset of the registration is unknown, so use the end of the image as an upper bound.
         registrationOffset: image.offset,
         shutdownOffset: -1,
       })
@@ -57,8 +57,8 @@ export class BrokerSessions {
   }
 
   /**
-   * Extends the sessions of unfenced brokers by `ms`, during which this controller processed no heartbeats. Afterwards
-   * no session is older than one whose last heartbeat came at `leastContact`.
+   * Extends the sessions of unfenced brokers by `ms`, a time in which this controller processed no heartbeats. The last
+   * contact of each session becomes at least `leastContact`.
    */
   prolong(image: MetadataImage, ms: Millis, leastContact: Millis): void {
     for (const session of this.#sessions.values()) {

@@ -26,7 +26,7 @@ export function registerBroker(
     check(context, request, isThisProcess)
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
-    // The marker of an earlier clean shutdown shows an old copy of the disk, even if the page cache id is the same.
+    // The previous process counts as killed only without a clean shutdown marker. An old marker means a restored disk.
     const isKilled = isSameProcess
       ? wasKilled(existing)
       : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)

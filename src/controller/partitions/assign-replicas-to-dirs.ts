@@ -14,11 +14,10 @@ import { checkBrokerEpoch } from '../nodes/register-broker.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 
 /**
- * Stores in which log directory each replica of a broker is. A replica in a directory that is not online leaves its
- * ISR; the records for that follow those of all assignments.
+ * Records the log directory of each replica of a broker. A replica in an offline directory then leaves its ISR.
  *
- * A broker assigns a replica to LOST to hand it over, which Kafka's brokers never do. That is refused for the last
- * replica that could lead, because several brokers may decide at the same time. (Kafka's controller accepts it.)
+ * An Ottla broker assigns a replica to LOST to hand it over to other brokers. Unlike Kafka's controller, this one
+ * refuses that for the last replica that could lead, because several brokers may hand over at the same time.
  */
 export function assignReplicasToDirs(request: AssignReplicasToDirsRequest): Command<AssignReplicasToDirsResponse> {
   return context => {
@@ -84,9 +83,9 @@ class Assigner {
   }
 
   /**
-   * A broker that has lost a directory creates its replicas anew. The old directory id is then the only evidence that
-   * another disk may have committed records, so it stays until a leader is known to have them. A leader proves that it
-   * has outlived the broker's previous process by replaying the new registration.
+   * Returns an error if the metadata must keep the id of a replica's lost directory for now. The broker has re-created
+   * the replica empty, so the old id is the only evidence that another disk may hold committed records. The id may
+   * change once the partition has a live leader, that is, a leader that has replayed the broker's new registration.
    */
   #keepOldDirectory(topicId: string, partitionId: number, directoryId: string): ErrorCode {
     const { image, sessions, reports, now } = this.#context
@@ -103,7 +102,7 @@ class Assigner {
       return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
     }
     const isLeaderAlive = (sessions.get(leader)?.metadataOffset ?? -1) >= broker.epoch
-    // Other brokers would log an error for each replica during this short wait.
+    // Make only brokers that report log ends wait. Kafka's brokers would log an error for each refused replica.
     return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
   }
 

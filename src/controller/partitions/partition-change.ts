@@ -9,10 +9,11 @@ import {
 } from '../../metadata/state/partition-state.js'
 
 /**
+ * How to choose a leader:
  * - `preferred`: elect the first replica if it is eligible, otherwise as `online`;
  * - `online`: elect a replica that has all committed records;
- * - `unclean`: elect a live replica if there is no such one, even if committed records are lost;
- * - `forced`: the same on request of an operator.
+ * - `unclean`: as `online`, but fall back to a live replica that may lack committed records;
+ * - `forced`: as `unclean`, on request of an operator.
  */
 export type Election = 'preferred' | 'online' | 'unclean' | 'forced'
 
@@ -20,9 +21,9 @@ export type Election = 'preferred' | 'online' | 'unclean' | 'forced'
 export interface Recovery {
   /** Whether the log of this replica can be compared with others. */
   isCompared(replica: number): boolean
-  /** Whether this replica was killed, so that it needs a comparison to lead a partition without in-sync replicas. */
+  /** Whether this replica's broker was killed, so that its log must be compared with other logs before it may lead. */
   isInDoubt(replica: number): boolean
-  /** `eligible`: the ISR and the ELR. Returns null if the partition must wait. */
+  /** Chooses a leader, or returns null if the partition must wait. `eligible` has the members of the ISR and ELR. */
   elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null
 }
 
@@ -95,7 +96,7 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
     elr: partition.elr,
     directories: target.directories,
   }
-  // The last member of an ISR may never return, so a partition without a leader keeps all its replicas.
+  // Complete a reassignment only if the partition has or gets a leader. Otherwise any replica may still be needed.
   if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
     completeReassignment(draft)
   if (input.elrEnabled) draft.elr = targetElr(input, draft)
@@ -104,7 +105,7 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
   if (change.leader === NO_LEADER_CHANGE && !containsAll(draft.replicas, partition.replicas)) {
     change.leader = partition.leader
   }
-  // Only an unclean election sets the ISR here, and then the old ELR is void.
+  // Clear the ELR after an unclean election, which is the only step so far that sets `change.isr`.
   const elr = change.isr !== null || !input.elrEnabled ? [] : draft.elr
   if (!equal(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr]
   const isIsrAllowed = draft.isr.length > 0 || input.elrEnabled || input.mayEmptyIsr === true
@@ -150,9 +151,9 @@ function completeReassignment(draft: Draft): void {
 }
 
 /**
- * The eligible leader replicas: those outside the ISR that have all committed records, because the ISR is too small to
- * commit more. A removed replica is not eligible. (Kafka keeps it when a reassignment ends with a small ISR, and then
- * does not elect the last known leader.)
+ * Computes the eligible leader replicas: former ISR members that still have all committed records, because the ISR is
+ * too small to commit more. Replicas that a reassignment removed are excluded. Kafka keeps them in the ELR, which can
+ * prevent the election of the last known leader.
  */
 function targetElr({ partition, minIsr, uncleanShutdownReplicas = [] }: PartitionChangeInput, draft: Draft): number[] {
   if (draft.isr.length >= minIsr) return []
@@ -163,7 +164,7 @@ function targetElr({ partition, minIsr, uncleanShutdownReplicas = [] }: Partitio
   )
 }
 
-/** Sorts broker ids as Kafka's records list them: in the order of a hash table with the fewest buckets. */
+/** Sorts broker ids as Kafka's records list them, in the iteration order of a Java HashSet. */
 function inBucketOrder(ids: number[]): number[] {
   let buckets = 16
   while (ids.length > buckets * 0.75) buckets *= 2
@@ -180,7 +181,7 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
   if (leader === partition.leader) return
   if (directory !== undefined) draft.directories = new Map(draft.directories).set(leader, directory)
   if (leader !== NO_LEADER && !draft.isr.includes(leader)) {
-    // A leader that commits records alone leaves no other replica eligible.
+    // If the new leader can commit records alone, the other replicas fall behind, so clear the ELR.
     const commitsAlone = input.minIsr <= 1 && !draft.elr.includes(leader)
     draft.isr = [leader]
     draft.elr = commitsAlone ? [] : draft.elr.filter(replica => replica !== leader)
@@ -211,7 +212,7 @@ function electLeader(input: PartitionChangeInput, draft: Draft): Elected {
   if (isClean(partition.leader)) return { leader: partition.leader, unclean: false }
   const online = draft.replicas.find(isClean)
   if (online !== undefined) return { leader: online, unclean: false }
-  // Kafka's rule remains for a single replica, and for a broker that does not report its log.
+  // Elect the last known leader, as Kafka does, only if its log cannot be compared with those of other replicas.
   const [lastLeader] = partition.lastKnownElr
   if (
     elrEnabled &&

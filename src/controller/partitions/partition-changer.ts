@@ -28,8 +28,8 @@ export interface IntendedChange {
 export type PartitionChanger = (topic: TopicImage, partitionId: number, change: IntendedChange) => MetadataRecord | null
 
 /**
- * Creates records for changed partitions, based on one state of the cluster. Returns null if nothing changes. Pass the
- * partitions topic by topic: the options of a topic are looked up once.
+ * Returns a function that builds the record for a partition change, or null if nothing changes. Call it topic by topic,
+ * because it caches the options of the last topic.
  */
 export function partitionChanger(context: ControllerContext): PartitionChanger {
   const { image } = context
@@ -74,7 +74,7 @@ export interface SequentialChanges {
   readonly change: PartitionChanger
 }
 
-/** For commands that may change a partition more than once. */
+/** Creates a SequentialChanges, for commands that may change a partition more than once. */
 export function sequentialChanges(context: ControllerContext): SequentialChanges {
   const changed = new Map<string, PartitionImage>()
   const change = partitionChanger(context)

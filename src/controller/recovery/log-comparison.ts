@@ -11,7 +11,7 @@ export function contains(log: Log, other: Log, endOffset = other.endOffset): boo
   return epoch === undefined || otherEpoch === undefined || epoch === otherEpoch
 }
 
-/** The log with the latest leader epoch, and of those the first longest. A log without records has only its length. */
+/** Returns the log with the latest leader epoch, then the longest, then the first. Empty logs compare by end offset. */
 export function mostComplete<Each extends Log>(logs: readonly Each[]): Each | undefined {
   let best = logs[0]
   for (const log of logs) if (isAhead(log, best!)) best = log

@@ -2,12 +2,12 @@ import { type MetadataImage, NO_LEADER } from '../../metadata/image.js'
 import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** What a broker has said about its replica of a partition without a leader. */
+/** A broker's report on its replica of a partition that has no leader. */
 export interface ReplicaReport {
   readonly brokerEpoch: number
-  /** Where the replica is now, which the metadata may not say. */
+  /** The directory that holds the replica now. The metadata may still name another directory. */
   readonly directoryId: string
-  /** Null if the broker does not report log ends. */
+  /** The end of the replica's log. Null if the broker does not report log ends. */
   readonly log: LogEnd | null
 }
 
@@ -16,14 +16,14 @@ export interface PartitionReports {
   readonly topicId: string
   readonly partitionId: number
   readonly leaderEpoch: number
-  /** When a broker's process last reported for the first time. */
+  /** When the most recent new report arrived. Repeated reports of the same broker process do not count. */
   changedAt: Millis
   /** The controller has logged that it cannot elect a leader. */
   isLogged: boolean
   readonly byBroker: Map<number, ReplicaReport>
 }
 
-/** The reports that the active controller has got: at most one per replica. Brokers repeat them for the next one. */
+/** Holds the latest report on each replica, in memory. Brokers send their reports again to a new controller. */
 export class ReplicaReports {
   readonly #image: MetadataImage
   readonly #partitions = new Map<string, PartitionReports>()

@@ -1,4 +1,4 @@
-/* What the controller does with the log ends and the damaged replicas in a heartbeat. */
+/** Processes the log ends and the damaged replicas that a broker reports in its heartbeat. */
 import type { BrokerRegistration } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.js'
@@ -22,7 +22,7 @@ export function distrustDamaged(
   return leaderAndIsrChanges(context, event, partition => partitions.has(partition))
 }
 
-/** Stores log ends, and elects leaders where they allow that. Warns once of each partition that has to wait. */
+/** Stores the reported log ends and elects leaders where possible. Warns once for each partition that must wait. */
 export function electByLogEnds(
   context: ControllerContext,
   broker: BrokerRegistration,

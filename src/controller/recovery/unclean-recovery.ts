@@ -25,7 +25,7 @@ interface ReportedLog extends LogEnd {
   readonly replica: number
 }
 
-/** Whether the replicas that have not reported yet have had their time: half of a session timeout. */
+/** Whether the wait for missing reports is over. It ends half a session timeout after the last new report. */
 export function isOverdue({ config, now }: ControllerContext, reports: PartitionReports | undefined): boolean {
   return reports !== undefined && now >= reports.changedAt + config.get('broker.session.timeout.ms') / 2
 }
@@ -81,7 +81,7 @@ export class UncleanRecovery implements Recovery {
     const witnesses = atHome.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
     const witness = mostComplete(witnesses)
     if (witness === undefined) return null
-    // Among equal logs, a witness wins.
+    // List the witnesses first, so that an ISR or ELR member wins among equal logs.
     const best = mostComplete(
       [...witnesses, ...atHome].filter(log => this.#canLead(log.replica) && contains(log, witness)),
     )
@@ -89,7 +89,8 @@ export class UncleanRecovery implements Recovery {
   }
 
   /**
-   * The latest epoch does not always win, because a leader can commit older records without writing one of its own:
+   * Elects the most complete log when all replicas have reported. The latest epoch alone is not enough, because a
+   * leader can commit older records without writing one of its own:
    *
    *   node 1   epoch 1: 0-9                  led again in epoch 3, and committed 5-9
    *   node 2   epoch 1: 0-4   epoch 2: 5     led for a moment
@@ -110,12 +111,12 @@ export class UncleanRecovery implements Recovery {
     const running = replicas.filter(replica => this.#canLead(replica) || this.#isRecreated(replica))
     let leader: number | undefined
     if (running.every(replica => this.#isReporting(replica))) {
-      // An operator was told of the most complete running replica. If that one is handed over, no lesser one may lead.
+      // A forced election must not lose records of any running broker, so also compare replicas that cannot lead now.
       const counts = election === 'forced' ? this.#isActive : (replica: number) => running.includes(replica)
       const best = mostComplete(logs.filter(log => counts(log.replica)))
       leader = best && logs.find(log => running.includes(log.replica) && contains(log, best))?.replica
     } else {
-      // The logs cannot be compared here. `elect-leaders --unclean` puts the most complete replica first.
+      // Some brokers report no logs, so use the replica order. `elect-leaders --unclean` puts the best replica first.
       leader = election === 'forced' ? running[0] : (running.find(replica => this.#canLead(replica)) ?? running[0])
     }
     if (leader === undefined) return null
@@ -139,7 +140,7 @@ export class UncleanRecovery implements Recovery {
     return reportsLogEnds(this.#context.image.cluster.broker(replica))
   }
 
-  /** The report of the broker's current process. The next process may have another disk. */
+  /** Returns the report of the broker's current process. An earlier process may have had another disk. */
   #findReport(replica: number): ReplicaReport | undefined {
     const report = this.#reports?.byBroker.get(replica)
     return report?.brokerEpoch === this.#context.image.cluster.broker(replica)?.epoch ? report : undefined

@@ -61,7 +61,7 @@ function checkCount({ image }: ControllerContext, topics: readonly RequestTopic[
   let additional = 0
   for (const { name, count } of topics) {
     const topic = image.topics.byName(name)
-    // An unknown topic gets an error later, and no partitions.
+    // Do not count unknown topics. They are refused later.
     if (topic !== undefined) additional += Math.max(0, count - topic.partitions.length)
   }
   if (additional > USER_PARTITIONS_MAX) {

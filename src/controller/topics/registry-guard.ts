@@ -6,7 +6,7 @@ import type { MetadataImage } from '../../metadata/image.js'
 import { registryBrokerOf } from '../../metadata/registration/registry-topics.js'
 import type { ControllerContext } from '../command.js'
 
-/** Throws POLICY_VIOLATION if a registry uses the topic. `rule` completes "so it ...". */
+/** Throws POLICY_VIOLATION if a schema registry uses the topic. `rule` ends the message, as in "cannot be deleted". */
 export function expectNoRegistry({ cluster }: MetadataImage, topic: string, rule: string): void {
   const brokerId = registryBrokerOf(cluster, topic)
   if (brokerId === null) return

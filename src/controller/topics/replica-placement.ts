@@ -41,7 +41,7 @@ export class ReplicaPlacement {
     let total = 0
     let unfenced = 0
     for (const broker of cluster.brokers.values()) {
-      // The flag stays until the broker registers again, but its shutdown is over when it is fenced.
+      // Skip brokers that are shutting down. A fenced broker has finished its shutdown, although it still has the flag.
       if (broker.inControlledShutdown && !broker.fenced) continue
       if (isCordoned(cluster, broker.id)) continue
       let rack = byRack.get(broker.rack)

@@ -9,7 +9,7 @@ export class TopicCases {
   /** The names in use, by their lower case. */
   readonly #names = new Map<string, string>()
 
-  /** Internal topics count before they exist, so that no topic of a user can prevent their creation. */
+  /** Collects all topic names. Internal topics always count, so that no user's topic can block their creation. */
   constructor(topics: TopicsImage, metadataTopic: string) {
     for (const { name } of topics.all()) this.add(name)
     for (const name of [metadataTopic, ...INTERNAL_TOPICS]) this.add(name)

@@ -2,7 +2,7 @@
 
 /** In a filter, this code matches every resource type, pattern type, operation or permission type. */
 export const ANY = 1
-/** The pattern type of a filter for all patterns that apply to a name. */
+/** In a filter, this pattern type selects all literal, prefixed and wildcard patterns that match the name. */
 export const MATCH = 2
 
 export const AclResourceType = {
@@ -40,9 +40,9 @@ export const PermissionType = { DENY: 2, ALLOW: 3 } as const
 
 /** The name of the only resource of type CLUSTER. */
 export const CLUSTER_NAME = 'kafka-cluster'
-/** The literal resource name and the host that match all. */
+/** The wildcard that matches every resource name or every host. */
 export const WILDCARD = '*'
-/** The principal that matches all, whatever their type. */
+/** The wildcard that matches every principal, of any type. */
 export const WILDCARD_PRINCIPAL = 'User:*'
 
 /** The name of a code in one of the tables above; undefined if it has none. */

@@ -23,13 +23,13 @@ interface Patterns {
  */
 export class AclIndex {
   readonly #patterns = new Map<number, Patterns>()
-  /** The ACLs that allow, by resource type, operation and subject. */
+  /** The ALLOW entries, by resource type, operation and subject. */
   readonly #grants = new Map<string, Set<AclEntry>>()
   /** The number of ACLs for each prefix length of an address range. */
   readonly #rangeLengths = new Map<number, number>()
   #changeNumber = 0
 
-  /** Changes with the ACLs. Use it as a cache key. */
+  /** A number that increases whenever the ACLs change. Use it as a cache key. */
   get changeNumber(): number {
     return this.#changeNumber
   }
@@ -46,7 +46,7 @@ export class AclIndex {
     this.#count(acl, patterns, 1)
   }
 
-  /** `acl` is the object that was added. */
+  /** Removes an ACL. Pass the same object that was given to `add`. */
   remove(acl: AclEntry): void {
     const subject = subjectOf(acl.principal, acl.host)
     const patterns = this.#patterns.get(patternsKey(acl.resourceType, acl.patternType))!
@@ -118,14 +118,14 @@ export class AclIndex {
   }
 }
 
-/** The subject of an ACL. An invalid range applies to no client. */
+/** Builds the lookup key for an ACL's principal and host. An invalid address range gets a key that never matches. */
 export function subjectOf(principal: string, host: string): string {
   if (!host.includes('/')) return subjectKey(principal, host)
   const range = parseRange(host)
   return subjectKey(principal, typeof range === 'string' ? '/' : rangeKey(range))
 }
 
-/** Both parts may contain any character, so the key begins with a length. */
+/** Joins a principal and a host. The key starts with the host's length, because no separator would be safe. */
 function subjectKey(principal: string, host: string): string {
   return `${host.length} ${host}${principal}`
 }

@@ -8,8 +8,8 @@ import { openSnapshot, snapshotFileName } from '../snapshot-file.js'
 import { KRAFT_VERSION } from '../supported-features.js'
 
 /**
- * metadata.version first, then the others by name. Level 0 needs no record, and kraft.version is stored in control
- * records.
+ * Builds the FeatureLevelRecords of a new cluster: metadata.version first, then the other features by name. Omits level
+ * 0, and kraft.version, which is stored in control records.
  */
 export function bootstrapFeatureRecords(levels: ReadonlyMap<string, number>): MetadataRecord[] {
   const names = [...levels.keys()].filter(name => name !== METADATA_VERSION && name !== KRAFT_VERSION).sort()

@@ -54,7 +54,7 @@ export interface FormatOptions {
   readonly addScram: readonly string[]
   /** Skip formatted directories instead of throwing an error. */
   readonly ignoreFormatted: boolean
-  /** The metadata of a cluster that begins with data. It follows the features in the snapshot `id`, instead of 0-0. */
+  /** Restored metadata. Its records are written after the feature levels, into the snapshot `id` instead of 0-0. */
   readonly restored?: { readonly id: SnapshotId; readonly records: readonly MetadataRecord[] }
 }
 
@@ -74,7 +74,7 @@ export interface FormatResult {
   readonly formatted: readonly string[]
 }
 
-/** All decisions, made before anything is written. */
+/** The content of the new directories. It is validated before anything is written. */
 interface Plan {
   readonly metadataVersion: number
   readonly kraftVersion: number
@@ -163,7 +163,7 @@ function planFormat(options: FormatOptions, ports: FormatPorts): Plan {
   }
 }
 
-/** '4.4' -> 33, '3.9-IV0' -> 21. */
+/** Converts the requested release to a metadata.version level: '4.4' is 33, and '3.9-IV0' is 21. */
 function releaseLevel({ releaseVersion, features }: FormatOptions): number {
   const asFeature = features.get(METADATA_VERSION)
   if (asFeature !== undefined) {

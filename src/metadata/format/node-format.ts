@@ -10,7 +10,7 @@ export interface FormatChoices {
   readonly quorum: InitialQuorum
   /** Skip formatted directories instead of throwing an error. */
   readonly ignoreFormatted: boolean
-  /** By default the newest release. The levels in `features` also apply. */
+  /** The Kafka release whose feature levels are the defaults; the newest if omitted. `features` overrides them. */
   readonly releaseVersion?: string | null
   readonly features?: ReadonlyMap<string, number>
   /** SCRAM users to create; none by default. */

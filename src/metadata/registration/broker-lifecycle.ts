@@ -12,7 +12,7 @@ export interface BrokerToController {
   heartbeat(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatResponse>
 }
 
-/** Supplies what heartbeats say about the broker's logs. */
+/** Supplies the log ends and damaged replicas that heartbeats report. */
 interface LogEndSource {
   /** Whether `take` has log ends that should not wait for the next regular heartbeat. */
   readonly hasNews: boolean
@@ -33,11 +33,13 @@ export interface BrokerLifecycleParts {
   readonly heartbeatIntervalMs: Millis
   /** `initial.broker.registration.timeout.ms` */
   readonly registrationTimeoutMs: Millis
-  /** The broker cannot join the cluster and must stop. */
+  /** Called if the broker cannot join the cluster and must stop. */
   readonly onFault: (error: Error) => void
 }
 
 /**
+ * The states of a broker's membership in the cluster:
+ *
  *   idle --start--> registering --registered--> fenced --setReady, unfenced--> running
  *                                                  ^------fenced by the controller----'
  *   any --stop--> stopping --controlled shutdown complete--> stopped
@@ -136,7 +138,7 @@ export class BrokerLifecycle {
     if (this.#state === 'fenced' || this.#state === 'running') this.#sendSoon()
   }
 
-  /** The metadata shows another process with this broker's id, registered in this epoch. */
+  /** Notes that the metadata shows another process registered with this broker's id, in `epoch`. */
   seenOther(epoch: number): void {
     this.#otherEpoch = epoch
     if (this.#isReplaced()) this.#sendSoon()
@@ -159,7 +161,7 @@ export class BrokerLifecycle {
     if (this.#state === 'running') this.#sendSoon()
   }
 
-  /** There are new log ends to report. */
+  /** Sends a heartbeat early, because there are new log ends to report. */
   logEndsChanged(): void {
     if (this.#state === 'running') this.#sendSoon()
   }
@@ -188,7 +190,7 @@ export class BrokerLifecycle {
       this.#state = 'stopping'
       const { clock } = this.#parts
       this.#giveUpAt = clock.now() + timeoutMs
-      // Do not depend on a response, which may never come.
+      // Use a separate timer for the timeout, because the controller may never respond.
       this.#stopTimer = clock.at(this.#giveUpAt, () => this.#end(false))
       this.#sendSoon()
     }
@@ -246,7 +248,7 @@ export class BrokerLifecycle {
     this.#send()
   }
 
-  /** Returns the delay until the next request. */
+  /** Sends the registration, and returns the delay until the next request. */
   async #register(): Promise<Millis> {
     const { controller, registration, logger } = this.#parts
     const request = registration()
@@ -311,7 +313,7 @@ export class BrokerLifecycle {
 
   #failed(error: unknown): Millis {
     const { logger, heartbeatIntervalMs } = this.#parts
-    // A broker that was unregistered leads nothing, and the controller would never release it.
+    // Stop at once if the broker was unregistered. It leads nothing, and the controller would never confirm the stop.
     const isUnregistered = error instanceof ApiError && error.code === ErrorCode.STALE_BROKER_EPOCH
     if (isUnregistered && this.#state === 'stopping') this.#end(true)
     if (this.#state === 'stopped') return heartbeatIntervalMs

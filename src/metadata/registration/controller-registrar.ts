@@ -14,7 +14,7 @@ export interface ControllerRegistrarParts {
   readonly controllerId: number
   /** A new uuid for each process. */
   readonly incarnationId: string
-  /** Available once the listeners are open. */
+  /** Returns the controller's listeners. Call it only after they are open. */
   readonly listeners: () => ControllerRegistrationRequest['listeners']
   /** Sends a request to the active controller. Rejects with ApiError if there is no response. */
   readonly register: (request: ControllerRegistrationRequest) => Promise<ControllerRegistrationResponse>
@@ -26,13 +26,12 @@ export interface ControllerRegistrarParts {
 const BACK_OFF = doubling(100, 120_000)
 /** How often a controller that was unregistered checks whether it has become a voter again. */
 const unregisteredCheckMs: Millis = 1000
-/** Two processes with one node id replace each other's registration. Without a pause, they would flood the log. */
+/** The pause before registering again after another process took this node id. It keeps both from flooding the log. */
 const contestPauseMs: Millis = 10_000
 
 /**
- * Registers a controller whenever the metadata does not contain its current process. A process that was unregistered
- * and is no voter stays unregistered. Kafka's registers again, and after its stop that registration blocks upgrades of
- * features.
+ * Registers this controller whenever the metadata lacks its current process. A controller that was unregistered and is
+ * not a voter stays unregistered. In Kafka it would register again, and block feature upgrades after its stop.
  */
 export class ControllerRegistrar implements MetadataSubscriber {
   readonly name = 'controller registrar'

@@ -1,6 +1,6 @@
-/*
- * What a broker tells the controller about its logs. It is a tagged field of BrokerHeartbeat far above Kafka's numbers,
- * which other controllers ignore. So it needs no connection or permission of its own, and it has a broker epoch.
+/**
+ * A private tagged field of BrokerHeartbeat, in which a broker reports its logs. Kafka's controllers ignore it. As part
+ * of the heartbeat, the report needs no connection or permission of its own, and carries the broker epoch.
  */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
@@ -17,7 +17,7 @@ const LogEndsMessage = message({
       struct({
         topicId: uuid,
         partition: int32,
-        /** The epoch in which the partition has no leader. No log grows in it. */
+        /** The leader epoch in which the partition has no leader. Logs cannot grow during that epoch. */
         leaderEpoch: int32,
         directoryId: uuid,
         endOffset: int64,
@@ -36,13 +36,13 @@ export type LogEnd = LogEnds['ends'][number]
 
 const LOG_ENDS_TAG = privateMessageTag(30_000, LogEndsMessage)
 
-/** The fields to add to a heartbeat. */
+/** Encodes the log ends as tagged fields of a heartbeat. */
 export function encodeLogEnds(logEnds: LogEnds): Tagged {
   if (logEnds.ends.length === 0 && logEnds.damaged.length === 0) return {}
   return LOG_ENDS_TAG.write(logEnds)
 }
 
-/** Throws INVALID_REQUEST if the field is malformed. */
+/** Reads the log ends from a heartbeat. Throws INVALID_REQUEST if the field is malformed. */
 export function decodeLogEnds(request: Tagged): LogEnds {
   try {
     return LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }

@@ -1,10 +1,10 @@
-/*
- * What the registration of a broker says for unclean recovery. These facts travel as supported features with only the
- * level 0, like the topic of a registry, so they are in the metadata log and survive a change of the controller.
+/**
+ * Facts for unclean recovery in a broker's registration. They are encoded as supported features with level 0, so they
+ * are stored in the metadata log and survive a change of the controller.
  */
 import type { SupportedFeature } from '../image.js'
 
-/** The broker reports the ends of its logs. The name continues with its page cache id, if it has one. */
+/** A feature with this prefix says that the broker reports log ends. The suffix is its page cache id, if any. */
 const REPORTING_PREFIX = 'ottla.log.ends:'
 
 /** The controller adds this to the registration of a broker whose previous process was killed. */
@@ -16,7 +16,7 @@ export function reportingFeature(pageCacheId: string | null): SupportedFeature {
   return { name: REPORTING_PREFIX + (pageCacheId ?? ''), minSupportedVersion: 0, maxSupportedVersion: 0 }
 }
 
-/** False for Kafka's brokers, and for versions of Ottla without unclean recovery. */
+/** Whether a broker reports its log ends. Kafka's brokers and Ottla versions without unclean recovery do not. */
 export function reportsLogEnds(broker: Registered): boolean {
   return findPageCacheId(broker) !== undefined
 }

@@ -10,7 +10,7 @@ import type { ClusterImage, SupportedFeature } from '../image.js'
 
 const PREFIX = 'ottla.registry.topic:'
 
-/** What a broker adds to the features of its registration. */
+/** Returns the feature with which a broker registers the topic of its schema registry, if it has one. */
 export function registryFeatures(config: BrokerConfig): SupportedFeature[] {
   if (!config.get('registry.listener')) return []
   return [{ name: PREFIX + config.get('registry.topic'), minSupportedVersion: 0, maxSupportedVersion: 0 }]

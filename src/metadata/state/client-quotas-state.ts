@@ -38,7 +38,7 @@ export class ClientQuotasState implements ClientQuotasImage {
   }
 }
 
-/** The same key for the same parts in any order. */
+/** Builds the map key of a quota entity. The order of its parts does not matter. */
 export function quotaEntityKey(parts: readonly QuotaEntityPart[]): string {
   return JSON.stringify(parts.map(part => [part.entityType, part.entityName]).sort((a, b) => (a[0]! < b[0]! ? -1 : 1)))
 }

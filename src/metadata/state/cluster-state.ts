@@ -54,7 +54,7 @@ export class ClusterState implements ClusterImage {
     this.#brokers.delete(record.brokerId)
   }
 
-  /** FenceBrokerRecord and UnfenceBrokerRecord, which BrokerRegistrationChangeRecord has replaced. */
+  /** Replays the legacy FenceBrokerRecord and UnfenceBrokerRecord. */
   replayFence(id: number, epoch: number, fenced: boolean): void {
     this.#setBroker(id, { ...this.#brokerOf(id, epoch, fenced ? 'FenceBrokerRecord' : 'UnfenceBrokerRecord'), fenced })
   }

@@ -4,7 +4,7 @@ import type { MetadataRecordValues } from '../record.js'
 
 /** Value of `leader` in a PartitionChangeRecord that keeps leader and leader epoch. */
 export const NO_LEADER_CHANGE = -2
-/** Value of `leaderRecoveryState` in a PartitionChangeRecord that keeps it. */
+/** Value of `leaderRecoveryState` in a PartitionChangeRecord that leaves the state unchanged. */
 const NO_RECOVERY_STATE_CHANGE = -1
 
 export const LeaderRecovery = { RECOVERED: 0, RECOVERING: 1 } as const
@@ -67,7 +67,7 @@ export type PartitionChange = Pick<
   | 'lastKnownElr'
 >
 
-/** A change without any field, to be combined with others. */
+/** An empty change. Copy it and override the fields to change. */
 export const NO_PARTITION_CHANGE: PartitionChange = {
   isr: null,
   leader: NO_LEADER_CHANGE,
@@ -80,9 +80,7 @@ export const NO_PARTITION_CHANGE: PartitionChange = {
   lastKnownElr: null,
 }
 
-/**
- * Applies a change. The partition epoch always increases; the leader epoch increases if the change contains a leader.
- */
+/** Applies a change. It raises the partition epoch, and also the leader epoch if the change contains a leader. */
 export function changedPartition(before: PartitionImage, change: PartitionChange): PartitionImage {
   const replicas = change.replicas === null ? before.replicas : shared(change.replicas, noNumbers, before.replicas)
   return {

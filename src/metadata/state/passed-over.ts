@@ -3,12 +3,12 @@ import type { PartitionImage } from '../image.js'
 const RECOVERING = 1
 
 /**
- * The replicas that an unclean election has passed over and that have not joined the ISR since. They may have committed
+ * Tracks the replicas that lost an unclean election and have not rejoined the ISR since. They may have committed
  * records that the leader lacks. The metadata shows such an election only until the leader has recovered, so this class
- * remembers it from the replayed records. It does not know the elections before the last loaded snapshot.
+ * remembers it. Elections before the last loaded snapshot are unknown.
  */
 export class PassedOverReplicas {
-  /** By topic id and partition. */
+  /** The node ids of the replicas, by topic id and partition. */
   #topics = new Map<string, Map<number, readonly number[]>>()
 
   has(topicId: string, partition: number, nodeId: number): boolean {

@@ -111,7 +111,7 @@ export class TopicsState implements TopicsImage {
     if (touched.before !== null) touched.partitions.add(record.partitionId)
   }
 
-  /** Returns the deleted topic. */
+  /** Removes a topic and returns it. */
   replayRemoveTopic({ topicId }: MetadataRecordValues['RemoveTopicRecord']): TopicImage {
     const topic = this.#byId.get(topicId)
     if (topic === undefined) throw new Error(`RemoveTopicRecord for topic id ${topicId}, which does not exist`)

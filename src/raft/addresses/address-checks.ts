@@ -23,13 +23,13 @@ export const ADDRESS_REFUSED = ErrorCode.NETWORK_EXCEPTION
 
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
-/** A voter repeats its request after two fetch timeouts. The result of a check is kept for this many. */
+/** The result of a check is kept for this many fetch timeouts. A voter repeats its request after two. */
 const KEPT_FETCH_TIMEOUTS = 3
 
 export interface CheckParts extends RouteParts {
   readonly raft: Pick<Raft, 'epoch' | 'isLeaderOf' | 'kraftVersion' | 'leaderId'>
   readonly survey: LinkSurvey
-  /** Passes a request to the machine without a check. */
+  /** Passes a request to the raft machine without checking its address. */
   readonly ask: Ask
 }
 
@@ -53,7 +53,7 @@ export class AddressChecks {
     this.#parts = parts
   }
 
-  /** The addresses that voters currently advertise in vain. */
+  /** The advertised addresses that failed their last check. */
   get refused(): RefusedAddress[] {
     return [...this.#checks].flatMap(([voter, check]) => {
       const problem = this.#currentResult(check)?.problem ?? null
@@ -71,18 +71,18 @@ export class AddressChecks {
       known !== undefined && sameAddress(known.address, address) ? known : { address, running: null, result: null }
     this.#checks.set(call.voter.id, check)
     check.running ??= this.#run(call, check)
-    // The voter does not fetch while it waits. So the result of a slow check goes to its next request.
+    // Wait only briefly, because the voter does not fetch meanwhile. Its next request gets the result of a slow check.
     await pauseUntil(clock, clock.now() + config.fetchTimeoutMs / 4, check.running)
     const result = this.#currentResult(check)
     if (result?.problem === null || !raft.isLeaderOf(call.epoch)) return ask(call)
-    // A static quorum needs the voter's directory id to become dynamic, so accept that with the known address.
+    // With static voters, accept the update with the old address. The kraft.version upgrade needs its directory id.
     if (raft.kraftVersion === 0) await ask({ ...call, endpoints: endpointsOf(voters(), call.voter.id) })
     const error = result === null ? ErrorCode.REQUEST_TIMED_OUT : ADDRESS_REFUSED
     const hint = { epoch: call.epoch, leaderId: config.nodeId, leaderEndpoints: config.localEndpoints }
     return { response: { api: 'updateVoter', error, ...hint }, bytes: Buffer.alloc(0) }
   }
 
-  /** Lets a leader request the update of its own address, as a follower would. Call it often. */
+  /** Checks and stores the leader's own new address, as UpdateRaftVoter does for followers. Call it regularly. */
   async updateOwn(): Promise<void> {
     const { config, clock, raft } = this.#parts
     const { epoch } = raft
@@ -118,8 +118,8 @@ export class AddressChecks {
 
   async #run({ voter }: UpdateVoterCall, check: Check): Promise<void> {
     const { config, clock, survey, probe } = this.#parts
-    // The followers judge the leader's address better than the leader: it reaches itself at "localhost", and may not
-    // reach itself through a NAT. It probes itself only if no follower reports.
+    // Let the followers test the leader's address. The leader probes itself only if no follower reports, because that
+    // probe would pass for "localhost" and may fail behind a NAT.
     const links = voter.id === config.nodeId ? await survey.run('all') : []
     const reports = links.filter(({ to, address }) => to === voter.id && address === describeAddress(check.address))
     const { problem } = reports.find(link => link.problem === null) ?? reports[0] ?? (await probe(voter, check.address))

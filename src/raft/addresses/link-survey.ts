@@ -13,7 +13,7 @@ export interface SurveyParts extends RouteParts {
   readonly channel: RaftChannel
 }
 
-/** Tries the links between the voters on request. Requests that arrive during a survey share its result. */
+/** Probes which voters can reach each other. Concurrent requests share one run. */
 export class LinkSurvey {
   readonly #parts: SurveyParts
   readonly #running = new Map<LinkScope, Promise<VoterLink[]>>()
@@ -41,7 +41,7 @@ export class LinkSurvey {
     return (await Promise.all(surveys)).flat()
   }
 
-  /** Returns the problem of the named address, and an address at which the voter answers. */
+  /** Probes a voter at `named`, then at its other addresses. Returns why `named` failed, and a working address. */
   async #reach(voter: ReplicaKey, named: Address): Promise<{ problem: string | null; found: Address | null }> {
     const { config, clock, routes, probe } = this.#parts
     // The leader waits for this node's report, so the probes get only a part of its timeout.

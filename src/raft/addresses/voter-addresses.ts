@@ -22,17 +22,17 @@ export interface AddressParts {
   readonly context: WireContext
   readonly guard: HistoryGuard
   readonly raft: Raft
-  /** Passes a request to the machine without a check. */
+  /** Passes a request to the raft machine without checking its address. */
   readonly ask: Ask
 }
 
-/** Connects the raft driver with the three users of probes: routes, checks of new addresses, and surveys of links. */
+/** Handles voter addresses for the raft driver: finds moved voters, checks new addresses and reports broken links. */
 export class VoterAddresses {
   readonly routes: VoterRoutes
   readonly checks: AddressChecks
   readonly #survey: LinkSurvey
   readonly #parts: AddressParts
-  /** The voters that owe an answer. A further call from `searchAt` on starts a search. */
+  /** The voters with an unanswered call. From `searchAt` on, the next call also searches their other addresses. */
   readonly #silences = new Map<number, { searchAt: Millis }>()
 
   constructor(parts: AddressParts) {
@@ -60,7 +60,7 @@ export class VoterAddresses {
     const sending = this.#sendTo(nodeId, address, call, isAwaited)
     sending.then(({ api, error }) => {
       if (api === 'updateVoter' && error === ADDRESS_REFUSED) this.checks.noteRefusal(nodeId)
-      // Any error of a node that is taken for the leader may come from another node at its address.
+      // Treat a fetch error from the leader as a failed call, because another node may have taken over its address.
       const isDoubtful = api === 'fetch' && error !== ErrorCode.NONE && nodeId === raft.leaderId
       if (isDoubtful || error === ErrorCode.INVALID_VOTER_KEY) noteFailure()
       else this.#silences.delete(nodeId)
@@ -69,7 +69,7 @@ export class VoterAddresses {
     return sending
   }
 
-  /** Only the leader asks the other voters. */
+  /** Probes the links between voters and reports them. For the scope 'all', only the leader reports anything. */
   async report(scope: LinkScope): Promise<LinkReport> {
     if (scope === 'all' && this.#parts.raft.role !== 'leader') return { links: [], refused: [] }
     return { links: await this.#survey.run(scope), refused: this.checks.refused }

@@ -10,13 +10,13 @@ import type { ReplicaKey } from '../../metadata/voters.js'
 import type { InboundResult, VoteCall } from '../machine/raft-calls.js'
 import { failureOf } from '../network/channel.js'
 
-/** Elections can raise the epoch between two requests. */
+/** The most requests of one probe. It may need several, because an election can raise the epoch in between. */
 const ATTEMPTS_MAX = 4
 /** A problem is cut to this length, because it may quote text from the peer. */
 const PROBLEM_LENGTH_MAX = 200
 
 export interface ProbeResult {
-  /** What is wrong with the address; null if nothing is. */
+  /** Why the node is not reachable at the address; null if it is. */
   readonly problem: string | null
   /** Whether the node has confirmed its identity. Kafka 3.9 cannot, because it has no pre-votes. */
   readonly isConfirmed: boolean

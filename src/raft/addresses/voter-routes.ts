@@ -43,19 +43,19 @@ interface Route {
  */
 export class VoterRoutes {
   readonly #parts: RouteParts
-  /** By node and named address. */
+  /** The routes, by node id and the address that the machine uses for the node. */
   readonly #routes = new Map<string, Route>()
 
   constructor(parts: RouteParts) {
     this.#parts = parts
   }
 
-  /** The address to dial in place of the named one. */
+  /** Returns the address at which the node was found, or `named` if it has not moved. */
   resolve(nodeId: number, named: Address): Address {
     return this.#routes.size === 0 ? named : (this.#routes.get(routeKey(nodeId, named))?.detour ?? named)
   }
 
-  /** The addresses other than the named one at which the node may be. */
+  /** Lists the other addresses, besides `named`, at which the node may be. */
   alternatives(nodeId: number, named: Address): Address[] {
     const { staticVoters, bootstrapServers, listenerName } = this.#parts.config
     const withId = staticVoters.flatMap(voter => voter.endpoints)
@@ -66,7 +66,7 @@ export class VoterRoutes {
     return all.filter((one, at) => !sameAddress(one, named) && all.findIndex(two => sameAddress(one, two)) === at)
   }
 
-  /** The node has answered at its named address. */
+  /** Records that the node has answered at `named`, and stops using an alternative address. */
   confirm(nodeId: number, named: Address): void {
     const route = this.#routes.get(routeKey(nodeId, named))
     if (route === undefined) return
@@ -75,7 +75,7 @@ export class VoterRoutes {
     route.backOff.reset()
   }
 
-  /** Probes all addresses of a node at once, so that one that hangs delays nothing. Does nothing during the pause. */
+  /** Looks for a node by probing all its addresses in parallel. Does nothing during the backoff after a search. */
   async search(voter: ReplicaKey, named: Address): Promise<void> {
     const { clock, logger, probe } = this.#parts
     const key = routeKey(voter.id, named)

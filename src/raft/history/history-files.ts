@@ -19,7 +19,7 @@ import { Spans } from './history-tag.js'
 export const HISTORY_NAME = 'quorum-history'
 export const COMMITTED_NAME = 'quorum-committed'
 const CRC_BYTES = 4
-/** int64 end offset, int32 epoch, checksum. */
+/** The size of an entry in `quorum-committed`: an int64 end offset, an int32 epoch and a checksum. */
 const ENTRY_BYTES = 16
 const COMMITTED_BYTES_MAX = 64 * 1024
 

@@ -1,5 +1,5 @@
 /**
- * Stands between the raft machine and the network, so that the machine meets only nodes of its own history.
+ * Filters the messages of the raft machine, so that it talks only to nodes with the same metadata history.
  *
  * - A foreign node is one whose committed history contradicts ours. Its messages are dropped, with their epochs and
  *   votes, so it can neither win nor disturb an election.
@@ -57,7 +57,7 @@ export interface HistoryGuardOptions {
 }
 
 const ANNOUNCE_MS: Millis = 5000
-/** How long a message of a peer counts for decisions. */
+/** A peer's reported history is trusted for this many fetch timeouts. */
 const VALID_FETCH_TIMEOUTS = 5
 
 /** A fetch that changes nothing at its receiver. */
@@ -75,13 +75,13 @@ const PROBE: FetchCall = {
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions
   readonly #peers: PeerHistories
-  /** When a voter last responded with another history at an address from the options. */
+  /** For each voter, when it last responded with a conflicting history at one of the configured addresses. */
   readonly #foreignAt = new Map<number, Millis>()
   readonly #errors: OnceLog
   readonly #notes: OnceLog
   #told: { readonly of: NodeHistory; readonly history: NodeHistory; readonly fields: Tagged } | null = null
   #leader: NodeHistory | null = null
-  /** The epoch in which the log of a leader that tells no history was compared; -1 after a failed call. */
+  /** The last epoch in which `#probe` found the leader's log to match ours; -1 after a failed call. */
   #probedEpoch = -1
   #abstainsUntil: Millis | null = null
   #timer: Timer | null = null
@@ -93,14 +93,14 @@ export class HistoryGuard {
     this.#errors = new OnceLog(options.clock, (fields, message) => options.logger.error(fields, message))
   }
 
-  /** The history in the leader's last response to a fetch; null if it told none. */
+  /** The history in the leader's last fetch response; null if the response had none. */
   get leader(): NodeHistory | null {
     return this.#leader
   }
 
   /**
-   * After a recovery, the only voter has no reason to call anybody. It shows its history to the controllers in its
-   * options, so that a second quorum among them does not stay unnoticed.
+   * Periodically sends this node's history to the bootstrap servers if it is the sole voter after `recover-quorum`. A
+   * sole voter calls nobody otherwise, so a second quorum among those servers would go unnoticed.
    */
   announceRecovery(): void {
     const { own, raft, config, clock } = this.#options
@@ -122,14 +122,14 @@ export class HistoryGuard {
     return peer === null || this.#meet(peer) === null
   }
 
-  /** Whether the offset of a fetch refers to other records than ours, so that it must not count for a commit. */
+  /** Whether the sender has different records under one of our epoch numbers, so that its fetch must not count. */
   hasReusedEpoch(request: Tagged): boolean {
     return findReusedEpoch(this.#own.history.spans, HISTORY_TAG.read(request)?.spans ?? []) !== undefined
   }
 
   /**
-   * Whether this node withholds its vote. A voter with an empty log may have lost records that the candidate lacks too.
-   * So it first gives the other voters the time of one election to show what they have.
+   * Whether this node withholds its vote. A voter with an empty log may have lost records that the candidate also
+   * lacks, so it waits for up to one election to hear the histories of the other voters.
    */
   abstains(request: Tagged, candidateEnd: EpochEndOffset): boolean {
     const { own, clock, config } = this.#options
@@ -155,7 +155,7 @@ export class HistoryGuard {
 
   // Calls to peers
 
-  /** Like `sendCall`, but also rejects if the peer is foreign. `isAwaited`: whether the machine will use the result. */
+  /** Sends a call, and rejects if the peer's history conflicts. `isAwaited` says if the result is still needed. */
   async call(nodeId: number, address: Address, call: OutboundCall, isAwaited: () => boolean): Promise<InboundResult> {
     const { channel, context, raft } = this.#options
     const sender = channel.to(nodeId, address, call.api)
@@ -166,7 +166,7 @@ export class HistoryGuard {
       return isBehind ? { ...response, granted: false } : response
     }
     if (response.api !== 'fetch' || response.error !== ErrorCode.NONE) return response
-    // The leader of an earlier epoch may lack committed records.
+    // Check only the current leader. The leader of an earlier epoch may rightly lack committed records.
     const isCurrent = (): boolean => isAwaited() && response.epoch >= raft.epoch
     const spans = peer?.spans ?? (isCurrent() ? await this.#probe(sender, response) : [])
     if (!isCurrent()) return response
@@ -200,7 +200,7 @@ export class HistoryGuard {
   #stopIfExcluded(peer: NodeHistory, address: Address, conflict: Conflict): void {
     const { config, clock, raft, fail } = this.#options
     if (conflict === 'leftOut') fail(leftOutError(this.#own.history, peer))
-    // After a move, an address from the log may belong to another cluster.
+    // Count only configured addresses. An address from the log may belong to another cluster by now.
     const listed = [...config.bootstrapServers, ...config.staticVoters.flatMap(({ endpoints }) => endpoints)]
     const isListed = listed.some(other => sameAddress(other, address))
     if (!isListed || !this.#otherVoters.includes(peer.nodeId)) return
@@ -210,14 +210,14 @@ export class HistoryGuard {
     if (2 * foreign.length >= raft.voters.length) fail(foreignVotersError(foreign, conflict, this.#own.history, peer))
   }
 
-  /** Kafka and earlier versions tell no history. Reads how our last epoch begins in their log, if it is there. */
+  /** Fetches the first batch of our last epoch from a leader that sends no history, such as Kafka, to compare it. */
   async #probe(sender: RequestSender, { epoch, diverging, snapshotId }: FetchedResult): Promise<EpochSpan[]> {
     const last = this.#own.history.spans.at(-1)
     if (this.#probedEpoch === epoch || diverging !== null || snapshotId !== null || !last?.isFromStart) return []
     const probe = { ...PROBE, epoch, fetchOffset: last.startOffset, lastFetchedEpoch: last.epoch }
     const { error, batches, handle } = (await sendCall(sender, this.#options.context, probe)) as FetchedResult
     if (error !== ErrorCode.NONE) throw new Error(`cannot compare the logs: error ${error}`)
-    // In our log the epoch begins at this offset, so any other batch there is another beginning.
+    // Treat the batch as the start of an epoch, as it is in our log, so that any difference counts as a conflict.
     const spans = batches
       .slice(0, 1)
       .map(() => ({ ...spanOfBatch((handle as FetchedRecords).buffer, 0), isFromStart: true }))
@@ -236,7 +236,7 @@ export class HistoryGuard {
       this.#options.fail(error)
       throw error
     }
-    // The leader takes the records of a reused epoch for its own. They are not committed, so truncate them.
+    // Truncate our uncommitted records of a reused epoch number. The leader cannot see that they differ from its own.
     const reused = cut === null ? findReusedEpoch(history.spans, leaderSpans) : undefined
     if (reused === undefined) return response
     return { ...response, batches: [], diverging: { epoch: reused.epoch - 1, endOffset: reused.startOffset } }
@@ -244,7 +244,7 @@ export class HistoryGuard {
 
   // Both directions
 
-  /** The history of this node as its peers see it, so that both sides compare the same spans. */
+  /** This node's history, shortened as it is sent to peers, so that both sides compare the same spans. */
   get #own(): { readonly history: NodeHistory; readonly fields: Tagged } {
     const { current } = this.#options.own
     if (this.#told?.of !== current) {

@@ -5,14 +5,14 @@ import type { EpochEndOffset } from '../machine/log-queries.js'
 import { boundedSpans, contradict, type EpochSpan, extend, type History, spanOfBatch, spansBelow } from './history.js'
 import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
 
-/** A snapshot tells the epoch and the time of its last record. */
+/** Builds the span of a snapshot's last record, whose epoch and time the snapshot stores. */
 export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: SnapshotContent): EpochSpan {
   return { ...id, startOffset: id.endOffset - 1, timeMs, isFromStart: false, lost: null }
 }
 
 /**
- * Builds the history of a metadata folder. The log and the snapshot are the truth. The files of history-files.ts count
- * only as far as they agree, because Kafka or an earlier version may have used the folder since they were written.
+ * Builds the history of a metadata folder from its log and snapshot. The saved history files are used only where they
+ * agree with the log, because Kafka or an earlier version may have changed the folder without updating them.
  */
 export class HistoryReader {
   /** Whether `add` also needs the batches before the snapshot, because the saved spans do not reach it. */
@@ -22,7 +22,7 @@ export class HistoryReader {
   readonly #snapshot: EpochSpan | null
   readonly #beforeSnapshot: EpochSpan[] = []
   readonly #afterSnapshot: EpochSpan[] = []
-  /** A controller writes only after the first record of its epoch is committed, so each write proves that commit. */
+  /** A lower bound of the committed offset: a data batch proves that the first record of its epoch was committed. */
   #provenOffset = 0
 
   constructor(disk: Disk, folder: string, newest: SnapshotContent | null) {

@@ -1,6 +1,6 @@
 /**
- * Histories travel in a tagged field far above Kafka's numbers, which Kafka and earlier versions skip. A response has
- * the field only if its request has it. In DescribeQuorum, the field lists the nodes that have another history.
+ * A private tagged field that carries a node's history. Kafka and earlier versions ignore it. A response has the field
+ * only if its request has it. In DescribeQuorum, the field lists the nodes with a conflicting history.
  */
 
 import { array, bool, int32, int64, message, struct } from '#protocol/schema.js'
@@ -33,7 +33,7 @@ const ForeignNodesField = message({
   fields: { nodeIds: array(int32) },
 })
 
-/** Limits the work of a comparison. The largest history that a node sends has less than 3 KiB. */
+/** Larger fields are ignored, to limit the work of a comparison. A real history has less than 3 KiB. */
 const FIELD_BYTES_MAX = 16 * 1024
 
 export const HISTORY_TAG = privateMessageTag(TAG, HistoryField, FIELD_BYTES_MAX)

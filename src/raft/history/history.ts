@@ -1,5 +1,5 @@
 /**
- * Raft assumes that an epoch and an offset identify a record. That fails when voters lose their disks: they can found
+ * Raft assumes that an epoch and an offset identify a record. That fails when voters lose their disks: they can create
  * the cluster again, or elect a leader that lacks committed records. So nodes also compare histories.
  *
  * A history outlines a metadata log, with one span for each epoch. The timestamp of the leader's first record tells two
@@ -8,7 +8,7 @@
  *   node 1   {epoch 1, 09:00: 0..40}{epoch 2, 09:30: 40..70}
  *   node 2   {epoch 1, 09:00: 0..25}                            is only behind
  *   node 3   {epoch 1, 09:00: 0..25}{epoch 3, 11:00: 25..30}    went on without the offsets 25..70
- *   node 4   {epoch 1, 11:00: 0..40}                            is another founding
+ *   node 4   {epoch 1, 11:00: 0..40}                            was created separately
  *
  * A history may have gaps. Each span is a fact about its log, so two outlines of one log never contradict each other.
  */
@@ -22,18 +22,18 @@ export interface EpochSpan {
   readonly endOffset: number
   /** The timestamp at `startOffset`, ms since 1970. */
   readonly timeMs: number
-  /** Whether the epoch begins at `startOffset`. Only then `timeMs` identifies it. */
+  /** Whether `startOffset` is the first offset of the epoch. If so, `timeMs` identifies the epoch. */
   readonly isFromStart: boolean
-  /** Only for the span of `recover-quorum`: the nodes that it declared lost. */
+  /** The nodes that `recover-quorum` declared lost, if that command wrote this span; otherwise null. */
   readonly lost: readonly number[] | null
 }
 
 export interface History {
-  /** In the order of the log. */
+  /** The spans of the log, in offset order. */
   readonly spans: readonly EpochSpan[]
   /** The offsets below this one are committed. The node may truncate later ones. */
   readonly committedOffset: number
-  /** Whether a person has agreed that a recovery replaces this history. */
+  /** Whether the operator has agreed, with `recover-quorum --follow`, that a recovered history replaces this one. */
   readonly followsRecovery: boolean
 }
 
@@ -41,7 +41,7 @@ export interface NodeHistory extends History {
   readonly nodeId: number
 }
 
-/** Why two nodes cannot be in one cluster. With 'leftOut', the peer has a recovery that went on without this node. */
+/** Why two histories conflict: separately created clusters, diverged logs, or a recovery that excluded this node. */
 export type Conflict = 'otherFounding' | 'fork' | 'leftOut'
 
 const RECENT_SPANS_MAX = 32
@@ -76,7 +76,7 @@ export function committedSpans({ spans, committedOffset }: History): EpochSpan[]
   return spansBelow(spans, committedOffset)
 }
 
-/** Keeps the founding, the latest recoveries, and the latest spans on each side of the committed offset. */
+/** Shortens a history to its first span, its latest recoveries, and its latest committed and uncommitted spans. */
 export function boundedSpans(spans: readonly EpochSpan[], committedOffset: number): EpochSpan[] {
   const kept = new Set([
     spans[0],
@@ -99,20 +99,20 @@ function isReused(a: EpochSpan, b: EpochSpan): boolean {
   return a.epoch === b.epoch && a.isFromStart && b.isFromStart && !isSameBeginning(a, b)
 }
 
-/** The first of `own` whose epoch began with another record in the other log. */
+/** Finds the first span of `own` whose epoch starts with a different record in the other log. */
 export function findReusedEpoch(own: readonly EpochSpan[], other: readonly EpochSpan[]): EpochSpan | undefined {
   return own.find(a => other.some(b => isReused(a, b)))
 }
 
-/** Whether no log can contain the spans of both lists. */
+/** Whether two lists of spans contradict each other, so that they cannot describe the same log. */
 export function contradict(own: readonly EpochSpan[], other: readonly EpochSpan[]): boolean {
   const overlaps = (a: EpochSpan, b: EpochSpan) => a.epoch < b.epoch && a.endOffset > b.startOffset
   return own.some(a => other.some(b => overlaps(a, b) || overlaps(b, a) || isReused(a, b)))
 }
 
 /**
- * A node does not know its founding if Kafka or an earlier version has deleted the start of its log. A new cluster then
- * looks like the deleted part, but it was founded after the records that should follow it.
+ * Whether `young` belongs to a cluster that was created after the oldest known record of the other log. If the start of
+ * that log was deleted, offsets alone would make `young` look like the deleted part.
  */
 function isFoundedLater(young: readonly EpochSpan[], [oldest]: readonly EpochSpan[]): boolean {
   const isBefore = young[0]!.startOffset === 0 && young.at(-1)!.endOffset < oldest!.startOffset
@@ -124,7 +124,7 @@ function isOtherFounding(own: readonly EpochSpan[], other: readonly EpochSpan[])
   return isFoundedLater(own, other) || isFoundedLater(other, own)
 }
 
-/** The recoveries of `other` that `own` has not taken part in. Empty if `own` has gone its way by another recovery. */
+/** Returns the recoveries in `other` that `own` has missed. Empty if `other` lacks the last recovery of `own`. */
 export function missedRecoveries(own: History, other: History): EpochSpan[] {
   const recoveries = recoveriesIn(other.spans)
   const last = recoveriesIn(own.spans).at(-1)
@@ -136,7 +136,10 @@ export function agreesToFollow(own: History, other: History): boolean {
   return own.followsRecovery && missedRecoveries(own, other).length > 0
 }
 
-/** Later records count even if the node does not know them to be committed: only the lost voters could tell. */
+/**
+ * Whether a recovery in `other` declared `node` lost, or started from an older log than `node` has. Uncommitted records
+ * of `node` count too, because the lost voters may have committed them.
+ */
 function isLeftOut(node: NodeHistory, other: History): boolean {
   return missedRecoveries(node, other).some(({ lost, startOffset }) => {
     const base = other.spans.find(span => span.endOffset === startOffset)
@@ -144,7 +147,7 @@ function isLeftOut(node: NodeHistory, other: History): boolean {
   })
 }
 
-/** Compares what two nodes know to be committed. Both find a conflict, or neither does. */
+/** Compares the committed histories of two nodes; null if they agree. If one node finds a conflict, both do. */
 export function findConflict(own: NodeHistory, peer: NodeHistory): Conflict | null {
   const [ownSpans, peerSpans] = [committedSpans(own), committedSpans(peer)]
   if (ownSpans.length === 0 || peerSpans.length === 0) return null

@@ -1,4 +1,4 @@
-/** What a node tells its operator when it meets another history. */
+/** The errors and log messages for a conflict between metadata histories. */
 import { nodesText } from '../../runtime/text.js'
 import { type Conflict, type History, missedRecoveries, type NodeHistory } from './history.js'
 

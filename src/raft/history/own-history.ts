@@ -30,7 +30,7 @@ export class OwnHistory {
     this.#committedFile = new CommittedFile(disk, folder)
   }
 
-  /** Each change replaces this value. */
+  /** The current history. It is immutable: each change creates a new object. */
   get current(): NodeHistory {
     return this.#current
   }
@@ -41,14 +41,14 @@ export class OwnHistory {
     this.#current = { ...this.#current, spans }
   }
 
-  /** Call before the log is truncated. */
+  /** Removes the spans from `endOffset` on. Call this before the log is truncated. */
   truncating(endOffset: number): void {
     const { spans, committedOffset: committed } = this.#current
     assert(endOffset >= committed, `committed metadata is kept: truncation to ${endOffset} below ${committed}`)
     this.#current = { ...this.#current, spans: spansBelow(spans, endOffset) }
   }
 
-  /** Elections and Kafka's NoOpRecords do not count: losing them changes no metadata, so it must not stop a node. */
+  /** Advances the committed offset. Ignores batches of NoOpRecords, because losing them must not stop a node. */
   committed({ lastOffset, epoch, records }: CommittedBatch): void {
     if (lastOffset < this.#current.committedOffset || records.every(({ type }) => type === 'NoOpRecord')) return
     this.#current = { ...this.#current, committedOffset: lastOffset + 1 }
@@ -60,7 +60,7 @@ export class OwnHistory {
     this.#save(this.#current.spans, Math.max(endOffset, this.#current.committedOffset))
   }
 
-  /** Call before a snapshot from the leader replaces the log. `leader` is null if it does not tell its history. */
+  /** Adopts the history of a snapshot before it replaces the log. `leader` is null if the leader sends no history. */
   installing(snapshot: SnapshotContent, leader: History | null): void {
     const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
     extend(spans, spanOfSnapshot(snapshot))

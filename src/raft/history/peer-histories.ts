@@ -4,20 +4,20 @@ import type { Millis } from '../../runtime/ports.js'
 import type { EpochEndOffset } from '../machine/log-queries.js'
 
 const PEERS_MAX = 1000
-/** A node with another history usually exits at once, so the doctor is told of it for this long. */
+/** How long a conflicting node is reported to `ottla doctor`. The node itself usually exits at once. */
 const REPORT_MS: Millis = 3_600_000
 
 interface Sighting {
   readonly at: Millis
   readonly isForeign: boolean
-  /** The end of what the peer knows to be committed; null if that is nothing, or if it does not tell. */
+  /** The end of the peer's committed records; null if it has none or sends no history. */
   readonly committed: EpochEndOffset | null
 }
 
-/** What the last message of each peer said about its history. */
+/** Remembers the result of the last history comparison with each peer. */
 export class PeerHistories {
   readonly #sightings = new Map<number, Sighting>()
-  /** Older sightings decide nothing, because the peer may have another disk by now. */
+  /** How long a result stays valid. Later, the peer may have another disk. */
   readonly #validMs: Millis
 
   constructor(validMs: Millis) {
@@ -35,7 +35,7 @@ export class PeerHistories {
     return sighting !== undefined && now - sighting.at < this.#validMs ? sighting : null
   }
 
-  /** Whether the peer has committed records after the end of a log. That log must not win an election. */
+  /** Whether the peer has committed records beyond `end`. A log that ends there must not win an election. */
   isAhead(nodeId: number, end: EpochEndOffset, now: Millis): boolean {
     const sighting = this.recent(nodeId, now)
     return sighting?.committed != null && !sighting.isForeign && compareSnapshots(sighting.committed, end) > 0

@@ -2,8 +2,8 @@ import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { committedSpans, contradict, type History, missedRecoveries } from './history.js'
 
 /**
- * Why a log must be set aside before a snapshot from the leader replaces it. Null if the leader continues the same
- * history, or if the log has nothing committed. `leader` is null if it does not tell its history.
+ * Returns why the log must be set aside before a snapshot from the leader replaces it. Returns null if the log has no
+ * committed records or shares the leader's history. `leader` is null if the leader sends no history.
  */
 export function causeToKeepLog(own: History, leader: History | null): Omit<SetAsideCause, 'timeMs'> | null {
   const committed = committedSpans(own)

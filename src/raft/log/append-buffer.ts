@@ -3,7 +3,7 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { encodeFrame } from '../../metadata/record-frame.js'
 import { metadataBatchBytesMax } from './raft-log.js'
 
-/** Upper bounds: what a record adds to its frame in a batch, and the size of a batch header. */
+/** The most bytes that a record needs besides its value, and the size of a batch header. */
 const recordOverheadBytes = 22
 const batchOverheadBytes = 61
 
@@ -28,7 +28,7 @@ export class AppendBuffer {
     return this.#recordCount
   }
 
-  /** Throws RecordBatchTooLargeError, and adds nothing, if the records do not fit into one batch. */
+  /** Buffers records for one batch. Throws RecordBatchTooLargeError, and adds nothing, if they do not fit. */
   add(epoch: number, records: readonly MetadataRecord[]): void {
     const frames = records.map(encodeFrame)
     const bytes = frames.reduce((sum, frame) => sum + frame.length + recordOverheadBytes, 0)

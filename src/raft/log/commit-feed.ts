@@ -12,7 +12,7 @@ const readBytes = 1024 * 1024
 export interface FeedEvents {
   /** Called once per batch, after the listeners. */
   onBatch(batch: CommittedBatch): void
-  /** A read of cold records has ended. Call `resume`, which throws if the read or a listener failed. */
+  /** Called when an asynchronous read has ended. It must call `resume`, which throws if the delivery fails. */
   onLoaded(resume: () => void): void
 }
 
@@ -34,7 +34,7 @@ interface Reading {
 export class CommitFeed {
   readonly #log: RaftLog
   readonly #snapshots: SnapshotStore
-  /** The newest snapshot if it is checked already: at startup, or after its installation. */
+  /** The newest snapshot, if startup or its installation has just verified it. Keeping it saves a second check. */
   #checked: OpenedSnapshot | null
   readonly #readings: Reading[] = []
   readonly #own = new Map<number, CommittedBatch>()
@@ -43,8 +43,8 @@ export class CommitFeed {
   #highWatermark = -1
   #leader: LeaderAndEpoch = { leaderId: -1, epoch: 0 }
   /**
-   * While this node leads: the start of its epoch. Listeners hear of its leadership only after everything before this
-   * offset was delivered. Otherwise null.
+   * The first offset of this node's epoch as leader; null if it does not lead. Listeners learn of the leadership only
+   * after all earlier records were delivered.
    */
   #epochStartOffset: number | null = null
   #announced: LeaderAndEpoch = { leaderId: -1, epoch: 0 }

@@ -16,12 +16,12 @@ export class CommitWaiters {
     })
   }
 
-  /** Everything below `offset` was delivered to all listeners. */
+  /** Resolves the callers that wait for offsets up to `offset`, which all listeners have received. */
   committed(offset: number): void {
     for (const waiter of this.#take(waiter => waiter.offset <= offset)) waiter.resolve()
   }
 
-  /** This node no longer leads in these epochs. Their records may or may not be committed. */
+  /** Rejects the callers of epochs in which this node no longer leads. Their records may still be committed. */
   lost(isLost: (epoch: number) => boolean, errorOf: (epoch: number) => Error): void {
     for (const waiter of this.#take(waiter => isLost(waiter.epoch))) waiter.reject(errorOf(waiter.epoch))
   }

@@ -4,7 +4,7 @@ import type { DiskState } from '../machine/raft-events.js'
 import type { RaftLog } from './raft-log.js'
 
 export interface DiskLimits {
-  /** The disk is stalled while a wait for it is older than this. */
+  /** The disk counts as stalled while a write or sync has been pending for longer than this. */
   readonly stallMs: Millis
   /** A node takes no more records or snapshot parts from the leader while this many bytes wait for their write. */
   readonly unwrittenBytesMax: number
@@ -19,7 +19,7 @@ export class DiskWatch {
   readonly #clock: Clock
   readonly #limits: DiskLimits
   readonly #onChange: (state: DiskState) => void
-  /** The running waits for the disk, oldest first. */
+  /** The pending writes and syncs, oldest first. */
   readonly #waits = new Set<{ readonly since: Millis }>()
   #state: DiskState = { isStalled: false, isFull: false }
   #unwrittenBytes = 0
@@ -34,7 +34,7 @@ export class DiskWatch {
     this.#onChange = onChange
   }
 
-  /** Times a wait for the disk. The caller handles its error. */
+  /** Tracks how long a write or sync is pending. The caller must handle a rejection of `work`. */
   watch(work: Promise<void>): void {
     if (this.#log.io.mode === 'inline') return
     const wait = { since: this.#clock.now() }
@@ -68,7 +68,7 @@ export class DiskWatch {
       this.#unwrittenBytes -= bytes
       this.#countDown()
     }
-    // A failed write takes the directory offline, which stops the node.
+    // A rejection needs no handling here: a failed write takes the directory offline, which stops the node.
     this.watch(this.#log.whenWritten().then(counted))
   }
 

@@ -70,8 +70,8 @@ export class LogWriter {
   }
 
   /**
-   * Loads what the truncation reads that follows a fetch response with `diverging`, because the machine cannot wait in
-   * the middle of a step. Returns null if nothing is cold.
+   * Preloads the data that a truncation to `diverging` will read, because the machine cannot wait for the disk during a
+   * step. Returns null if nothing needs to be loaded.
    */
   prepareTruncation(diverging: EpochEndOffset | null): Promise<void> | null {
     if (diverging === null || this.#log.isClosed) return null
@@ -82,7 +82,7 @@ export class LogWriter {
     )
   }
 
-  /** `isUnsure`: the node has learned no high watermark since its start, and the stored one may be too low. */
+  /** Truncates the log. With `isUnsure` (no high watermark is known yet), the removed records are set aside. */
   truncate({ endOffset }: Effect<'truncate'>, isUnsure: boolean): void {
     const reason = 'the leader of the quorum does not have them'
     this.#history.truncating(endOffset)

@@ -26,7 +26,7 @@ export class QuorumConnections {
     this.#retryBackoffMs = retryBackoffMs
   }
 
-  /** When the node can be called; not after `now` if it can be called immediately. */
+  /** The earliest time at which the node can be called. It may be in the past. */
   readyAt(nodeId: number): Millis {
     const call = this.#underWay.get(nodeId)
     return Math.max(call?.deadline ?? 0, this.#backoffUntil.get(nodeId) ?? 0)

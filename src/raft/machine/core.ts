@@ -99,8 +99,8 @@ export class RaftCore {
   }
 
   /**
-   * Whether this node fetches without its id, because its disk is stalled. The leader does not count such a fetch, so
-   * the node can go on learning what the other voters commit. A node that can never vote promises nothing anyway.
+   * Whether this controller fetches without its replica id, because its disk is stalled. Such a fetch acknowledges
+   * nothing, so the node can keep receiving committed records without syncing them first.
    */
   get isAnonymous(): boolean {
     return this.disk.isStalled && this.config.isController
@@ -145,8 +145,8 @@ export class RaftCore {
   }
 
   /**
-   * The entry that a leader may store for itself without a check. A new address is left out, and follows with
-   * UpdateRaftVoter. The only voter stores it at once, because no election depends on it.
+   * The voter entry that this node may write for itself as leader. It keeps the old address, because a new address must
+   * pass the check of UpdateRaftVoter. A sole voter needs no check, since no election depends on its address.
    */
   get storableLocalVoter(): Voter {
     const endpoints = endpointsOf(this.history.voters, this.config.nodeId)
@@ -169,7 +169,7 @@ export class RaftCore {
     this.#effects.push(effect)
   }
 
-  /** Drops the previous election state if no effect since then can have told other nodes about it. */
+  /** Removes this step's previous `persistElection` effect if no message or write has followed it. */
   #dropSupersededElection(): void {
     const index = this.#effects.findLastIndex(effect => effect.type !== 'leaderChanged')
     if (this.#effects[index]?.type === 'persistElection') this.#effects.splice(index, 1)
@@ -201,16 +201,13 @@ export class RaftCore {
     return this.#now + TURN_MS + this.random(this.config.electionTimeoutMs / 5)
   }
 
-  /**
-   * The time of a quick first election. It depends on this node's position in the voter set, so each voter has a
-   * different one.
-   */
+  /** The time of this node's first election. It depends on the position in the voter set, to avoid split votes. */
   #soonInTurn(): Millis {
     const turn = this.history.voters.findIndex(voter => voter.key.id === this.config.nodeId)
     return this.#now + Math.max(0, turn) * TURN_MS + (turn > 0 ? this.random(TURN_MS) : 0)
   }
 
-  /** Sends a request if the node can take one now. Returns whether it was sent. */
+  /** Sends a request unless the receiver has one in flight or is in backoff. Returns whether it was sent. */
   call(nodeId: number, address: Address | null, call: OutboundCall): boolean {
     if (address === null || this.connections.readyAt(nodeId) > this.#now) return false
     const correlationId = this.connections.begin(nodeId, call, this.#now)
@@ -255,10 +252,7 @@ export class RaftCore {
     this.positions.requestSync()
   }
 
-  /**
-   * The replica that got this node's vote in this epoch. Null for a leader or former leader: nobody else can win its
-   * epoch.
-   */
+  /** The replica that this node voted for in this epoch. Null if it has not voted, or has won the epoch itself. */
   get #voted(): ReplicaKey | null {
     const role = this.#role
     if (role.name === 'candidate') return this.local
@@ -496,7 +490,7 @@ export class RaftCore {
     return true
   }
 
-  /** Takes the endpoints that the leader itself has sent. Those from the voter set or from others may be outdated. */
+  /** Replaces a follower's leader endpoints with those that the leader itself sent, which are always current. */
   correctLeaderEndpoints(follower: Follower, endpoints: readonly RaftEndpoint[]): void {
     const address = this.addressOf(endpoints)
     if (address !== null && !sameAddress(address, this.addressOf(follower.leaderEndpoints)))

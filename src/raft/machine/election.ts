@@ -7,7 +7,7 @@ import type { ElectionState } from './log-queries.js'
 export class Election {
   readonly #votes = new Map<number, 'granted' | 'rejected' | null>()
 
-  /** `localId` votes for itself. */
+  /** Starts an election in which `localId` has voted for itself. */
   constructor(voters: VoterSet, localId: number) {
     for (const voter of voters) this.#votes.set(voter.key.id, null)
     this.record(localId, true)
@@ -22,7 +22,7 @@ export class Election {
     return this.#count('granted') >= this.#majority
   }
 
-  /** Even with all missing votes there would be no majority. */
+  /** Whether a majority is impossible, even if all missing votes are granted. */
   get isLost(): boolean {
     return this.#count('granted') + this.#count(null) < this.#majority
   }
@@ -63,7 +63,7 @@ export interface VoteQuestion {
 /** The parts of a role that matter for votes. */
 export interface VotingRole {
   readonly name: 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned'
-  /** -1 if unknown. */
+  /** The leader that this node knows; -1 if it knows none. */
   readonly leaderId: number
   /** The replica that got this node's vote in this epoch. */
   readonly voted: ReplicaKey | null
@@ -71,7 +71,7 @@ export interface VotingRole {
   readonly hasFetched: boolean
 }
 
-/** Whether a node grants its vote. It is already in the epoch of the request. */
+/** Whether a node may grant its vote. The node must already be in the epoch of the request. */
 export function mayGrantVote(role: VotingRole, question: VoteQuestion): boolean {
   if (role.name === 'leader') return false
   if (question.preVote) {

@@ -43,7 +43,7 @@ export function handleFetch(core: RaftCore, ticket: Ticket, call: FetchCall): Fe
   return null
 }
 
-/** Builds the response from the current log. A new valid fetch also shows how far the replica's log goes. */
+/** Builds a fetch response from the current log. On arrival, a valid fetch also updates the replica's progress. */
 function completeFetch(core: RaftCore, call: FetchCall, isArrival: boolean): FetchResult {
   const error = core.leaderOnly(call.epoch)
   const role = core.role
@@ -94,8 +94,8 @@ function validate(
 }
 
 function park(core: RaftCore, leader: Leader, ticket: Ticket, call: FetchCall): void {
-  // A new fetch often means that the replica gave up its earlier one. Allow several, so that two nodes with the same id
-  // do not keep cancelling each other's fetches.
+  // Limit the waiting fetches per replica, since older ones are usually abandoned. Allow more than one, so that two
+  // nodes with the same id do not keep cancelling each other's fetches.
   const own = [...leader.parked.values()].filter(parked => sameReplica(parked.call.replica, call.replica))
   if (call.replica.id >= 0 && own.length >= parkedFetchesOfReplicaMax) unpark(core, leader, own[0]!.ticket)
   if (leader.parked.size >= parkedFetchesMax) unpark(core, leader, leader.parked.keys().next().value!)
@@ -173,10 +173,7 @@ export function nextFetch(
   }
 }
 
-/**
- * Processes a fetch response. Returns whether it was useful; if not, the follower waits before it asks the leader
- * again.
- */
+/** Processes a fetch response. Returns false if it was unusable, so that the follower backs off. */
 export function handleFetchResponse(core: RaftCore, call: FetchCall, response: FetchedResult): boolean {
   const follower = core.role
   if (response.error !== ErrorCode.NONE || follower.name !== 'follower' || response.leaderId !== follower.leaderId)
@@ -199,8 +196,8 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     }
     follower.snapshot = { id, position: 0, size: -1 }
   } else {
-    // A stalled voter takes only committed records. So its log stops growing when the quorum needs it, its syncs catch
-    // up however slow they are, and it acknowledges records again.
+    // A voter with a stalled disk appends only committed records. If commits depend on this voter, its log then stops
+    // growing, so its syncs catch up and it can acknowledge records again.
     const isCommitted = (batch: FetchedBatch): boolean => batch.lastOffset < response.highWatermark
     const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
     if (!appendFetched(core, follower, { ...response, batches })) return false
@@ -247,8 +244,8 @@ function appendFetched(core: RaftCore, follower: Follower, response: FetchedResu
 }
 
 /**
- * The follower's high watermark: that of the leader, limited to the records that are on this node's disk. With a
- * stalled disk it also covers those in memory. They are committed, so the node gets them again after a crash.
+ * Raises a follower's high watermark to the leader's, but not beyond its synced records. With a stalled disk, unsynced
+ * records count too: they are committed, so the node can fetch them again after a crash.
  */
 export function advanceFollower(core: RaftCore): void {
   const role = core.role
@@ -293,7 +290,7 @@ export function handleFetchSnapshotResponse(
   return true
 }
 
-/** The snapshot was installed or rejected. */
+/** Ends the fetching of a snapshot, after it was installed or rejected. */
 export function endSnapshot(core: RaftCore, id: SnapshotId): void {
   const role = core.role
   if (role.name === 'follower' && role.snapshot !== null && role.snapshot.id.endOffset === id.endOffset) {

@@ -7,7 +7,7 @@ import type { Prospective, Role, Unattached } from './roles.js'
 interface Known {
   readonly config: { readonly nodeId: number }
   readonly epoch: number
-  /** -1 if unknown. */
+  /** The leader of the epoch; -1 if unknown. */
   readonly leaderId: number
 }
 
@@ -15,7 +15,7 @@ export function expectRising(known: Known, epoch: number): void {
   assert(epoch >= known.epoch, `epochs never decrease: ${known.epoch} -> ${epoch}`)
 }
 
-/** Call before a node follows `leaderId` in `epoch`. */
+/** Asserts that the epoch has no other leader. Call this before a node follows `leaderId`. */
 export function expectOneLeader(
   known: Known,
   epoch: number,
@@ -28,7 +28,7 @@ export function expectOneLeader(
   assert(!isOther, `one leader per epoch: ${known.leaderId} leads epoch ${epoch}, not ${leaderId}`)
 }
 
-/** Call before a node votes for `candidate`. */
+/** Asserts that the node has not voted for another candidate in this epoch. Call this before it votes. */
 export function expectOneVote(
   role: Role,
   epoch: number,

@@ -11,7 +11,7 @@ import type { RaftEffect } from './raft-events.js'
  */
 export class LogPositions {
   readonly #log: LogQueries
-  /** False for nodes that can never vote: written records count as synced, because no majority depends on them. */
+  /** Whether appended records are synced. False for nodes that can never vote, because no commit depends on them. */
   readonly #syncs: boolean
   readonly #emit: (effect: RaftEffect) => void
   #endOffset: number
@@ -104,7 +104,7 @@ export class LogPositions {
     this.requestSync()
   }
 
-  /** Everything below `offset` is committed. Does nothing if that is known. */
+  /** Raises the high watermark to `offset`, unless it is already that high. */
   raiseHighWatermark(offset: number): void {
     if (offset <= Math.max(0, this.#highWatermark)) return
     assert(offset <= this.#endOffset, `high watermark ${offset} is above the log end offset ${this.#endOffset}`)

@@ -1,11 +1,11 @@
-/** What the raft machine reads from disk: the state at startup, and queries to the log and its snapshots. */
+/** The types through which the raft machine reads its stored state, its log and its snapshots. */
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import type { QuorumChange, ReplicaKey } from '../../metadata/voters.js'
 
 /** The content of the file `quorum-state`. */
 export interface ElectionState {
   readonly epoch: number
-  /** -1 if unknown. */
+  /** The leader of the epoch; -1 if unknown. */
   readonly leaderId: number
   /** The replica that got this node's vote in the epoch. */
   readonly voted: ReplicaKey | null
@@ -33,7 +33,7 @@ export interface LogQueries {
 
 /** The state on disk at startup. */
 export interface RaftStart {
-  /** null if there is no file `quorum-state`. */
+  /** The content of the file `quorum-state`; null if it does not exist. */
   readonly election: ElectionState | null
   readonly endOffset: number
   /** The epoch of the last record, or of the snapshot before an empty log; 0 if there is neither. */

@@ -1,4 +1,4 @@
-/** Expired timers and requests that can be sent now, for each role. */
+/** Handles expired timers and sends the requests that are due, for each role. */
 
 import { type Address, addressOn, endpointsOf, findVoter, sameAddress } from '../../metadata/voters.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -183,8 +183,8 @@ function pollFollower(core: RaftCore, follower: Follower): Millis {
 }
 
 /**
- * Polls the leader, and returns when to do it again. A fetch that waits at the leader would delay the first
- * acknowledgement after the disk has recovered.
+ * Sends a fetch without a replica id, and returns the time of the next one. These fetches do not wait at the leader,
+ * because that would delay the first acknowledgement after the disk has recovered.
  */
 function fetchAnonymously(core: RaftCore, follower: Follower, address: Address | null): Millis {
   if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt
@@ -195,7 +195,7 @@ function fetchAnonymously(core: RaftCore, follower: Follower, address: Address |
   return retryAt(core, follower.leaderId)
 }
 
-/** The other voters, and with negative ids the bootstrap servers at further addresses. */
+/** Lists the addresses of the other voters and of the remaining bootstrap servers, which get negative ids. */
 function knownPlaces(core: RaftCore) {
   const { config, history } = core
   const places: { readonly nodeId: number; readonly address: Address }[] = []
@@ -222,9 +222,7 @@ function askBootstrapServers(core: RaftCore): void {
   }
 }
 
-/**
- * Asks a voter or bootstrap server for the leader; the voters in the log may be outdated. Returns when to ask again.
- */
+/** Sends a fetch to a random voter or bootstrap server to find the leader. Returns when to ask again. */
 function fetchFromAnybody(core: RaftCore): Millis {
   if (core.disk.isFull) return Infinity
   const { connections } = core

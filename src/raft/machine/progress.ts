@@ -32,7 +32,7 @@ interface Replica {
 }
 
 /**
- * What a leader knows about the replicas in its epoch: their log end offsets, the high watermark, and whether a
+ * The leader's view of the replicas in its epoch: their log end offsets, the high watermark, and whether a
  * majority still follows.
  *
  *   voters 1 (leader) 2 3, ends {1:50}{2:40}{3:30}, sorted 50 40 30, index floor(3 / 2) -> 40
@@ -61,7 +61,7 @@ export class LeaderProgress {
     this.setVoters(voters, now)
   }
 
-  /** -1 until a record of this epoch is committed. */
+  /** The high watermark; -1 until a record of this epoch is committed. */
   get highWatermark(): number {
     return this.#highWatermark
   }
@@ -74,7 +74,7 @@ export class LeaderProgress {
   /** Applies a new voter set, as soon as its record is appended. */
   setVoters(voters: VoterSet, now: Millis): void {
     const old = this.#voters
-    // While the leader was the only voter, it did not track fetches.
+    // Restart the deadline if the leader was the only voter until now, because no fetch has renewed it.
     if (this.checkQuorumDeadline === Infinity)
       this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
     this.#voters = new Map()
@@ -128,7 +128,7 @@ export class LeaderProgress {
     replica.beginDueAt = now + this.#fetchTimeoutMs / 2
     this.#fetchedVoters.add(key.id)
     const majority = Math.floor(this.#voters.size / 2) + 1
-    // A stalled leader counts itself only if no majority is possible without it. Then no other leader would do better.
+    // A leader with a stalled disk does not count towards the majority, unless every majority must include it.
     const countsItself = this.#isVoter(this.#local) && (!this.isStalled || this.#voters.size === majority)
     if (this.#fetchedVoters.size >= (countsItself ? majority - 1 : majority)) {
       this.#fetchedVoters.clear()
@@ -198,8 +198,8 @@ export class LeaderProgress {
   }
 
   /**
-   * A static voter has no directory id, so a second process with its node id matches it too. Nobody asks that process
-   * for its vote, so its log must not count for a commit. A new disk counts once the previous one has fallen silent.
+   * Whether a fetch comes from a second process with the id of a static voter. That process does not vote, so its log
+   * must not count for a commit. Another directory id is accepted once the previous one has stopped fetching.
    */
   #isDuplicate({ fetchingDirectoryId, lastFetchTime }: Replica, key: ReplicaKey, now: Millis): boolean {
     const isOtherDisk = fetchingDirectoryId !== null && hasDirectory(key) && key.directoryId !== fetchingDirectoryId

@@ -32,7 +32,7 @@ export interface BeginQuorumEpochCall {
   readonly voter: ReplicaKey | null
   readonly leaderId: number
   readonly epoch: number
-  /** Empty in old versions. Then the endpoints are those in the voter set. */
+  /** The leader's endpoints. Old request versions have none, and the voter set is used instead. */
   readonly leaderEndpoints: readonly RaftEndpoint[]
 }
 
@@ -47,7 +47,7 @@ export interface EndQuorumEpochCall {
 
 export interface FetchCall {
   readonly api: 'fetch'
-  /** The id is -1 if the sender is not a replica. */
+  /** The sender of the fetch. Its id is -1 if it is not a replica. */
   readonly replica: ReplicaKey
   /** The epoch of the sender. */
   readonly epoch: number
@@ -135,11 +135,11 @@ export type OutboundCall =
   | UpdateVoterCall
   | ApiVersionsCall
 
-/** Every response contains the leader that its sender knows. */
+/** The part of a response that names the epoch and leader that its sender knows. */
 export interface LeaderHint {
   readonly error: ErrorCode
   readonly epoch: number
-  /** -1 if unknown. */
+  /** The leader that the sender knows; -1 if it knows none. */
   readonly leaderId: number
   readonly leaderEndpoints: readonly RaftEndpoint[]
 }
@@ -159,7 +159,7 @@ export interface EndQuorumEpochResult extends LeaderHint {
 
 export interface FetchResult extends LeaderHint {
   readonly api: 'fetch'
-  /** -1 if unknown. */
+  /** The leader's high watermark; -1 if unknown. */
   readonly highWatermark: number
   readonly logStartOffset: number
   /** Set if the logs diverge: the sender must truncate to this offset or below. */
@@ -183,7 +183,7 @@ export interface FetchSnapshotResult extends LeaderHint {
 export interface ChangeVoterResult {
   readonly api: 'addVoter' | 'removeVoter' | 'upgradeKRaftVersion'
   readonly error: ErrorCode
-  /** null for the default message of the error. */
+  /** The error message; null to use the default message of the error. */
   readonly message: string | null
 }
 
@@ -194,7 +194,7 @@ export interface UpdateVoterResult extends LeaderHint {
 /** A replica in a DescribeQuorum response. Times are those of `step`; -1 for never. */
 export interface ReplicaView {
   readonly key: ReplicaKey
-  /** -1 if unknown. */
+  /** The replica's log end offset; -1 if unknown. */
   readonly endOffset: number
   readonly lastFetchTime: Millis
   readonly lastCaughtUpTime: Millis
@@ -211,7 +211,7 @@ export interface DescribeQuorumResult {
   readonly nodes: readonly { readonly id: number; readonly endpoints: readonly RaftEndpoint[] }[]
 }
 
-/** Results for the senders of requests. */
+/** The machine's responses to inbound requests. */
 export type OutboundResult =
   | VoteResult
   | BeginQuorumEpochResult
@@ -246,7 +246,7 @@ export interface FetchedSnapshotResult extends Omit<FetchSnapshotResult, 'bytesM
 export interface ApiVersionsResult {
   readonly api: 'apiVersions'
   readonly error: ErrorCode
-  /** null if the node does not support the feature. */
+  /** The node's supported range of kraft.version; null if it lacks the feature. */
   readonly kraftVersions: { readonly min: number; readonly max: number } | null
   /** Set if the node that has answered is not the new voter. */
   readonly addressProblem?: string

@@ -11,7 +11,7 @@ export type ControlRecord =
   | { readonly type: 'kraftVersion'; readonly kraftVersion: number }
   | { readonly type: 'voters'; readonly voters: VoterSet }
 
-/** How the queued writes of the metadata log are doing. In the I/O mode inline, both are always false. */
+/** The state of the metadata log's write queue. With inline I/O, both fields are always false. */
 export interface DiskState {
   /** A write or a sync is overdue. */
   readonly isStalled: boolean
@@ -46,8 +46,8 @@ export type RaftEvent =
   | { readonly type: 'shutdown' }
 
 /**
- * Perform effects in order. Their writes may wait in a queue, but no later call or response may leave the node before
- * `persistElection`, `truncate` and `installSnapshot` are complete. Only a fetch that promises nothing may.
+ * An action that the driver must perform, in order. Writes may be queued, but later messages must wait until
+ * `persistElection`, `truncate` and `installSnapshot` are on disk. Only fetches that count for no commit need not wait.
  */
 export type RaftEffect =
   /** Replace the file `quorum-state` durably. */

@@ -80,7 +80,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#core.epoch
   }
 
-  /** -1 if unknown. */
+  /** The leader that this node knows; -1 if it knows none. */
   get leaderId(): number {
     return this.#core.leaderId
   }
@@ -102,7 +102,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#core.role.name === 'leader' && this.#core.epoch === epoch
   }
 
-  /** Whether this node takes no records from the leader before its disk has caught up. */
+  /** Whether this node has stopped fetching until its pending writes are complete. */
   get waitsForDisk(): boolean {
     const { role, disk } = this.#core
     const snapshot = role.name === 'follower' ? role.snapshot : null
@@ -119,7 +119,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#core.endOffset
   }
 
-  /** -1 if unknown. */
+  /** All records below this offset are committed; -1 if unknown. */
   get highWatermark(): number {
     return this.#core.highWatermark
   }
@@ -221,7 +221,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     core.disk = state
     if (role.name === 'leader') {
       role.progress.isStalled = state.isStalled
-      // Only a resignation stops the appends, which would fill the memory.
+      // Resign if the write queue is stalled and full, because further appends would fill the memory.
       if (state.isStalled && state.isFull) core.becomeResigned()
     }
     // The last fetch may be held back until the disk recovers, so do not wait for its response.
@@ -234,7 +234,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     if (response !== null) this.#core.response(ticket, response)
   }
 
-  /** Returns null if the response comes later. */
+  /** Handles an inbound request. Returns its response, or null if the response comes later. */
   #handleCall(ticket: Ticket, call: InboundCall): OutboundResult | null {
     const core = this.#core
     switch (call.api) {
@@ -286,7 +286,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     if (call === undefined) return
     const { epoch } = core
     const isUseful = this.#learnFrom(call, response) && this.#takeIn(call, response)
-    // After a change of epoch or role, the call was already forgotten.
+    // This does nothing if the role or epoch has changed, because such a change forgets all calls.
     core.connections.end(call, isUseful || core.epoch !== epoch, core.now)
   }
 
@@ -340,7 +340,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     if (failure === 'refused' && role.name === 'follower' && role.leaderId === call.nodeId) this.#leaderRefused(role)
   }
 
-  /** The leader's process is down. Pre-votes decide whether an election follows. */
+  /** Schedules an early pre-vote, because the leader refuses connections and is probably down. */
   #leaderRefused(follower: Follower): void {
     const core = this.#core
     if (!core.config.electWhenLeaderRefuses || !core.mayLead) return

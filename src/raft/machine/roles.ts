@@ -59,10 +59,10 @@ export interface Leader {
   readonly name: 'leader'
   readonly epochStartOffset: number
   readonly progress: LeaderProgress
-  /** By ticket. */
+  /** The fetches that wait for new records, by ticket. */
   readonly parked: Map<Ticket, ParkedFetch>
   pending: PendingChange | null
-  /** Voters that sent UpdateRaftVoter while kraft.version is 0, which has no record for it. */
+  /** The UpdateRaftVoter requests received with kraft.version 0, which cannot store them in the log. */
   readonly reported: Map<number, UpdateVoterCall>
 }
 
@@ -110,7 +110,7 @@ export function leaderOf(role: Role, nodeId: number): number {
   }
 }
 
-/** The endpoints of that leader. `own` are the endpoints of this node. */
+/** The endpoints of the leader that a node in this role knows. `own` are the node's own endpoints. */
 export function leaderEndpointsOf(role: Role, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
   if (role.name === 'leader') return own
   return role.name === 'follower' || role.name === 'prospective' ? role.leaderEndpoints : []

@@ -97,7 +97,7 @@ export function handleEndQuorumEpoch(core: RaftCore, call: EndQuorumEpochCall): 
   return respond(ErrorCode.NONE)
 }
 
-/** The candidate with the longest log starts immediately, the others after increasing delays, to avoid split votes. */
+/** The delay of this node's election after a resignation. Voters with longer logs start first, to avoid split votes. */
 function successionDelay(core: RaftCore, candidates: readonly ReplicaKey[]): Millis {
   const { electionBackoffMsMax: max } = core.config
   const position = candidates.findIndex(

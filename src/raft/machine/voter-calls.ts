@@ -1,6 +1,4 @@
-/**
- * AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter and the upgrade of kraft.version (KIP-853). Only one change at a time.
- */
+/** Changes of the voter set and of kraft.version (KIP-853). Only one change runs at a time. */
 import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import {
@@ -65,10 +63,7 @@ function listEndpoints(endpoints: readonly RaftEndpoint[]): string {
   return `Endpoints(endpoints={${all.join(', ')}})`
 }
 
-/**
- * Returns an error immediately; null if the change has started. It completes when the new voter's versions are known
- * and the record is committed.
- */
+/** Starts to add a voter. Returns an error, or null if the response follows when the change has ended. */
 export function handleAddVoter(core: RaftCore, ticket: Ticket, call: AddVoterCall): ChangeVoterResult | null {
   const respond = (error: ErrorCode, message: string | null): ChangeVoterResult => ({ api: 'addVoter', error, message })
 
@@ -106,7 +101,7 @@ export function handleAddVoter(core: RaftCore, ticket: Ticket, call: AddVoterCal
   return null
 }
 
-/** Continues AddRaftVoter with the kraft.version range of the new voter; null if that request failed. */
+/** Continues AddRaftVoter with the new voter's ApiVersions response. `response` is null if that request failed. */
 export function handleNewVoterVersions(core: RaftCore, from: number, response: ApiVersionsResult | null): boolean {
   const leader = core.role
   if (leader.name !== 'leader' || leader.pending === null) return true
@@ -157,7 +152,7 @@ export function handleNewVoterVersions(core: RaftCore, from: number, response: A
   return true
 }
 
-/** Returns an error immediately; null if the change has started. It completes when the record is committed. */
+/** Starts to remove a voter. Returns an error, or null if the response follows when the record is committed. */
 export function handleRemoveVoter(core: RaftCore, ticket: Ticket, call: RemoveVoterCall): ChangeVoterResult | null {
   const respond = (error: ErrorCode, message: string | null): ChangeVoterResult => ({
     api: 'removeVoter',
@@ -185,7 +180,7 @@ export function handleRemoveVoter(core: RaftCore, ticket: Ticket, call: RemoveVo
   return null
 }
 
-/** The driver has checked a new address before the request arrives here (address-checks.ts). */
+/** Updates a voter's entry. The driver has already verified a new address: see address-checks.ts. */
 export function handleUpdateVoter(core: RaftCore, call: UpdateVoterCall): UpdateVoterResult {
   const respond = (error: ErrorCode): UpdateVoterResult => ({ api: 'updateVoter', ...core.hint(error) })
 

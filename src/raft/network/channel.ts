@@ -5,9 +5,9 @@ import type { RequestSender } from './wire-calls.js'
 /** Connections to the controller listeners of the other nodes in the quorum. */
 export interface RaftChannel {
   /**
-   * Returns a sender for a node; it connects on the first request. `nodeId` is below -1 for a bootstrap server with an
-   * unknown id. Requests of one kind are sent in order. Fetches have their own connection, because the leader may hold
-   * a fetch for a long time and must not delay a vote. The same holds for DescribeQuorum, which waits for probes.
+   * Returns a sender for a node, which connects on the first request. `nodeId` is below -1 for a bootstrap server.
+   * Requests of one kind are sent in order. Fetch and DescribeQuorum have their own connections, because they may wait
+   * long and must not delay a vote.
    */
   to(nodeId: number, address: Address, api: OutboundCall['api'] | 'describeQuorum'): RequestSender
   /** Closes all connections and rejects pending calls. */

@@ -6,7 +6,7 @@ interface Held {
 }
 
 /**
- * Holds back what a node tells others until the changes that preceded it are on disk, and keeps its order:
+ * Holds back outgoing messages, in order, until the changes that preceded them are on disk:
  *
  *   persist vote | response | persist epoch | request        the response waits for one write, the request for both
  */
@@ -19,7 +19,7 @@ export class Outbox {
     return this.#completed < this.#begun
   }
 
-  /** Holds back all later messages until the returned function is called. That also completes the earlier writes. */
+  /** Holds back later messages for a write. Call the returned function when all writes up to it are complete. */
   hold(): () => void {
     const writes = ++this.#begun
     return () => {
@@ -31,7 +31,7 @@ export class Outbox {
     }
   }
 
-  /** Sends now or later. A held message is dropped when nobody waits for it any more, which bounds their number. */
+  /** Sends a message once the earlier writes are complete. Held messages that are no longer needed are dropped. */
   add(send: () => void, isNeeded: () => boolean): void {
     if (!this.isHolding && this.#held.length === 0) {
       send()

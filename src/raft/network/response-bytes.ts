@@ -21,10 +21,10 @@ export class ResponseBytes {
   }
 
   /**
-   * The result is a promise if the bytes are cold. Fails with LogError if the log cannot be read.
+   * Reads the bytes for a response. Returns a promise if they are not cached. Fails with LogError if the read fails.
    *
-   * `isOutdated` tells whether the log was truncated since the machine made the response. Then the log may hold the
-   * records of another leader at that offset, so the response goes without records.
+   * `isOutdated` tells whether the log was truncated since the machine made the response. The offset may then hold
+   * another leader's records, so no records are returned.
    */
   of(response: OutboundResult, isOutdated: () => boolean): Buffer | Promise<Buffer> {
     if (response.api === 'fetchSnapshot' && response.bytesMax > 0) return this.#snapshotPart(response)

@@ -24,7 +24,7 @@ class UnusableResponseError extends Error {
   override readonly name = 'UnusableResponseError'
 }
 
-/** What requests and responses contain about this node. */
+/** The facts about this node that are needed to build requests and read responses. */
 export interface WireContext {
   readonly clusterId: string
   /** The name of the controller listener. */
@@ -33,7 +33,7 @@ export interface WireContext {
 
 /** Sends a request in the highest version that both nodes support. */
 export interface RequestSender {
-  /** Rejects with CallFailedError, also if the peer supports no version from `minVersion` on. */
+  /** Sends a request. Rejects with CallFailedError if it fails, or if the peer is older than `minVersion`. */
   send<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     minVersion: number,
@@ -270,10 +270,7 @@ function hintOf(
   }
 }
 
-/**
- * Splits fetched records into batches and ignores an incomplete one at the end. Throws UnusableResponseError if a batch
- * is damaged.
- */
+/** Splits fetched records into batches, without an incomplete last one. Throws UnusableResponseError for damage. */
 function splitBatches(records: Uint8Array): {
   readonly batches: FetchedBatch[]
   readonly handle: FetchedRecords

@@ -105,7 +105,7 @@ export async function answerVote(ask: Ask, request: VoteRequest, source: Request
     epoch: partition.replicaEpoch,
     lastEpoch: partition.lastOffsetEpoch,
     lastOffset: partition.lastOffset,
-    // The machine checks a pre-vote in the same way, but stores no vote for it.
+    // To abstain, pass the request as a pre-vote: the machine then validates it, but stores no vote.
     preVote: partition.preVote || abstains,
   })
   const result = { ...leaderPartition(response), voteGranted: response.granted && !abstains }
@@ -166,10 +166,7 @@ export async function answerEndQuorumEpoch(
   }
 }
 
-/**
- * Fetch of the metadata partition, which must be the only one in the request. `apiVersion` decides which field contains
- * the replica id.
- */
+/** Answers a Fetch of the metadata partition, which must be the only partition in the request. */
 export async function answerFetch(
   ask: Ask,
   request: FetchRequest,
@@ -326,7 +323,7 @@ export async function answerUpdateVoter(
   return { errorCode: response.error, currentLeader }
 }
 
-/** `wallTimeOf` converts a time of the machine to milliseconds since 1970. */
+/** Answers DescribeQuorum. `wallTimeOf` converts a time of the machine to milliseconds since 1970. */
 export async function answerDescribeQuorum(
   ask: Ask,
   request: DescribeQuorumRequest,

@@ -20,10 +20,7 @@ export interface StoredSnapshot {
   timestamp: number | null | undefined
 }
 
-/**
- * The snapshot files of the metadata log, oldest first. They include the snapshot 0-0 from formatting while the log
- * starts at 0.
- */
+/** The snapshot files of the metadata log, oldest first. The bootstrap snapshot stays while the log starts at 0. */
 export class SnapshotStore {
   readonly #io: DirectoryIo
   readonly #disk: Disk
@@ -76,7 +73,7 @@ export class SnapshotStore {
     return openSnapshot(this.#disk, this.#directory, id)
   }
 
-  /** Reads up to `length` bytes of a snapshot. The result is a promise if they are cold. */
+  /** Reads up to `length` bytes of a snapshot. Returns a promise if they are not in the page cache. */
   read(id: SnapshotId, position: number, length: number): Buffer | Promise<Buffer> {
     try {
       return this.#io.withoutWaiting(() => {
@@ -103,9 +100,7 @@ export class SnapshotStore {
     }
   }
 
-  /**
-   * Opens the newest intact snapshot. Damaged ones are renamed to `.damaged`, so that they are neither loaded nor sent.
-   */
+  /** Opens the newest intact snapshot. Renames damaged ones to `.damaged`, so that they are never loaded or sent. */
   openNewest(onDamaged: (message: string) => void): OpenedSnapshot | null {
     for (const { id } of this.#snapshots.toReversed()) {
       try {
@@ -138,9 +133,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The oldest snapshot to keep; null to keep all. Older ones exceed `retentionBytes` (with the log) or `retentionMs`.
-   * The newest is always kept. Negative limits mean no limit. It reads the header of a snapshot from before the start
-   * once.
+   * Returns the oldest snapshot to keep, or null to keep all. The newest is always kept. `retentionBytes` covers the
+   * log and the snapshots; negative limits mean no limit. This may read snapshot headers from disk.
    */
   oldestToKeep(logBytes: number, retentionBytes: number, retentionMs: number, wallTime: number): SnapshotId | null {
     let total = logBytes + this.#snapshots.reduce((sum, snapshot) => sum + snapshot.sizeInBytes, 0)

@@ -31,7 +31,7 @@ export interface SnapshotterOptions {
   readonly limits: SnapshotLimits
   /** The voters and kraft.version to store in a snapshot that ends at this offset. */
   readonly quorumAt: (endOffset: number) => { readonly kraftVersion: number; readonly voters: VoterSet | null }
-  /** Everything below is committed. */
+  /** Returns the offset below which all records are committed. */
   readonly highWatermark: () => number
   /** Called for a new snapshot, before any record is deleted because of it. */
   readonly onWritten: (endOffset: number) => void
@@ -162,7 +162,7 @@ export class Snapshotter {
     await this.#clean()
   }
 
-  /** A snapshot must contain only committed records, and more than the newest one. */
+  /** Whether the image contains only committed records, and is newer than the latest snapshot. */
   #isWorthIt(image: SnapshotImage): boolean {
     const { latest } = this.#options.snapshots
     const id = { endOffset: image.offset + 1, epoch: image.epoch }
