@@ -5,7 +5,7 @@
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { array, type Decoded, int32, int64, message, struct, uuid } from '#protocol/schema.js'
-import { privateMessageTag, type Tagged } from '../base/private-tag.js'
+import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
 
 const LogEndsMessage = message({
   name: 'LogEnds',
