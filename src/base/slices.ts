@@ -45,7 +45,7 @@ function slice<T>(work: Iterator<void, T>, { clock, sliceMs }: Slicing): Iterato
 /** Work that pauses often, so that `inSlices` can run it on an event loop that has other duties. */
 export type Steps<Result = void> = Generator<void, Result>
 
-/** Whether a loop over cheap rounds should pause at this round. */
+/** True for every 256th iteration, at which a loop with cheap iterations should yield. */
 export function isPause(round: number): boolean {
   return (round & 255) === 0
 }

@@ -9,13 +9,13 @@ export interface ConnectionOptions {
   readonly commandConfig?: string | undefined
   /** A region of AWS, or auto. */
   readonly mskIam?: string | undefined
-  /** In ms. */
+  /** The timeout of a request, in ms. */
   readonly timeout: number
 }
 
 const PORT_MAX = 65535
 
-/** `properties`: those of --command-config. */
+/** Converts the connection flags to client settings. Also returns the properties of --command-config. */
 export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings & { properties: ConfigMap }> {
   const path = options.commandConfig || undefined
   const { security, properties } = await readCommandConfig(path, options.mskIam).catch(error => {
@@ -26,7 +26,7 @@ export async function settingsOf(options: ConnectionOptions): Promise<ClientSett
   return { bootstrap: servers.split(',').map(addressOf), security, clientId, timeoutMs: options.timeout, properties }
 }
 
-/** As in Kafka's clients, a protocol before the host has no meaning. */
+/** Parses host:port. A prefix such as PLAINTEXT:// is ignored, as in Kafka's clients. */
 function addressOf(text: string): Address {
   const match = /^(?:\w+:\/\/)?(?:\[([\w:.%]+)\]|([\w.-]+)):(\d{1,5})$/.exec(text.trim())
   const port = Number(match?.[3])

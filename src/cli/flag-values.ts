@@ -1,4 +1,4 @@
-/** Parsers for the values of options. They throw InvalidArgumentError, to which commander adds the option. */
+/** Parsers for the values of flags. They throw InvalidArgumentError, and commander adds the flag's name. */
 
 import { InvalidArgumentError } from 'commander'
 import { calendarAdvice } from '../config/amounts.js'
@@ -20,7 +20,7 @@ export function integer(min: number, max = INT32_MAX): (text: string) => number 
   }
 }
 
-/** An empty name usually comes from a shell variable that is not set. It must not mean "all". */
+/** Refuses an empty value, which usually comes from an unset shell variable and must not mean "all". */
 export function nonEmpty(text: string): string {
   if (text === '') throw new InvalidArgumentError('It must not be empty.')
   return text
@@ -67,7 +67,7 @@ export function position(text: string): LogPosition {
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) }
   if (/^-\d{1,15}$/.test(text)) return { beforeEnd: Number(text.slice(1)) }
   const timeMs = /[a-z]$/.test(text) ? wallTime() - durationOf(text) : timeOf(text)
-  // Negative times have other meanings in requests.
+  // Clamp the time to 0, because negative timestamps have special meanings in ListOffsets.
   if (!Number.isNaN(timeMs)) return { timeMs: Math.max(timeMs, 0) }
   throw refusal(
     text,
@@ -81,7 +81,7 @@ export function refusal(text: string, allowed: string): InvalidArgumentError {
   return new InvalidArgumentError(advice === null ? allowed : `${allowed} Note that ${advice}.`)
 }
 
-/** NaN for invalid text. */
+/** Parses a duration to milliseconds. Returns NaN for invalid text. */
 function durationOf(text: string): number {
   try {
     return parseDuration(text)
@@ -90,7 +90,7 @@ function durationOf(text: string): number {
   }
 }
 
-/** NaN for invalid text. */
+/** Parses an ISO date or time to ms since 1970. Returns NaN for invalid text. */
 function timeOf(text: string): number {
   const [, day = '', time = '00:00', zone = 'Z'] = TIME.exec(text) ?? []
   // Date.parse takes February 30 for a day in March.

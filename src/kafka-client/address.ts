@@ -7,10 +7,10 @@ export interface Address {
 
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 const PORT_MAX = 65535
-/** Like Kafka's clients, ignores the name of a listener before the host. */
+/** Matches host:port. A prefix such as PLAINTEXT:// is ignored, as in Kafka's clients. */
 const ADDRESS = /^(?:\w+:\/\/)?(?:([\w.-]+)|\[([^\]]+)\]):(\d{1,5})$/
 
-/** Null if the text is not host:port. */
+/** Parses host:port. Returns null for any other text. */
 export function parseAddress(text: string): Address | null {
   const [, name, ipv6, digits] = ADDRESS.exec(text.trim()) ?? []
   const port = Number(digits)

@@ -21,7 +21,7 @@ export class Client implements Transport {
   readonly #connections: Connections
   readonly #onRetry: (reason: string) => void
   #brokers = new Map<number, Address>()
-  /** The broker that responded last to a request that any broker can serve. */
+  /** The broker that last answered `toAny`. It is tried first the next time. */
   #known: Address | null = null
 
   constructor(settings: ClientSettings, onRetry: (reason: string) => void) {
@@ -45,7 +45,7 @@ export class Client implements Transport {
     return new Retry(new Deadline(this.timeoutMs), { ...REQUEST_RETRIES, signal, onRetry })
   }
 
-  /** Repeats `attempt` after errors that may pass, until the timeout. */
+  /** Repeats `attempt` after temporary errors, until the timeout. */
   retrying<T>(attempt: () => Promise<T>): Promise<T> {
     return this.retry().run(attempt)
   }
@@ -55,7 +55,7 @@ export class Client implements Transport {
     return topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION).map(topicOf)
   }
 
-  /** `names`: null for all topics. Never creates a topic. */
+  /** Reads the metadata of the named topics, or of all if `names` is null. Never creates a topic. */
   async metadata(names: readonly string[] | null): Promise<ClusterMetadata> {
     const topics = names?.map(name => ({ name })) ?? null
     const metadata = await this.toAny(Metadata, { topics, allowAutoTopicCreation: false })
@@ -63,7 +63,7 @@ export class Client implements Transport {
     return metadata
   }
 
-  /** For requests that may be repeated. A cluster that has never responded gets one attempt for each address. */
+  /** Sends an idempotent request to any broker. It retries only if the cluster has responded before. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     return this.retrying(async () => {
       const { bootstrap, security } = this.#settings
@@ -87,14 +87,14 @@ export class Client implements Transport {
     })
   }
 
-  /** One attempt, with a broker of the latest `metadata`. */
+  /** Sends a request once to a broker that the last call of `metadata` has listed. */
   async toBroker<Q extends Fields, R extends Fields>(id: number, api: Api<Q, R>, request: Encodable<Q>) {
     const address = this.#brokers.get(id)
     if (address === undefined) throw refusal({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, `broker ${id}`)
     return this.#connections.send(address, api, request)
   }
 
-  /** One attempt, with a controller or with a broker that the metadata no longer lists. */
+  /** Sends a request once to an address, such as that of a controller or a fenced broker. */
   toAddress<Q extends Fields, R extends Fields>(address: Address, api: Api<Q, R>, request: Encodable<Q>) {
     return this.#connections.send(address, api, request)
   }
@@ -108,7 +108,7 @@ export class Client implements Transport {
     return this.toBroker(first!.leader, api, request)
   }
 
-  /** Sends a request to the coordinator of a group. Rejects if one of `outcomesOf` the response has an error. */
+  /** Sends a request to a group's coordinator. Rejects if a status that `outcomesOf` extracts is an error. */
   toCoordinator<Q extends Fields, R extends Fields>(
     group: string,
     api: Api<Q, R>,
@@ -124,7 +124,7 @@ export class Client implements Transport {
     })
   }
 
-  /** Like `toCoordinator`, for a change of the cluster. It is repeated only if it was certainly not made. */
+  /** Sends a change to the controller. It retries only if the change has certainly not taken effect. */
   toController<Q extends Fields, R extends Fields>(
     subject: string,
     api: Api<Q, R>,
@@ -140,7 +140,7 @@ export class Client implements Transport {
         for (const outcome of outcomesOf(response)) checked(outcome, subject)
         return response
       } catch (error) {
-        // A retry could hit a new topic of the same name.
+        // Drop the error code to prevent a retry, which could hit a new topic of the same name.
         if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)) {
           throw new Failure((error as Error).message)
         }

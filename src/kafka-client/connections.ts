@@ -40,7 +40,7 @@ export interface ClientSettings {
   readonly security: DialSecurity
   readonly clientId: string
   readonly timeoutMs: number
-  /** By default the network of Node.js. */
+  /** The network to connect through. The default is that of Node.js. */
   readonly network?: Network
 }
 
@@ -104,14 +104,14 @@ export class Connections {
     const { clientId, timeoutMs, security } = this.#settings
     const clock = this.#clock
     let limit: Timer | undefined
-    // The dialer allows handshakes more time than the user may have given.
+    // Enforce the user's timeout on the TLS and SASL handshakes, because the dialer's own limit may be longer.
     const connect: Network['connect'] = async options => {
       const connection = await this.#network.connect(options)
       limit = clock.at(clock.now() + timeoutMs, () => connection.destroy())
       return connection
     }
     const dialer = createDialer({ network: { ...this.#network, connect }, clock, security: () => security })
-    // A third of the time, so that there is some left for other brokers.
+    // Connecting may take a third of the timeout, so that time remains to try other brokers.
     const options = { host, port, clientId, connectTimeoutMs: Math.ceil(timeoutMs / 3), requestTimeoutMs: timeoutMs }
     const peer = await Peer.connect(dialer, clock, options).finally(() => limit?.cancel())
     try {

@@ -19,7 +19,7 @@ const METADATA_AGE_MS = 5000
 export interface PartitionCursor extends TopicPartition {
   offset: number
   readonly end: number
-  /** As in the last response. An open transaction hides the offsets between the two. */
+  /** The last stable offset in the latest fetch response. */
   lastStableOffset?: number
   highWatermark?: number
 }
@@ -41,7 +41,7 @@ export interface ConsumedBatch {
 interface Reply {
   readonly leader: number | null
   readonly asked: readonly PartitionCursor[]
-  /** In the order of `asked`. Empty if the request has failed. */
+  /** One result for each cursor of `asked`, or none if the request has failed. */
   readonly results: readonly FetchOutcome[]
 }
 
@@ -49,13 +49,13 @@ interface Reply {
 export class Consumer {
   readonly #transport: Transport
   readonly #options: ConsumerOptions
-  /** Brokers fill a response in this order. A cursor that got records goes to the end, so that each has its turn. */
+  /** The cursors in fetch order. One that got records moves to the end, so that no partition starves. */
   readonly #cursors: Map<string, PartitionCursor>
   readonly #busy = new Set<PartitionCursor>()
   readonly #failures = new Map<PartitionCursor, { readonly retry: Retry; readonly error: unknown }>()
   readonly #requests = new Map<number | null, Promise<Reply>>()
   readonly #topics = new Map<string, Topic>()
-  /** When the leaders must be looked up again; null for at once. */
+  /** The deadline for refreshing the leaders. Null forces a refresh before the next fetch. */
   #metadataAge: Deadline | null = null
 
   constructor(transport: Transport, cursors: readonly PartitionCursor[], options: ConsumerOptions) {
@@ -105,7 +105,7 @@ export class Consumer {
     this.#metadataAge = new Deadline(METADATA_AGE_MS)
   }
 
-  /** Never rejects. */
+  /** Fetches from one leader. It records errors in `#failures` instead of rejecting. */
   async #fetch(leader: number | null, asked: readonly PartitionCursor[]): Promise<Reply> {
     for (const cursor of asked) this.#busy.add(cursor)
     const positions = asked.map(({ topic, partition, offset }) => {
@@ -125,7 +125,7 @@ export class Consumer {
     }
   }
 
-  /** The timeout of a cursor runs from its first failure in a row. */
+  /** Records a failed fetch. Consecutive failures of a cursor share one timeout. */
   #fail(cursor: PartitionCursor, error: unknown): void {
     const retry = this.#failures.get(cursor)?.retry ?? this.#transport.retry(this.#options.signal)
     this.#failures.set(cursor, { retry, error })
@@ -159,7 +159,7 @@ export class Consumer {
   }
 }
 
-/** Leaves out markers and aborted transactions. */
+/** Yields the fetched batches, without transaction markers and aborted records. */
 async function* readVisibleBatches(
   cursor: PartitionCursor,
   bytes: Uint8Array,

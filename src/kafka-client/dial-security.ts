@@ -18,17 +18,17 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 import type { SaslPorts } from '../security/sasl/ports.js'
 import { usesIam, withIam } from './msk/properties.js'
 
-/** `bytes`: the content of the file, if the caller has it. */
+/** Reads the TLS and SASL settings of a properties file. Pass `bytes` if the file was already read. */
 export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<DialSecurity> {
   return (await readCommandConfig(path, undefined, bytes)).security
 }
 
 /** Reads the properties file of a Java client, if there is one. `mskIam`: the value of --msk-iam. */
 export async function readCommandConfig(path: string | undefined, mskIam?: string, bytes?: Uint8Array) {
-  // The path may be a pipe, which can be read only once.
+  // Prefer `bytes` to reading the file again, because the path may be a pipe.
   try {
     const file = parseProperties(path === undefined ? '' : decodeText(bytes ?? readFileSync(path)), path ?? '')
-    // The problems quote lines, which may contain passwords.
+    // Do not pass on the parser's messages: they quote lines, which may contain passwords.
     if (!file.ok) throw new Error('not a properties file; write a backslash as \\\\')
     const properties = mskIam === undefined ? file.properties : withIam(file.properties, mskIam)
     return { properties, security: await accessOfProperties(properties) }
@@ -51,7 +51,7 @@ async function accessOfProperties(properties: ConfigMap): Promise<DialSecurity> 
   return { tls, mechanism: await clientMechanismOf(properties, saslPorts()) }
 }
 
-/** Uses a node's own stores and credentials for one of its listeners. A single node may have no credentials. */
+/** The settings for connecting to a node's own listener, with that node's key stores and credentials. */
 export async function accessOfNode(config: BrokerConfig, { name, securityProtocol }: Endpoint): Promise<DialSecurity> {
   return {
     tls: usesTls(securityProtocol) ? await ownTls(config, name) : null,
@@ -63,9 +63,9 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   const prefix = `listener.name.${listenerName.toLowerCase()}.`
   const options = new Map(effective)
   for (const [name, value] of effective) if (name.startsWith(prefix)) options.set(name.slice(prefix.length), value)
-  // The certificate names the advertised host, but the check connects to the address that the node listens on.
+  // Skip the host name check: we connect to the listening address, but the certificate has the advertised one.
   options.set('ssl.endpoint.identification.algorithm', '')
-  // This option does not limit the listener, and may have a value that no client can use.
+  // Listeners ignore ssl.protocol, so the node may have a value that a client cannot use.
   options.delete('ssl.protocol')
   const settings = await loadTlsSettings(options)
   // A single node needs no trust store, so also trust the CA in its key store.

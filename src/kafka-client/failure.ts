@@ -44,7 +44,7 @@ export function refusal({ errorCode, errorMessage }: ResponseStatus, subject: st
   return new Failure(parts.filter(Boolean).join(' '), Status.FAILED, errorCode)
 }
 
-/** Returns the outcome unless it has an error. */
+/** Throws a Failure if the status has an error code. Otherwise returns it unchanged. */
 export function checked<T extends ResponseStatus>(outcome: T, subject: string): T {
   if (outcome.errorCode !== ErrorCode.NONE) throw refusal(outcome, subject)
   return outcome
@@ -63,7 +63,7 @@ export function usage(message: string): Failure {
   return new Failure(message, Status.USAGE)
 }
 
-/** The end of a message about an unknown name; empty if no name is similar. */
+/** A "Did you mean" hint to append to an error message. It is empty if no name is similar. */
 export function suggestion(name: string, names: Iterable<string>): string {
   const closest = closestName(name.slice(0, 256), names)
   return closest === null ? '' : `. Did you mean '${closest}'?`
@@ -73,7 +73,7 @@ export function missing(kind: string, name: string, names: Iterable<string>): Fa
   return new Failure(`${kind} '${name}' does not exist${suggestion(name, names)}`)
 }
 
-/** A name as one word of a command that the user may paste. Anyone can choose the name of a group or a transaction. */
+/** Quotes a name for a shell command that the user may paste. Names of groups can contain any character. */
 export function shellWord(name: string): string {
   return /^[\w.:@/+=,-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
 }

@@ -22,7 +22,7 @@ import type { PartitionWithLeader, Transport } from './transport.js'
 /** The timestamps with which ListOffsets asks for the end and the start of a log. */
 export const LATEST = -1
 export const EARLIEST = -2
-/** The first offset on the broker's disk, and the last one in the object store. */
+/** The ListOffsets timestamps for the first local offset and the last offset in the object store. */
 export const EARLIEST_LOCAL = -4
 export const LATEST_TIERED = -5
 
@@ -31,23 +31,23 @@ const CONSUMER = -1
 const DEBUGGING_CONSUMER = -2
 const UNKNOWN = -1
 const ALL_REPLICAS = -1
-/** Only brokers with tiered storage use the timeout of ListOffsets. */
+/** The timeout in ListOffsets requests. Only brokers with tiered storage use it. */
 const LOOKUP_MS_MAX = 30_000
-/** The result for a partition that a response should have, but does not. */
+/** The error for a requested partition that is missing from the response. */
 const LEFT_OUT: ResponseStatus = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'The response lacks it' }
 
 export type LeaderTransport = Pick<Transport, 'toLeader'>
 
 export interface ListedOffset extends ResponseStatus {
-  /** -1 if no record is as new as the timestamp. */
+  /** The offset that was found, or -1 if all records are older than the timestamp. */
   readonly offset: number
-  /** Those of the record, if the offset was found by time. */
+  /** The timestamp of the record at `offset`, if the lookup was by time. */
   readonly timestamp?: number
   readonly leaderEpoch?: number
   readonly unknownTaggedFields?: UnknownTaggedField[]
 }
 
-/** `isCommitted`: a partition ends where its oldest open transaction begins. */
+/** Asks a leader for offsets. With `isCommitted`, the end of a partition is its last stable offset. */
 export function listFromLeader(
   transport: LeaderTransport,
   partitions: readonly PartitionWithLeader[],
@@ -57,7 +57,7 @@ export function listFromLeader(
   return list(transport, partitions, timestamp, isCommitted, CONSUMER)
 }
 
-/** Asks a node about its own replicas, which need not lead. */
+/** Asks a node for the offsets of its own replicas, whether they are leaders or followers. */
 export function listFromReplica(
   transport: LeaderTransport,
   node: number,
@@ -105,7 +105,7 @@ export interface FetchLimits {
   readonly isCommitted: boolean
   /** How long the leader may wait for records. */
   readonly waitMs: number
-  /** The first batch of a response may exceed both limits. */
+  /** The most bytes to fetch per partition. The first batch of a response may exceed it. */
   readonly partitionBytes: number
   readonly responseBytes?: number
 }
@@ -116,11 +116,11 @@ export interface FetchOutcome extends ResponseStatus {
   readonly abortedTransactions: readonly AbortedTransaction[] | null
   readonly highWatermark: number
   readonly lastStableOffset: number
-  /** The leader's log does not continue the records up to `lastFetchedEpoch`. */
+  /** Whether the leader reports that its log has diverged from the records fetched so far. */
   readonly hasDiverged: boolean
 }
 
-/** A throttled response has no partitions. Their results then have the error THROTTLING_QUOTA_EXCEEDED. */
+/** Fetches from one leader. Partitions that a throttled response omits get THROTTLING_QUOTA_EXCEEDED. */
 export async function fetchFromLeader(
   transport: LeaderTransport,
   positions: readonly FetchPosition[],
@@ -205,7 +205,7 @@ class TopicIds {
     return this.#ids.get(name)!
   }
 
-  /** A response has either the name of a topic or its id. */
+  /** The name of a partition in a response, which identifies its topic either by name or by id. */
   partitionName(name: string, topicId: string, partition: number): string {
     return nameOf({ topic: name || (this.#names.get(topicId) ?? ''), partition })
   }

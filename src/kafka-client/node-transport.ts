@@ -11,10 +11,10 @@ import { Failure, Status } from './failure.js'
 import { nameOf, type Topic } from './partitions.js'
 import { type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
-/** How often a request that has no response yet checks whether it still makes sense. */
+/** How often a pending request checks for a timeout or a change of its leader. */
 const CHECK_MS: Millis = 25
 
-/** The node that sends a request to this broker. Without a broker, the node whose metadata counts. It may throw. */
+/** Returns the local node that sends to `broker`, or without one, the node whose metadata is used. May throw. */
 export type Senders = (broker?: number) => Pick<Broker, 'parts' | 'call'>
 
 export interface NodeTransportOptions {
@@ -55,7 +55,7 @@ export class NodeTransport implements Transport {
     return (names === null ? [...topics.all()] : names.flatMap(name => topics.byName(name) ?? [])).map(topicOfImage)
   }
 
-  /** A node that is only a controller asks the brokers in turn. */
+  /** Sends a request to the local broker. A controller-only node tries the unfenced brokers in turn. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     let attempts = 0
     return this.retry().run(() => {
@@ -87,7 +87,7 @@ export class NodeTransport implements Transport {
     return leaderEpoch === undefined ? current.leader === leader : current.leaderEpoch === leaderEpoch
   }
 
-  /** One attempt. */
+  /** Sends a request to a broker, without retries. */
   async toBroker<Q extends Fields, R extends Fields>(
     id: number,
     api: Api<Q, R>,
@@ -96,7 +96,7 @@ export class NodeTransport implements Transport {
     return await this.response(this.#senders(id).call(id, api, request), `broker ${id}`, () => true)
   }
 
-  /** Waits for a response of `peer`, as long as `isCurrent` says that it is the right one to ask. */
+  /** Waits for a response of `peer`. Rejects after the timeout, or as soon as `isCurrent` returns false. */
   async response<T>(response: Promise<T>, peer: string, isCurrent: () => boolean): Promise<T> {
     const sentAt = this.#clock.now()
     try {

@@ -5,7 +5,7 @@ import type { Transport } from './transport.js'
 
 export { EARLIEST, LATEST }
 
-/** Offsets by `nameOf` their partitions. */
+/** Offsets keyed by partition name, such as 'orders-0'. */
 export type Offsets = ReadonlyMap<string, number>
 
 /** A position in a partition: an offset, a distance from the end, or a time. */
@@ -23,7 +23,7 @@ interface Lookup {
   readonly skipsOffline?: boolean
 }
 
-/** The first offset at or after a time in ms, -1 if there is none; or the offset at EARLIEST or LATEST. */
+/** Lists each partition's offset at EARLIEST, LATEST or a time in ms. It is -1 if all records are older. */
 export async function listOffsets(
   transport: Transport,
   partitions: readonly TopicPartition[],
@@ -52,7 +52,7 @@ export async function listRanges(
   })
 }
 
-/** The offset of a position in each of the ranges, in their order. */
+/** Resolves a position to one offset for each range, clamped to that range. */
 export async function offsetsAt(
   transport: Transport,
   ranges: readonly LogRange[],

@@ -20,11 +20,11 @@ export interface Topic {
   readonly name: string
   readonly id: string
   readonly isInternal: boolean
-  /** In the order of their numbers. */
+  /** The partitions, indexed by their number. */
   readonly partitions: readonly Partition[]
 }
 
-/** 'orders-0' */
+/** The name of a partition, such as 'orders-0'. Maps use it as their key. */
 export function nameOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
@@ -34,12 +34,12 @@ export function inOrder<T extends TopicPartition>(partitions: Iterable<T>): T[] 
   return sortedBy(byNumber, ({ topic }) => topic)
 }
 
-/** Partitions in the shape that most requests have. */
+/** Groups partitions by topic, in the shape that most requests need. */
 export function byTopic<T extends TopicPartition, R>(partitions: readonly T[], entryOf: (partition: T) => R) {
   return [...groupBy(partitions, ({ topic }) => topic)].map(([name, some]) => ({ name, partitions: some.map(entryOf) }))
 }
 
-/** Those of the topics that exist, sorted. `names`: null for all. */
+/** Describes the named topics, or all if `names` is null, sorted by name. Unknown names are left out. */
 export async function findTopics(transport: Transport, names: readonly string[] | null): Promise<Topic[]> {
   const topics = await transport.retry().run(() => transport.topics(names && unique(names)))
   return sortedBy(topics, ({ name }) => name)
@@ -49,7 +49,7 @@ export async function topicNames(transport: Transport): Promise<string[]> {
   return (await findTopics(transport, null)).map(({ name }) => name)
 }
 
-/** Rejects if one of the topics does not exist. */
+/** Describes the named topics. Rejects if one of them does not exist. */
 export async function getTopics(transport: Transport, names: readonly string[]): Promise<Topic[]> {
   const topics = await findTopics(transport, names)
   const found = new Set(topics.map(({ name }) => name))
@@ -66,7 +66,7 @@ export async function getPartitions(transport: Transport, names: readonly string
   )
 }
 
-/** Like `getPartitions`, but no names stand for all topics, including the internal ones. */
+/** Like `getPartitions`, but an empty `names` selects all topics, including the internal ones. */
 export async function choosePartitions(transport: Transport, names: readonly string[], numbers?: readonly number[]) {
   if (names.length > 0) return getPartitions(transport, names, numbers)
   if (numbers) throw usage('--partition needs the name of a topic')
@@ -83,7 +83,7 @@ export function leaderless(partition: TopicPartition): Failure {
   return refusal({ errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, nameOf(partition))
 }
 
-/** Calls `send` with the partitions of each leader, and with those that have none. Retries all of them. */
+/** Calls `send` once for each group of `byLeader`. After a temporary error, it repeats all the calls. */
 export function toLeaders<T extends TopicPartition, R>(
   transport: Transport,
   partitions: readonly T[],
@@ -100,7 +100,7 @@ export function toLeaders<T extends TopicPartition, R>(
   })
 }
 
-/** The partitions of each leader, and those that have none. */
+/** Groups partitions by their leader. Leaderless partitions form one group. */
 export function byLeader<T extends PartitionWithLeader>(partitions: Iterable<T>): T[][] {
   return [...groupBy(partitions, ({ leader }) => leader).values()]
 }

@@ -11,10 +11,10 @@ import { type PartitionBatch, produceToLeader } from './leader-requests.js'
 import { byLeader, findTopics, nameOf, partitionOf, partitionOfKey, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type Transport } from './transport.js'
 
-/** Half of the default max.message.bytes, before compression. A larger record gets its own batch. */
+/** The uncompressed size limit of a batch: half of the default max.message.bytes. */
 const BATCH_BYTES = 512 * 1024
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024
-/** Counted for each record and header, so that empty ones fill the queue, too. */
+/** Added to the size of each record and header, so that empty records count towards the queue's limit. */
 const OVERHEAD_BYTES = 64
 
 interface BatchSettings {
@@ -46,7 +46,7 @@ export class Producer {
   readonly #sequences = new Map<number, number>()
   readonly #failure = new AbortController()
   readonly #topic: Topic
-  /** The topic with its latest leaders. Keys keep their partitions even if it grows. */
+  /** The topic with its latest leaders. Keys are still hashed over the original partitions in `#topic`. */
   #current: Topic
   #batchBytes = BATCH_BYTES
   #queuedBytes = 0
@@ -83,12 +83,12 @@ export class Producer {
     return this.#lastWritten
   }
 
-  /** Of each partition, the first record that is not confirmed. */
+  /** The first unacknowledged record of each partition. */
   get unconfirmed(): NewRecord[] {
     return [...this.#queues.values()].map(queue => queue[0]!)
   }
 
-  /** The record for which the producer has failed, if a broker's response tells which one is at fault. */
+  /** The record that a broker has refused as too large, or null. */
   get refused(): NewRecord | null {
     return this.#refused
   }
@@ -118,7 +118,7 @@ export class Producer {
     this.failure.throwIfAborted()
   }
 
-  /** Records without a key fill a batch of one partition, then go to the next. */
+  /** Hashes the key. Records without a key stick to one partition until they fill a batch. */
   #choosePartition(record: NewRecord): number {
     const { length } = this.#topic.partitions
     if (record.key !== null) return partitionOfKey(Buffer.from(record.key), length)
@@ -147,7 +147,7 @@ export class Producer {
     })
   }
 
-  /** Removes the batches from `pending` that need no retry. */
+  /** Sends batches to one leader, and removes those that need no retry from `pending`. */
   async #sendTo(led: readonly PartitionBatch[], pending: Map<number, Batch>): Promise<void> {
     const produced = await produceToLeader(this.#transport, led, brokerTimeoutOf(this.#transport))
     const results = produced.map((result, at) => ({ ...result, index: led[at]!.partition }))
@@ -165,7 +165,7 @@ export class Producer {
     const failed = results.filter(({ index }) => pending.has(index))
     const worst = failed.find(({ errorCode }) => !isRetriable(errorCode)) ?? failed[0]
     if (worst === undefined) return
-    // A batch of several records that is too large was split above.
+    // Here a batch that is too large has only one record, because larger batches are split above.
     if (worst.errorCode === ErrorCode.MESSAGE_TOO_LARGE) this.#refused ??= this.#queues.get(worst.index)![0]!
     throw refusal(worst, nameOf({ topic: this.#topic.name, partition: worst.index }))
   }

@@ -6,7 +6,7 @@ import type { Topic, TopicPartition } from './partitions.js'
 /** A partition, with the leader that the caller knows. */
 export interface PartitionWithLeader extends TopicPartition {
   readonly leader: number | null
-  /** If it is given, a new topic of the same name counts as another leader. */
+  /** If this is set, `NodeTransport` gives a request up when the topic is deleted and created again. */
   readonly topicId?: string
   /** If it is given, only the leader of this epoch serves a Fetch or ListOffsets request. */
   readonly leaderEpoch?: number
@@ -18,13 +18,13 @@ export interface PartitionWithLeader extends TopicPartition {
  */
 export interface Transport {
   readonly timeoutMs: number
-  /** Begins the attempts at one piece of work. They end after `timeoutMs`, or when `signal` aborts. */
+  /** Creates the retry state for one operation. Retries end after `timeoutMs`, or when `signal` aborts. */
   retry(signal?: AbortSignal): Retry
-  /** Those of the topics that exist, in any order. `names`: null for all. */
+  /** Describes the named topics, or all if `names` is null. Unknown names are left out. */
   topics(names: readonly string[] | null): Promise<Topic[]>
-  /** For requests that any broker serves, and that may be repeated. */
+  /** Sends an idempotent request to any broker, with retries. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
-  /** One attempt. The request is about `partitions`, which have the same leader. */
+  /** Sends a request once to the common leader of `partitions`. */
   toLeader<Q extends Fields, R extends Fields>(
     partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
@@ -32,7 +32,7 @@ export interface Transport {
   ): Promise<Decoded<R>>
 }
 
-/** The rules of both transports. */
+/** The retry policy of `Client` and `NodeTransport`. */
 export const REQUEST_RETRIES: RetryPolicy = { backOff: { firstMs: 20, factor: 1.5, maxMs: 500 }, isTemporary }
 
 /** The timeout that requests carry. It is shorter than the client's, so that the broker can still send its reason. */

@@ -1,9 +1,9 @@
 import { StoreFailure } from './object-store.js'
 
-/** S3's limit, which includes the prefix. */
+/** S3's limit for the length of a key, including the store's prefix. */
 const KEY_BYTES_MAX = 1024
 
-/** Throws unless a key, with its prefix, names the same object in a folder and in a bucket. */
+/** Throws unless the key, including its prefix, is valid both in a folder and in a bucket. */
 export function expectKey(url: string, key: string): void {
   const problem = keyProblem(key)
   if (problem !== null) throw new StoreFailure('refused', `${url}: the key ${JSON.stringify(key)} ${problem}`)

@@ -8,7 +8,7 @@ export interface ObjectContent {
 export interface StoredObject {
   readonly key: string
   readonly size: number
-  /** By the clock of the store, ms since 1970. */
+  /** When the object was written, by the store's clock, in ms since 1970. */
   readonly modifiedMs: number
 }
 
@@ -16,7 +16,7 @@ export interface StoredObject {
 export interface UnfinishedUpload {
   readonly key: string
   readonly id: string
-  /** By the clock of the store, ms since 1970. */
+  /** When the upload began, by the store's clock, in ms since 1970. */
   readonly startedMs: number
 }
 
@@ -29,27 +29,27 @@ export interface UnfinishedUpload {
  * caller's buffers after it has settled.
  */
 export interface ObjectStore {
-  /** For messages. It has no secrets. */
+  /** The location of the store for messages, without secrets. */
   readonly url: string
   /**
    * Resolves when the object is durable. Readers see the old object or the whole new one. A `put` that has failed may
    * still take effect, even much later.
    */
   put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void>
-  /** A whole object. It is a failure of the kind 'damaged' if it has more than `bytesMax`. */
+  /** Reads a whole object. Rejects with a 'damaged' failure if it is larger than `bytesMax`. */
   get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer>
-  /** Fills `target` with the bytes from `position` on. Returns their number, which is smaller only at the end. */
+  /** Reads into `target` from `position`. Returns the byte count, which is short only at the object's end. */
   read(key: string, position: number, target: Buffer, signal?: AbortSignal): Promise<number>
   /**
    * The objects whose keys begin with `prefix`, page by page. Those of one folder come in the order of the UTF-8 bytes
    * of their keys. The order of the folders differs between servers.
    */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<readonly StoredObject[]>
-  /** Objects that do not exist are no failure. */
+  /** Deletes objects. Keys that do not exist are ignored. */
   delete(keys: readonly string[], signal?: AbortSignal): Promise<void>
   /** The unfinished uploads whose keys begin with `prefix`, page by page. */
   listUnfinished(prefix: string, signal?: AbortSignal): AsyncIterable<readonly UnfinishedUpload[]>
-  /** An upload that does not exist is no failure. */
+  /** Discards an unfinished upload. An upload that does not exist is ignored. */
   abortUnfinished(upload: UnfinishedUpload, signal?: AbortSignal): Promise<void>
   /** The same folder or bucket with `prefix` instead of this store's prefix. It is closed with this store. */
   withPrefix(prefix: string): ObjectStore
@@ -66,7 +66,7 @@ export interface ObjectStore {
  */
 export type StoreFailureKind = 'missing' | 'damaged' | 'unavailable' | 'refused' | 'full'
 
-/** The message names the store and the key, and has no secrets. */
+/** The error of a store operation. Its message names the store and the key, and has no secrets. */
 export class StoreFailure extends Error {
   readonly kind: StoreFailureKind
 

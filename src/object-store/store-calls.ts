@@ -12,8 +12,8 @@ export class StoreCalls {
   }
 
   /**
-   * The result of `work`. If `signal` or `call` aborts or the store is closed, it rejects at once, even if the work
-   * hangs. From then on `call.signal` is aborted, and the work must not touch the buffers of the caller.
+   * Runs `work`, but rejects at once if `signal` or `call` aborts or the store is closed. From then on, `call.signal`
+   * is aborted, and the work must not touch the caller's buffers.
    */
   run<T>(signal: AbortSignal | undefined, work: (call: AbortController) => Promise<T>): Promise<T> {
     if (signal?.aborted) return Promise.reject(signal.reason)

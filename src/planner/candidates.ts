@@ -9,14 +9,14 @@ import {
   type PlannedPartition,
 } from './placement.js'
 
-/** The rack rule: no move crowds the replicas of a partition into racks more than they are. */
+/** Whether moving a replica keeps the partition spread over racks at least as well as before. */
 export function keepsRacks(partition: PlannedPartition, from: PlannedNode, to: PlannedNode): boolean {
   return from.rack === to.rack || inRackOf(partition, to) < inRackOf(partition, from)
 }
 
 export type SpaceLimit = 'fillBytesMax' | 'fullBytes'
 
-/** The open directory with room that has the fewest replicas for its size. */
+/** Chooses the node's open directory with the fewest replicas for its size, among those with room. */
 export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDirectory | null {
   let best: PlannedDirectory | null = null
   for (const directory of node.directories) {
@@ -26,37 +26,40 @@ export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimi
   return best
 }
 
-/** Where a holder that has no replica of the item would put one; null if it cannot take one. */
+/** Chooses the directory for a new replica on a node. Returns null if the node cannot take the replica. */
 export function placeFor(
   partition: PlannedPartition,
   node: PlannedNode,
   limit: SpaceLimit = 'fillBytesMax',
 ): PlannedDirectory | null {
   if (!hasBit(node.original, partition.rank)) return node.receives ? openDirectory(node, partition.bytes, limit) : null
-  // The replica would stay where it is. A reassignment does not wait for such a one, so it must be in sync.
+  // The node had this replica before the plan, so it would simply keep it. That is safe only if it is in sync.
   const original = partition.originalDirectories[partition.source.replicas.indexOf(node.id)]!
   const mayStay = !original.isLeaving && partition.source.isr.includes(node.id)
   return mayStay && original.usedBytes + partition.bytes <= original.returnBytesMax ? original : null
 }
 
-/** By how many replicas a move raises those that the plan copies: 1, 0 if it redirects a copy, -1 if it saves one. */
+/** How many copies a move adds to the plan: 1, 0 if it redirects a planned copy, or -1 if it undoes one. */
 export type CopyCost = -1 | 0 | 1
 
-/** The replicas that one holder can give to another. */
+/** A search for replicas that can move from one node to another, at a cost of at most `costMax`. */
 export interface Transfer {
   readonly from: PlannedNode
   readonly to: PlannedNode
   readonly costMax: CopyCost
 }
 
-/** The smallest first. */
+/** Lists the partitions whose replica can make the transfer, the smallest first. */
 export function allCandidates(placement: Placement, transfer: Transfer): PlannedPartition[] {
   const partitions: PlannedPartition[] = []
   findCandidate(placement, transfer, 0, partition => partitions.push(partition) < 0)
   return partitions
 }
 
-/** The first one that passes the test, from a position on: 0 is the smallest item, 1 the largest. It wraps around. */
+/**
+ * Finds a partition whose replica can make the transfer and that passes `test`. The search begins at `position` (0 is
+ * the smallest partition, 1 the largest), and wraps around.
+ */
 export function findCandidate(
   { partitions }: Placement,
   transfer: Transfer,
@@ -73,7 +76,7 @@ export function findCandidate(
   const isAcrossRacks = from.rack !== to.rack
   const start = Math.floor(position * partitions.length)
   const firstBits = -1 << start
-  // Most items fail for the same few reasons, which are checked for 32 of them at once.
+  // Bit sets rule out 32 partitions at a time: those already on the target, against the rack rule, or too costly.
   for (let step = 0, word = start >> 5; step <= held.length; step++, word = word + 1 < held.length ? word + 1 : 0) {
     let bits = held[word]! & ~to.held[word]!
     if (bits === 0) continue

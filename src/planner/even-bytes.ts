@@ -1,6 +1,6 @@
 /**
- * Evens out bytes without changing how even the counts are: a heavy holder gives a large replica to a light one, and
- * takes a small one for it. Each trade lowers the sum of squares, so this ends.
+ * Evens out bytes without making the replica counts less even. A heavy node swaps a large replica for a small one of a
+ * light node. Each swap lowers the sum of the squared loads, so the search ends.
  */
 import { sortedBy, sum } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
@@ -9,19 +9,19 @@ import { marginalCost } from './even-counts.js'
 import type { Placement, PlannedNode } from './placement.js'
 import { byOriginalDirectory, byRole, findBestSwap, type SwapCandidates } from './swap-candidates.js'
 
-/** Two holders are uneven if one has more than this times the bytes of the other. */
+/** Two nodes are uneven if the ratio of their loads is above this. */
 const UNEVEN = 1.1
-/** A plan that copies because of that goes further, so that a little growth does not call for the next plan. */
+/** Once a plan copies for balance, it aims at this lower ratio, so that a little growth needs no new plan. */
 const AIM = 1.08
-/** The same for trades that copy no additional replica. */
+/** The target ratio for swaps that add no copy to the plan. */
 const FREE_AIM = 1.02
 const DETOUR_AIMS = [1.05, 1.01]
-/** Smaller differences are ignored. */
+/** Two nodes whose loads differ by no more than this count as even. */
 const DIFFERENCE_BYTES_MIN = 64 * 1024
-/** A trade must shift this part of an average replica. That limits the trades beside a huge partition. */
+/** A swap must shift at least this share of an average replica's size, which rules out many useless swaps. */
 const GAIN_SHARE_MIN = 0.05
 
-/** The highest costs of the replica that the heavy holder gives, and of the one that it takes. */
+/** The cost limits of a swap: for the replica that the heavy node gives, and for the one that it takes. */
 type Costs = readonly [given: CopyCost, taken: CopyCost]
 const FREE: readonly Costs[] = [
   [0, 0],
@@ -35,9 +35,9 @@ const PAID: readonly Costs[] = [
 ]
 
 export interface ByteRules {
-  /** Whether trades may copy replicas that would stay otherwise. */
+  /** Whether swaps may add copies to the plan. */
   readonly mayCopy: boolean
-  /** Whether each holder must keep its number of leaders. */
+  /** Whether each node must keep its number of preferred leaders. */
   readonly keepsLeaders: boolean
 }
 
@@ -52,7 +52,7 @@ export function* evenBytes(placement: Placement, { mayCopy, keepsLeaders }: Byte
     yield* balancer.evenOut(AIM, all)
   }
   if (isEven() || (placement.partitions.at(-1)?.bytes ?? 0) > UNEVEN * balancer.meanLoad) return
-  // The heaviest and the lightest cannot trade, but trades among the others may open a way. Otherwise they are useless.
+  // The heaviest and lightest nodes cannot swap. Try swaps among the others, and keep them only if all end up even.
   const end = placement.trial()
   for (const ratio of DETOUR_AIMS) yield* balancer.evenOut(ratio, all, isEven)
   end(isEven())
@@ -87,12 +87,12 @@ class ByteBalancer {
     this.#gainBytesMin = Math.max((GAIN_SHARE_MIN * total('bytes')) / total('count'), 1)
   }
 
-  /** Trades until no uneven pair can. Returns whether anything changed. */
+  /** Swaps replicas until no uneven pair of nodes has a useful swap. Returns whether anything changed. */
   *evenOut(ratio: number, costs: readonly Costs[], isDone = () => false): Steps<boolean> {
     const placement = this.#placement
     const { openNodes, version: first } = placement
     const indexes = new Map(openNodes.map((node, at) => [node, at]))
-    /** For each pair, the version at which it had nothing to trade. */
+    /** For each pair of nodes, the placement version at which it last had nothing to swap. */
     const failed = new Float64Array(openNodes.length ** 2).fill(-1)
     search: while (!isDone()) {
       const lightestFirst = sortedBy(openNodes, loadOf)
@@ -117,7 +117,7 @@ class ByteBalancer {
     const { version } = placement
     for (const [givenCost, takenCost] of costs) {
       const listTaken = () => allCandidates(placement, { from: light, to: heavy, costMax: takenCost })
-      // The list with the lower cost is the shorter one, and mostly empty.
+      // Build the list with the lower cost limit first. It is usually empty, which saves building the other.
       const cheap = takenCost < givenCost ? listTaken() : null
       const given = cheap?.length === 0 ? [] : allCandidates(placement, { from: heavy, to: light, costMax: givenCost })
       yield
@@ -126,7 +126,7 @@ class ByteBalancer {
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
         for (const part of byOriginalDirectory(candidates, giver)) yield* this.#trade(part, ratio)
-        // Replicas from different directories make those uneven, which is not worth a small gain.
+        // A swap across directories makes them uneven, so allow it only if the nodes differ by more than AIM.
         const isDivided = giver !== null && giver.directories.length > 2
         if (placement.version === version && (!isDivided || isUneven(heavy, light, AIM)))
           yield* this.#trade(candidates, ratio)

@@ -14,18 +14,18 @@ export interface Counted {
   readonly nodes: readonly PlannedNode[]
   countOf(node: PlannedNode): number
   canShift(from: PlannedNode, to: PlannedNode): boolean
-  /** Returns false if no unit can go that way. */
+  /** Moves one replica or leadership between the nodes. Returns false if none can move. */
   shift(from: PlannedNode, to: PlannedNode): boolean
 }
 
 export function* evenCounts(placement: Placement, counted: Counted): Steps {
-  // Shifts of one chain can exclude each other, if they move replicas of the same partition.
+  // The links at which a chain has failed, because two of its shifts needed the same partition.
   const broken = new Map<PlannedNode, Set<PlannedNode>>()
   do yield* shiftDirectly(counted)
   while (yield* shiftAlongChains(placement, counted, broken))
 }
 
-/** What the sum of squares gains if a holder with this count takes one more, or loses if it then gives one. */
+/** How much the weighted sum of squared counts grows when a node goes from `count` to `count + 1`. */
 export function marginalCost(count: number, { weight }: Pick<PlannedNode, 'weight'>): number {
   return (2 * count + 1) / weight
 }
@@ -60,7 +60,7 @@ function* shiftDirectly(counted: Counted): Steps {
   }
 }
 
-/** Returns whether it found a chain. */
+/** Shifts along chains of nodes until no useful chain is left. Returns whether there was any. */
 function* shiftAlongChains(
   placement: Placement,
   counted: Counted,
@@ -72,7 +72,7 @@ function* shiftAlongChains(
     if (chain === null) return hasFound
     hasFound = true
     const [first, last] = [chain[0]!, chain.at(-1)!]
-    // A long way is used several times, but not so often that its ends would have to give units back.
+    // Reuse the chain to save searches, but only for an eighth of the difference, so as not to overshoot.
     const times = Math.ceil((counted.countOf(first) - counted.countOf(last)) / 8)
     for (let time = 0; time < Math.max(times, 1) && helps(counted, first, last); time++) {
       if (time > 0 && chain.some((to, at) => at > 0 && !counted.canShift(chain[at - 1]!, to))) break
@@ -87,7 +87,7 @@ function* shiftAlongChains(
   }
 }
 
-/** Searches breadth first, from the fullest holder down. What a fuller one has reached is of no use to the others. */
+/** Searches breadth first for a chain from a full node to an emptier one, visiting each node only once. */
 function* findChain(
   counted: Counted,
   broken: ReadonlyMap<PlannedNode, ReadonlySet<PlannedNode>>,
@@ -120,12 +120,12 @@ function* findChain(
 /** Tries this many replicas or leaderships for each shift, and takes the one that spreads its topic best. */
 export const SAMPLES = 4
 
-/** How much better a topic is spread if a holder with `given` of it gives one to a holder with `taken`. */
+/** Scores how much a shift spreads a topic. `given` and `taken` are its counts on the source and the target. */
 export function spreadGain(given: number, taken: number): number {
   return (given - taken - 1) / (given + taken)
 }
 
-/** The n-th of a series of positions from 0 to 1 that cover that range evenly. */
+/** The n-th number of the golden ratio sequence, which covers 0 to 1 evenly without randomness. */
 export function samplePosition(n: number): number {
   return (n * 0.6180339887498949) % 1
 }

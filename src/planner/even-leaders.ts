@@ -5,8 +5,8 @@ import { evenCounts, SAMPLES, samplePosition, spreadGain } from './even-counts.j
 import { isReassigned, type Placement, type PlannedNode, type PlannedPartition, willBeInSync } from './placement.js'
 
 /**
- * Evens out the preferred leaders by reordering replicas. It first uses the partitions that are reassigned anyway.
- * Others go only to a holder that `mayTakeAny`.
+ * Evens out the preferred leaders by reordering replicas. It first uses the partitions that are reassigned anyway. The
+ * leadership of other partitions goes only to nodes for which `mayTakeAny` is true.
  */
 export function* evenLeaders(placement: Placement, mayTakeAny: ((node: PlannedNode) => boolean) | null): Steps {
   yield* reorder(placement, isReassigned)
@@ -36,10 +36,10 @@ function* reorder(placement: Placement, isAllowed: (partition: PlannedPartition,
   })
 }
 
-/** The partitions whose leadership one holder could give to another. */
+/** An index of the partitions whose leadership could move from one node to another. */
 class LeaderCandidates {
   readonly #isAllowed: (partition: PlannedPartition, to: PlannedNode) => boolean
-  /** By giver and taker. A list may still have items that the giver no longer leads. */
+  /** The partitions by current leader and possible leader. `choose` removes stale entries lazily. */
   readonly #lists = new Map<PlannedNode, Map<PlannedNode, PlannedPartition[]>>()
   readonly #topics = new Map<PlannedNode, Int32Array>()
   #samples = 0
@@ -48,7 +48,7 @@ class LeaderCandidates {
     this.#isAllowed = isAllowed
   }
 
-  /** Notes the leader of the item. */
+  /** Indexes a partition under its current leader. `previous` is its former leader, if that has changed. */
   add(partition: PlannedPartition, previous?: PlannedNode): void {
     const { leader, topic } = partition
     if (leader === null) return
@@ -76,22 +76,22 @@ class LeaderCandidates {
       }
       tried++
       const spread = spreadGain(this.#topicsOf(from)[partition.topic]!, this.#topicsOf(to)[partition.topic]!)
-      // Giving a leadership back takes a change out of the plan.
+      // Prefer returning a leadership to its original node, which takes a change out of the plan.
       const gain = partition.source.replicas[0] === to.id ? 2 : spread
       if (gain > bestGain) [best, bestGain] = [partition, gain]
     }
     return best
   }
 
-  /** How many partitions of each topic it leads. */
+  /** The number of partitions that the node leads, by topic. */
   #topicsOf(node: PlannedNode): Int32Array {
     return entryOf(this.#topics, node, () => new Int32Array(node.topics.length))
   }
 }
 
 /**
- * For what reordering cannot even out, as when one node has all partitions with a single replica. A holder may then
- * also give a replica with its leadership, and take a follower for it.
+ * Evens out leaders where reordering is not enough, as when one node has all single-replica partitions. A node may then
+ * swap a leader replica for a follower replica of another node.
  */
 export function* swapLeaders(placement: Placement): Steps {
   const findShift = (from: PlannedNode, to: PlannedNode): (() => void) | null => {

@@ -9,7 +9,7 @@ import {
   type PlannedPartition,
 } from './placement.js'
 
-/** Evens out the number of replicas. Unless `mayCopy`, it only redirects what the plan copies anyway. */
+/** Evens out the number of replicas. If `mayCopy` is false, it only redirects copies that are already planned. */
 export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {
   let samples = 0
   const choose = (transfer: Transfer, test?: (partition: PlannedPartition) => boolean): PlannedPartition | null => {
@@ -25,7 +25,7 @@ export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {
     }
     return best
   }
-  // A replica from the fullest directory saves a move between the directories.
+  // Prefer a replica from the node's fullest directory, which saves a later move between its directories.
   const chooseForDirectories = (transfer: Transfer): PlannedPartition | null => {
     const fullest = fullestDirectory(transfer.from)
     return (
@@ -48,7 +48,7 @@ export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {
   }
 }
 
-/** Null if there is no choice. */
+/** The open directory with the most replicas for its size, or null if the node has only one directory. */
 function fullestDirectory({ directories }: PlannedNode): PlannedDirectory | null {
   if (directories.length <= 2) return null
   const levelOf = ({ count, weight, isOpen }: PlannedDirectory) => (isOpen ? count / weight : 0)

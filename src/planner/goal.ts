@@ -6,7 +6,7 @@ export interface Goal {
    * - Omitted: move only what the other fields require, to the places that keep the cluster most even.
    */
   readonly evens?: 'all' | 'leaders' | undefined
-  /** Only these nodes get replicas from other nodes. With `evens: 'all'`, that fills them and changes nothing else. */
+  /** Only these nodes may receive replicas from other nodes. Use it with `evens: 'all'` to fill new nodes. */
   readonly onto?: readonly number[] | undefined
   /** Only the partitions of these topics count and move. */
   readonly topics?: readonly string[] | undefined
@@ -16,7 +16,7 @@ export interface Goal {
   readonly factors?: ReadonlyMap<string, number> | undefined
   /** Whether to move replicas out of full directories. */
   readonly relieves?: boolean | undefined
-  /** From this use on, a file system is full. The default is FULL_PERCENT. */
+  /** The percentage of used space above which a file system is full. The default is FULL_PERCENT. */
   readonly fullPercent?: number | undefined
 }
 
@@ -27,11 +27,11 @@ export interface NodeOrDirectory {
 
 export const FULL_PERCENT = 90
 /**
- * Balancing fills a directory only to this many percent below full, and relief empties it to there. The gap keeps
- * growing partitions from moving back and forth. Only a replica that has no other place goes into it.
+ * Balancing fills a directory only to this many percentage points below full, and empties a full one to the same level.
+ * The gap keeps growing partitions from moving back and forth. Only required moves may use it.
  */
 export const HEADROOM_PERCENT = 10
-/** The most moves that may copy at a time. Their throttled replicas fit into the value of one option. */
+/** The most moves that may copy at a time, so that the list of throttled replicas fits into one option value. */
 export const PARALLEL_MAX = 200
 
 export interface Plan {
@@ -48,7 +48,7 @@ export interface Move {
   readonly bytes: number
   readonly from: readonly number[]
   readonly to: readonly number[]
-  /** For each node of `to`, the directory into which its replica must be copied; null if there is nothing to choose. */
+  /** The target directory for each node of `to`, or null where the move does not choose one. */
   readonly directories: readonly (string | null)[]
 }
 

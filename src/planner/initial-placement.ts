@@ -11,12 +11,12 @@ import {
   type Rack,
 } from './placement.js'
 
-/** Directories count as equal if the smallest has this part of the size of the largest. */
+/** A node's directories get equal weights if the smallest has at least this share of the largest's size. */
 const EQUAL_SIZE_SHARE = 0.9
-/** Bounds the counts by topic. Topics that share a number are merely spread as if they were one. */
+/** Bounds the per-topic counters of a node. Further topics share counters, and are spread as if they were one. */
 const TOPIC_NUMBERS = 16_384
 
-/** The placement before a plan. `weights`: by node; 1 by default. */
+/** Builds the placement from which planning starts. `weights` has each node's relative capacity (default 1). */
 export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMap<number, number>): Steps<Placement> {
   const topics = goal.topics && new Set(goal.topics)
   const sources = yield* bySize(topics ? layout.partitions.filter(({ topic }) => topics.has(topic)) : layout.partitions)
@@ -59,7 +59,7 @@ export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMa
   return new Placement([...nodes.values()], partitions)
 }
 
-/** A stable sort that pauses. Only the numbers are sorted at once, which takes a fraction of the time. */
+/** Sorts partitions by size, stably and with pauses. Only the fast sort of the plain sizes runs in one piece. */
 function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[]> {
   const sizes = new Float64Array(partitions.length)
   for (let at = 0; at < sizes.length; at++) sizes[at] = partitions[at]!.bytes
@@ -121,7 +121,7 @@ function createDirectories(node: NodeLayout, goal: Goal): Pick<PlannedNode, 'dir
   const known = node.directories.map(one =>
     createDirectory(one, isLeaving(one.path), areEqual ? 1 : (one.space?.totalBytes ?? largest) / largest, goal),
   )
-  // The last directory has the replicas whose place is not known.
+  // Each node gets an extra, last directory for the replicas whose real directory is not known.
   const unknown = { path: null, isOnline: true, isCordoned: known.length > 0, space: null }
   const isActive = node.isUp && !isLeaving(null)
   const directories = [...known, createDirectory(unknown, isLeaving(null), 1, goal)]

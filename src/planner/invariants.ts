@@ -11,8 +11,8 @@ interface Replicas {
 }
 
 /**
- * A move begins at the replicas that the partition has. If it deletes one, an in-sync replica stays, or the controller
- * waits for a new one.
+ * Asserts that a move starts from the partition's current replicas and cannot lose records. If it removes a replica, it
+ * must keep one that is in sync, or add one for which the controller waits.
  */
 export function expectSafeMove(
   { topic, partition, from, to }: Pick<Move, 'topic' | 'partition' | 'from' | 'to'>,
@@ -25,7 +25,7 @@ export function expectSafeMove(
   assert.fail(`balancing keeps replicas in sync: ${state} cannot move from [${from}] to [${to}]`)
 }
 
-/** A cancellation deletes the new replicas, so they must not be the only ones in sync. */
+/** Asserts that an old replica is in sync, because cancelling a move deletes the new replicas. */
 export function expectSafeCancellation(
   name: string,
   { isr, adding }: { readonly isr: readonly number[]; readonly adding: readonly number[] },
@@ -34,7 +34,7 @@ export function expectSafeCancellation(
   assert.fail(`balancing keeps replicas in sync: only the new replicas [${isr}] of ${name} are in sync`)
 }
 
-/** The controller starts and cancels its own moves without taking a replica out of the ISR. */
+/** Asserts that starting or cancelling an automatic move takes no replica out of the ISR. */
 export function expectIsrKept(
   name: string,
   before: Replicas,

@@ -1,4 +1,4 @@
-/** What the planner knows of a cluster. Commands read it over the protocol; the controller takes it from its image. */
+/** The planner's view of a cluster. Commands read it over the protocol; the controller uses its metadata. */
 
 export interface Layout {
   /** Each node that is registered as a broker. A node that has a replica but is not listed counts as down. */
@@ -11,7 +11,7 @@ export interface NodeLayout {
   /** Nodes without a rack count as one rack, as in Kafka. */
   readonly rack: string | null
   readonly isUp: boolean
-  /** Empty if they are not known. The node then counts as one directory with room for everything. */
+  /** The log directories. If the list is empty, the node counts as one directory of unlimited size. */
   readonly directories: readonly DirectoryLayout[]
 }
 
@@ -21,29 +21,29 @@ export interface DirectoryLayout {
   readonly isOnline: boolean
   /** A cordoned directory keeps its replicas, but gets no more. */
   readonly isCordoned: boolean
-  /** Of the file system; null if not known. */
+  /** The size and free space of the directory's file system, or null if they are not known. */
   readonly space: { readonly totalBytes: number; readonly freeBytes: number } | null
 }
 
 export interface PartitionLayout {
   readonly topic: string
   readonly partition: number
-  /** The preferred leader comes first. While the partition is moving, these are the replicas that it will have. */
+  /** The replicas, with the preferred leader first. For a moving partition, these are the target replicas. */
   readonly replicas: readonly number[]
-  /** The directory of each replica, or that to which it is moving; null if not known. */
+  /** The directory of each replica (the target directory during a move), or null if it is not known. */
   readonly directories: readonly (string | null)[]
   readonly leader: number | null
   readonly isr: readonly number[]
   readonly minIsr: number
   /** The size of one replica. */
   readonly bytes: number
-  /** A plan leaves such a partition alone. Plan again when it has arrived, or after you have cancelled its move. */
+  /** Whether a move is in progress. The planner leaves moving partitions alone. */
   readonly isMoving: boolean
 }
 
 /**
- * Whether a reassignment to `replicas` would end with too few of them in sync: fewer than min.insync.replicas and than
- * now, or none. New replicas count, because a reassignment ends only when they are in sync.
+ * Whether a reassignment to `replicas` would leave too few in sync. It must keep min.insync.replicas, or the current
+ * ISR size if that is lower, and at least one. New replicas count, because the reassignment waits for them.
  */
 export function endsBelowMinIsr(
   partition: Pick<PartitionLayout, 'replicas' | 'isr' | 'minIsr'>,

@@ -1,4 +1,4 @@
-/** What a plan does to a layout. */
+/** Computes the layout and the loads that result from a plan. */
 import { entryOf, sortedBy } from '../base/lists.js'
 import { finished, isPause, type Steps } from '../base/slices.js'
 import type { Move } from './goal.js'
@@ -13,13 +13,13 @@ export interface DirectoryLoad {
 export interface NodeLoad {
   readonly node: number
   readonly replicas: number
-  /** The partitions of which it is the preferred leader. */
+  /** The number of partitions whose preferred leader is this node. */
   readonly leaders: number
   readonly bytes: number
   readonly directories: readonly DirectoryLoad[]
 }
 
-/** In the order of their ids. Nodes that have replicas but are not in the layout are included. */
+/** Sums the load of each node, sorted by id. It includes nodes that appear only in replica lists. */
 export function computeLoads({ nodes, partitions }: Layout): NodeLoad[] {
   const loadOf = (node: number, directories: NodeLayout['directories']) => ({
     node,

@@ -1,66 +1,66 @@
 import type { PartitionLayout } from './layout.js'
 
-/** A log directory, as a plan changes it. */
+/** The state of a log directory during planning. */
 export interface PlannedDirectory {
-  /** Null for replicas whose directory is not known. */
+  /** The path, or null for the placeholder that holds replicas whose directory is not known. */
   readonly path: string | null
   readonly isOnline: boolean
   readonly isLeaving: boolean
-  /** Whether it may get replicas. */
+  /** Whether the directory may receive replicas: it is online, not cordoned and not being drained. */
   readonly isOpen: boolean
-  /** Its part of the node's replicas, relative to the other directories. */
+  /** The directory's capacity, relative to the largest one of its node. */
   readonly weight: number
-  /** Limits of `usedBytes`: for balancing, and for a replica that has no other place. */
+  /** Balancing keeps `usedBytes` below this. Only required moves may go on to `fullBytes`. */
   readonly fillBytesMax: number
   readonly fullBytes: number
-  /** The limit for a replica that the plan has moved away and now puts back. */
+  /** The limit of `usedBytes` when the plan puts a replica back that it had moved away. */
   returnBytesMax: number
-  /** Of the whole file system. */
+  /** The used bytes of the whole file system, including the planned changes. */
   usedBytes: number
   count: number
   bytes: number
 }
 
-/** One bit for each rank: whether the rack has at least one, two and three replicas of that item. */
+/** Three bit sets, indexed by partition rank: whether the rack has at least one, two and three replicas. */
 export type Rack = readonly [Int32Array, Int32Array, Int32Array]
 
-/** A node, as a plan changes it. To even out the directories of a node, each of them is a Holder too. */
+/** The state of a node during planning. `evenDirectories` also uses this type for directories. */
 export interface PlannedNode {
   readonly id: number
   readonly rack: Rack
   readonly weight: number
   readonly directories: readonly PlannedDirectory[]
-  /** Whether it runs and stays. */
+  /** Whether the node is up and not being drained. */
   readonly isActive: boolean
-  /** Whether it may get replicas from other nodes. */
+  /** Whether the node may receive replicas from other nodes. */
   readonly receives: boolean
-  /** One bit for each rank: the replicas that it has now, and those that it had before the plan. */
+  /** Bit sets by partition rank: `held` marks the node's planned replicas, `original` those before the plan. */
   readonly held: Int32Array
   readonly original: Int32Array
-  /** Replicas by `Item.topic`. */
+  /** The number of replicas of each topic, indexed by `PlannedPartition.topic`. */
   readonly topics: Int32Array
   count: number
   bytes: number
   leaders: number
-  /** How many bits are only in `held`, and how many only in `original`. */
+  /** The numbers of replicas that the plan adds to the node, and removes from it. */
   gained: number
   lost: number
-  /** The `version` of its last change. */
+  /** The value of `Placement.version` when the node's replicas last changed. */
   version: number
 }
 
-/** A partition, as a plan changes it. */
+/** The state of a partition during planning. */
 export interface PlannedPartition {
-  /** Its position among all items, from the smallest to the largest. */
+  /** The partition's index when all partitions are sorted by ascending size. */
   readonly rank: number
   readonly source: PartitionLayout
-  /** A number for its topic. In a cluster with very many topics, some have the same. */
+  /** The index of the partition's topic. In a cluster with very many topics, some share an index. */
   readonly topic: number
   readonly bytes: number
   /** Where the replicas were before the plan, in the order of `source.replicas`. */
   readonly originalDirectories: readonly PlannedDirectory[]
   readonly isFixed: boolean
-  /** In any order. */
+  /** The nodes that have a replica, in any order. `directories` has the same order. */
   readonly nodes: PlannedNode[]
   readonly directories: PlannedDirectory[]
   /** The preferred leader. */
@@ -74,9 +74,9 @@ export function hasBit(bits: Int32Array, rank: number): boolean {
 /** Where all replicas are, while a plan is made. It keeps the sums up to date, and can undo changes. */
 export class Placement {
   readonly nodes: readonly PlannedNode[]
-  /** By rank. */
+  /** All partitions, the smallest first. The index of each is its `rank`. */
   readonly partitions: readonly PlannedPartition[]
-  /** The holders that are evened out. */
+  /** The active nodes that have an open directory. Replicas are evened out among them. */
   readonly openNodes: readonly PlannedNode[]
   #version = 0
   readonly #undo: (() => void)[] = []
@@ -88,12 +88,12 @@ export class Placement {
     this.openNodes = nodes.filter(node => node.isActive && node.directories.some(({ isOpen }) => isOpen))
   }
 
-  /** Grows with each change of replicas. */
+  /** A counter that grows whenever a replica is added or removed. */
   get version(): number {
     return this.#version
   }
 
-  /** Starts a trial. The result ends it, and undoes its changes unless they are to be kept. Trials can be nested. */
+  /** Starts recording changes. Call the returned function with false to undo them. Trials can be nested. */
   trial(): (keep: boolean) => void {
     const start = this.#undo.length
     this.#trials++
@@ -106,7 +106,7 @@ export class Placement {
     }
   }
 
-  /** If `from` is the preferred leader, `to` follows it. Both may be the same, to change the directory. */
+  /** Moves a replica, with its leadership if it has that. If `from` is `to`, only the directory changes. */
   move(partition: PlannedPartition, from: PlannedNode, to: PlannedNode, directory: PlannedDirectory): void {
     const leads = partition.leader === from
     this.remove(partition, from)
@@ -139,7 +139,7 @@ export class Placement {
     if (this.#trials > 0) this.#undo.push(() => this.lead(partition, previous))
   }
 
-  /** The items of which a holder has a replica, the smallest first. */
+  /** Lists the partitions that have a replica on the node, the smallest first. */
   partitionsOn({ held }: PlannedNode): PlannedPartition[] {
     const partitions: PlannedPartition[] = []
     for (let word = 0; word < held.length; word++) {
@@ -149,7 +149,7 @@ export class Placement {
     return partitions
   }
 
-  /** The smallest item that both holders have, and that passes the test. */
+  /** Finds the smallest partition that has replicas on both nodes and passes the test. */
   findShared(
     one: PlannedNode,
     other: PlannedNode,
@@ -173,7 +173,7 @@ export class Placement {
   }
 }
 
-/** Updates the sums after a replica was added to `item.holders`, or removed from it. */
+/** Updates the counters and bit sets after a replica was added to `partition.nodes`, or removed from it. */
 export function count(
   partition: PlannedPartition,
   node: PlannedNode,
@@ -191,7 +191,7 @@ export function count(
   directory.bytes += change * partition.bytes
 }
 
-/** How many replicas of the item are in the holder's rack. */
+/** Counts the partition's replicas in the node's rack. */
 export function inRackOf(partition: PlannedPartition, { rack }: PlannedNode): number {
   let replicas = 0
   for (const node of partition.nodes) if (node.rack === rack) replicas++
@@ -206,12 +206,12 @@ export function directoryOf(partition: PlannedPartition, node: PlannedNode): Pla
   return partition.directories[partition.nodes.indexOf(node)]!
 }
 
-/** Whether the holder's replica will be in sync when the plan has been carried out. */
+/** Whether the node's replica will be in sync when the plan has been carried out. */
 export function willBeInSync({ rank, source }: PlannedPartition, { id, original }: PlannedNode): boolean {
   return !hasBit(original, rank) || source.isr.includes(id)
 }
 
-/** Whether the plan gives the item other nodes. */
+/** Whether the plan changes the set of nodes that host the partition. */
 export function isReassigned({ nodes, source, rank }: PlannedPartition): boolean {
   return nodes.length !== source.replicas.length || nodes.some(node => !hasBit(node.original, rank))
 }

@@ -14,14 +14,14 @@ import { applying } from './outcome.js'
 import { directoryOf, type Placement, type PlannedPartition } from './placement.js'
 import { makeRequiredMoves, relieve, repairRacks } from './required-moves.js'
 
-/** Only a bound: the second pass is empty unless the first has made room on nearly full disks. */
+/** A safety limit. A second pass finds moves only if the first has made room on nearly full disks. */
 const PASSES_MAX = 20
 
 export function plan(layout: Layout, goal: Goal): Plan {
   return finished(planning(layout, goal))
 }
 
-/** Plans again for its own result until that needs nothing. So the plan after this one is empty. */
+/** Computes a plan in steps. It repeats passes until nothing changes, so that a second plan would be empty. */
 export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
   const haveChoice = new Set(layout.nodes.filter(node => node.directories.length > 1).map(({ id }) => id))
   let result = layout
@@ -55,8 +55,8 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
 }
 
 /**
- * A later pass may put a replica on a node from which an earlier one has taken it. In one reassignment, that replica
- * would just stay, also if it is behind. Such a change must be left to the next plan.
+ * Whether all passes together keep enough replicas in sync. A later pass may return a replica to its original node and
+ * count it as a fresh copy, although the real reassignment would just keep the old, lagging replica.
  */
 function* isSafe(before: Layout, after: Layout): Steps<boolean> {
   for (let at = 0; at < before.partitions.length; at++) {
@@ -67,7 +67,7 @@ function* isSafe(before: Layout, after: Layout): Steps<boolean> {
   return true
 }
 
-/** Each step keeps what those before it have reached. */
+/** Runs the phases of planning in order of priority. No phase undoes the result of an earlier one. */
 function* pass(placement: Placement, goal: Goal): Steps<MoveBlocker[]> {
   const { evens, onto } = goal
   const mayCopy = evens === 'all'
@@ -85,7 +85,7 @@ function* pass(placement: Placement, goal: Goal): Steps<MoveBlocker[]> {
   return blockers
 }
 
-/** With a single replication factor, even replica counts always allow even leaders. With several, they need not. */
+/** Whether the replication factors differ. Only then can reordering fail to even out the leaders. */
 function hasSeveralFactors({ partitions }: Placement): boolean {
   return partitions.some(({ nodes }) => nodes.length !== partitions[0]!.nodes.length)
 }
@@ -112,7 +112,7 @@ function isChanged({ source, leader, directories, originalDirectories }: Planned
   return !isInOriginalDirectory || leader?.id !== source.replicas[0]
 }
 
-/** The leader comes first. Replicas that stay keep their order, and new ones take the places of those that go. */
+/** Orders the planned replicas: the leader first, then the old order, with new nodes in place of removed ones. */
 function orderReplicas(partition: PlannedPartition): Arrangement {
   const { source, nodes, leader } = partition
   const arriving = nodes.filter(({ id }) => !source.replicas.includes(id))
@@ -121,7 +121,7 @@ function orderReplicas(partition: PlannedPartition): Arrangement {
   return { replicas: ordered.map(({ id }) => id), directories: ordered.map(one => directoryOf(partition, one).path) }
 }
 
-/** Null if nothing worth a reassignment changes, such as only the order of the followers. */
+/** Builds the move between two states. Returns null if at most the order of the followers differs. */
 function moveBetween(before: PartitionLayout, after: Arrangement, haveChoice: ReadonlySet<number>): Move | null {
   const { topic, partition, bytes, replicas: from } = before
   const directories = after.replicas.map((id, at) => {

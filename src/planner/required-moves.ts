@@ -17,7 +17,7 @@ import {
 
 const ALL_LIMITS: readonly SpaceLimit[] = ['fillBytesMax', 'fullBytes']
 
-/** Empties the places that leave, and changes replication factors. The largest partitions choose first. */
+/** Drains nodes and directories, and changes replication factors. The largest partitions are placed first. */
 export function* makeRequiredMoves(placement: Placement, { factors }: Goal): Steps<MoveBlocker[]> {
   const blockers: MoveBlocker[] = []
   for (let rank = placement.partitions.length - 1; rank >= 0; rank--) {
@@ -84,7 +84,7 @@ function leastNeeded(partition: PlannedPartition): PlannedNode {
   })
 }
 
-/** The place for one more replica: in the least used rack, then with the most comfortable limit, then the emptiest. */
+/** Chooses where to add a replica: by least used rack, then by the first limit that fits, then by fewest replicas. */
 function bestPlace(
   placement: Placement,
   partition: PlannedPartition,
@@ -136,8 +136,8 @@ export function* relieve(placement: Placement): Steps {
         const place = bestPlace(placement, partition, ['fillBytesMax'], other => keepsRacks(partition, node, other))
         if (place !== null) placement.move(partition, node, place.node, place.directory)
       }
-      // Few moves are best: the largest that are not too large, and then the smallest. But if the small ones are not
-      // enough, a larger one must go anyway, and then they can stay.
+      // To need few moves, first move the largest replicas that fit into the excess, then the smallest of the rest. If
+      // the small replicas cannot cover the excess together, begin with a large one instead.
       const small = partitions.filter(partition => partition.bytes <= excess() && directoryOf(partition, node) === full)
       const areEnough = sum(small.map(({ bytes }) => bytes)) >= excess()
       const large = partitions.filter(({ bytes }) => bytes > excess())

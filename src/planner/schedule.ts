@@ -5,11 +5,11 @@ import { endsBelowMinIsr } from './layout.js'
 
 export interface Schedule {
   readonly start: readonly Move[]
-  /** The moves that are in neither list only wait for their turn. */
+  /** The moves that must not start now, with the reasons. Moves that only wait for a free slot are not listed. */
   readonly blocked: ReadonlyMap<Move, BlockReason>
 }
 
-/** Moves of empty partitions copy nothing, so they have their own limit. Each creates files on its new nodes. */
+/** The most moves of empty partitions at a time. They copy nothing, but create files on their new nodes. */
 export const EMPTY_MOVES_MAX = 200
 /** The limit for moves that only reorder or remove replicas. A controller writes at most 10,000 records at once. */
 export const INSTANT_MOVES_MAX = 5000
@@ -35,8 +35,8 @@ export function kindOfMove(move: Move, bytes = move.bytes): 'instant' | 'empty' 
 }
 
 /**
- * At most `parallel` moves copy records at a time. Those whose nodes are least busy go first, and otherwise the order
- * of `waiting` holds. The layout needs only the partitions of `waiting` and `running`.
+ * Chooses the waiting moves to start, so that at most `parallel` moves copy records at a time. Moves between the least
+ * busy nodes go first. The layout needs only the partitions of `waiting` and `running`.
  */
 export function schedule(
   layout: Layout,
@@ -49,7 +49,7 @@ export function schedule(
   const start: Move[] = []
   const blocked = new Map<Move, BlockReason>()
   let rest = waiting
-  // Each pass admits moves whose nodes are busier. The rest is empty after `parallel` passes at the latest.
+  // Each pass allows one more concurrent move per node, so idle nodes are used first.
   for (let busyMax = 0; rest.length > 0; busyMax++) {
     rest = rest.filter(move => {
       if (!inProgress.hasSlotFor(move)) return false
@@ -66,7 +66,7 @@ export function schedule(
   return { start, blocked }
 }
 
-/** The moves in progress, and what they take of nodes and directories. */
+/** Counts the slots, node traffic and disk space that the running moves use. */
 class MovesInProgress {
   readonly #nodes: ReadonlyMap<number, NodeLayout>
   readonly #partitions = new Map<string, PartitionLayout[]>()
@@ -132,7 +132,7 @@ class MovesInProgress {
     return this.#partitions.get(topic)?.[partition]
   }
 
-  /** If the move names no directory, the node may choose the fullest one. */
+  /** The target directory of a copy. If the move names none, assume the worst case: the one with least room. */
   #directoryOf({ node, directory }: Copy): DirectoryLayout | undefined {
     const open = this.#nodes.get(node)?.directories.filter(one => one.isOnline && !one.isCordoned) ?? []
     if (directory !== null) return open.find(({ path }) => path === directory)

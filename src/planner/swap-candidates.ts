@@ -1,16 +1,16 @@
 import type { PlannedNode, PlannedPartition } from './placement.js'
 
-/** What two holders could give each other, the smallest first. */
+/** The replicas that a heavy node could give to a light one and take from it, each sorted by size. */
 export interface SwapCandidates {
   readonly heavy: PlannedNode
   readonly light: PlannedNode
   readonly given: PlannedPartition[]
   readonly taken: PlannedPartition[]
-  /** Whether the heavy one may give a replica without taking one, if the counts allow that. */
+  /** Whether the heavy node may give a replica without taking one, if the replica counts stay as even. */
   readonly mayGiveAlone: boolean
 }
 
-/** Followers for followers, and leaders for leaders. */
+/** Splits the candidates, so that followers are swapped only for followers, and leaders for leaders. */
 export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandidates): SwapCandidates[] {
   return [false, true].map(leads => ({
     heavy,
@@ -21,7 +21,7 @@ export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandida
   }))
 }
 
-/** If `giver` takes a replica back and gives another: those from the same one of its directories. */
+/** Splits the candidates by their original directory on `giver`, so that swaps keep its directories even. */
 export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNode | null): SwapCandidates[] {
   if (giver === null || giver.directories.length <= 2) return []
   return giver.directories.map(directory => {
@@ -35,7 +35,10 @@ export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNo
   })
 }
 
-/** The positions of the two replicas whose difference is closest to `wanted`. -1 stands for taking none. */
+/**
+ * Finds the two replicas whose difference in size is closest to `wanted` and within `range`, and returns their indexes.
+ * If `isAlone` is set, `taken` may be -1, which means that no replica is taken in return.
+ */
 export function findBestSwap(
   { given, taken }: SwapCandidates,
   wanted: number,
@@ -48,14 +51,14 @@ export function findBestSwap(
   const largest = given.length - 1
   let best: { given: number; taken: number } | null = null
   let bestMiss = Infinity
-  // If the largest difference is not enough, there is nothing to search.
+  // If even the largest difference is at most `wanted`, only the largest replica needs a look.
   const start = given[largest]!.bytes - takenBytes(first) <= wanted ? largest : 0
   for (let at = start, near = first; at <= largest; at++) {
     const { bytes } = given[at]!
     while (near + 1 < taken.length && takenBytes(near + 1) < bytes - wanted) near++
     for (let other = near; other <= near + 1 && other < taken.length; other++) {
       const gain = bytes - takenBytes(other)
-      // Of two trades that are about as good, the one that copies less wins.
+      // Add 1% of the copied bytes as a penalty, so that the smaller of two similar swaps wins.
       const miss = Math.abs(gain - wanted) + (bytes + takenBytes(other)) / 100
       if (gain >= range.min && gain <= range.max && miss < bestMiss)
         [best, bestMiss] = [{ given: at, taken: other }, miss]

@@ -15,7 +15,7 @@ import type { Move } from './goal.js'
 export type Owner = 'command' | 'auto'
 export type ThrottledMove = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>
 
-/** A claim takes the first of these that no user has set. */
+/** The options that limit rates. A command stores its claim in the first one that no user has set. */
 export const RATE_OPTIONS = [
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'follower.replication.throttled.rate',
@@ -25,12 +25,12 @@ const LEADERS = 'leader.replication.throttled.replicas'
 const FOLLOWERS = 'follower.replication.throttled.replicas'
 export const LIST_OPTIONS = [LEADERS, FOLLOWERS] as const
 
-/** People choose round numbers and powers of two, which are even. */
+/** Our rates end in these odd digits, so that we can tell them from a user's rate. */
 const RATE_ENDINGS: Readonly<Record<Owner, number>> = { command: 773, auto: 779 }
 const MARKER_OFFSETS: Readonly<Record<Owner, number>> = { command: 1_000_000_000, auto: 2_000_000_000 }
 const UNLIMITED = 1e15
 
-/** Null for the rate of a user, and for none. */
+/** Tells from its last digits who has set a rate. Returns null if a user has, or if it is not set. */
 export function ownerOfRate(value: string | undefined): Owner | null {
   if (value?.endsWith(String(RATE_ENDINGS.command))) return 'command'
   return value?.endsWith(String(RATE_ENDINGS.auto)) ? 'auto' : null
@@ -45,15 +45,12 @@ export function claimValue(run: number): string {
   return String(UNLIMITED + run * 1000 + RATE_ENDINGS.command)
 }
 
-/**
- * The claim of the command that is moving replicas, or was interrupted while it did; null if there is none. `cluster`
- * has the dynamic options of all brokers.
- */
+/** Finds the claim of a running or interrupted command in the cluster-wide options, or returns null. */
 export function claimOf(cluster: ConfigMap): string | null {
   return RATE_OPTIONS.map(name => cluster.get(name)).find(value => ownerOfRate(value) === 'command') ?? null
 }
 
-/** The changes of the options of all brokers that replace the claim. Null removes it. */
+/** The changes of the cluster-wide options that store `claim`, or remove the claim if it is null. */
 export function claimChanges(cluster: ConfigMap, claim: string | null): ConfigOperation[] {
   const place = claim === null ? undefined : RATE_OPTIONS.find(name => !isUsersRate(cluster.get(name)))
   return RATE_OPTIONS.flatMap(name => {
@@ -63,9 +60,9 @@ export function claimChanges(cluster: ConfigMap, claim: string | null): ConfigOp
 }
 
 /**
- * The changes of one node's dynamic options that limit it to `bytesPerSecond`. Null removes the owner's rates. A user's
- * rate for the node stays, and so does a lower one for the cluster. A command overrides automatic balancing, which
- * replaces only the rate of a command that has ended while the node was down.
+ * Computes the option changes that limit one node to `bytesPerSecond`, or remove the owner's rates if it is null. A
+ * user's rate on the node is kept, and so is a user's lower cluster-wide rate. Automatic balancing replaces a command's
+ * rate only after that command has ended.
  */
 export function rateChanges(
   owner: Owner,
@@ -86,16 +83,16 @@ export function rateChanges(
 }
 
 /**
- * The changes of one topic's dynamic options that bring the owner's entries closer to those for `moves`, which are of
- * this topic. One request can only add to a list or subtract from it, so repeat this until nothing is left to change.
- * Entries are added first. The controller applies both to its latest value, so concurrent changes are not lost.
+ * Computes the next changes of a topic's throttled-replica lists, so that the owner's entries match `moves`. One
+ * request can either append or subtract, so call this until it returns nothing. Appending and subtracting, unlike
+ * setting, preserve the concurrent changes of others.
  */
 export function listChanges(owner: Owner, topic: ConfigMap, moves: readonly ThrottledMove[]): ConfigOperation[] {
   const added = ({ from, to }: ThrottledMove) => to.filter(id => !from.includes(id))
   const copying = moves.filter(move => added(move).length > 0)
   const entries = (nodesOf: (move: ThrottledMove) => readonly number[]) =>
     new Set(copying.flatMap(move => nodesOf(move).map(id => `${move.partition}:${id}`)))
-  // Each old replica may become the leader during the move.
+  // Throttle all old replicas as leaders, because any of them may become the leader during the move.
   const wanted = { [LEADERS]: entries(({ from }) => from), [FOLLOWERS]: entries(added) }
   return LIST_OPTIONS.flatMap(name => listChange(owner, name, entriesOf(topic, name), wanted[name]) ?? [])
 }
@@ -138,7 +135,7 @@ function markerFor(owner: Owner, entry: string): string {
   return `${Number(partition) + MARKER_OFFSETS[owner]}:${node}`
 }
 
-/** The entries whose twins are listed. */
+/** The entries of a throttle list that this owner has added, as their marker entries show. */
 function ownedEntries(owner: Owner, listed: ReadonlySet<string>): string[] {
   return [...listed].flatMap(marker => {
     const [number, node] = marker.split(':')

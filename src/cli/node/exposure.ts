@@ -19,7 +19,7 @@ export function whoCanConnect(config: BrokerConfig): string {
   return isOpen ? 'open to the network without a login' : 'open to the network with a login'
 }
 
-/** The addresses of this machine, and the address of a host name. */
+/** Lists the IP addresses of this machine, and resolves host names. */
 export interface Addresses {
   all(): readonly string[]
   of(host: string): Promise<string>

@@ -38,7 +38,7 @@ export async function createAcls(client: Client, acls: readonly Acl[]): Promise<
   await client.toController('ACLs', CreateAcls, { creations }, ({ results }) => results)
 }
 
-/** Sends one exact filter for each ACL, so that no other one is deleted. Resolves with the number that existed. */
+/** Deletes exactly these ACLs, with one filter for each. Resolves with the number that existed. */
 export async function deleteAcls(client: Client, acls: readonly Acl[]): Promise<number> {
   const response = await client.toController('ACLs', DeleteAcls, { filters: acls.map(filterOf) }, ({ filterResults }) =>
     filterResults.flatMap(result => [result, ...result.matchingAcls]),
@@ -62,7 +62,7 @@ export function principalOf(name: string): string {
   return name.includes(':') ? name : `User:${name}`
 }
 
-/** Brokers compare the text with the client's address, so a host name would never match. */
+/** Parses the host of an ACL. Host names are refused, because brokers match only the client's IP address. */
 export function parseAclHost(text: string, label: string): string {
   if (text === WILDCARD || text.includes('/')) return text
   const bits = addressBits(text)

@@ -5,14 +5,14 @@
  */
 
 const PREFIX = 'ottla-backup.'
-/** Every offset has the text, and brokers allow 4096 bytes for it by default. */
+/** Limits the destination's length, because a mark must fit into the metadata of an offset (4096 bytes). */
 const DESTINATION_LENGTH_MAX = 200
 const HOUR_MS = 3_600_000
 
 export interface BackupMark {
-  /** In ms since 1970. */
+  /** When the backup completed, in ms since 1970. */
   readonly completedMs: number
-  /** It has no secrets. */
+  /** The URL of the backup's store, without secrets. */
   readonly destination: string
   /** The pause between the backups of `--follow`. Null for a single backup. */
   readonly intervalMs: number | null
@@ -24,7 +24,7 @@ export function backupGroupOf(name: string): string {
   return PREFIX + name
 }
 
-/** Null for other groups. */
+/** The name of the backup that commits to this group, or null if it is not the group of a backup. */
 export function backupNameOf(group: string): string | null {
   return group.startsWith(PREFIX) ? group.slice(PREFIX.length) : null
 }
@@ -33,7 +33,7 @@ export function encodeBackupMark(mark: BackupMark): string {
   return JSON.stringify({ ...mark, destination: mark.destination.slice(0, DESTINATION_LENGTH_MAX) })
 }
 
-/** Null for metadata that something else has committed. */
+/** Parses the metadata of a committed offset. Returns null if it is not a backup mark. */
 export function decodeBackupMark(metadata: string | null): BackupMark | null {
   try {
     const { completedMs, destination, intervalMs, problems } = JSON.parse(metadata ?? '')
@@ -49,7 +49,7 @@ export function decodeBackupMark(metadata: string | null): BackupMark | null {
   }
 }
 
-/** The upper limit is that of a Date. */
+/** Whether the value is a whole number from 0 to the largest time that a Date can hold. */
 function isCount(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 8.64e15
 }
@@ -62,7 +62,7 @@ export function latestBackupMark(metadata: Iterable<string | null>): BackupMark 
     : marks.reduce((newest, one) => (one.completedMs > newest.completedMs ? one : newest))
 }
 
-/** When a backup is too old without a newer one. A single backup is taken for a daily one. */
+/** The time at which the next backup is overdue. A backup without `--follow` is assumed to run daily. */
 export function overdueMsOf({ completedMs, intervalMs }: BackupMark): number {
   return completedMs + (intervalMs === null ? 26 * HOUR_MS : HOUR_MS + 2 * intervalMs)
 }

@@ -1,18 +1,18 @@
-/*
- * An offset beyond the end of a partition stands for the end, as in Kafka's tools. That skips all records, so the user
- * is told. A large number that no partition has reached is more likely a time, such as 1798232400000 or 20261225. It
- * never stands for the end.
+/**
+ * Handles offsets that a user gives beyond the end of a partition. As in Kafka's tools, the end is used instead, with a
+ * warning. But a large number that no partition has reached, such as 1798232400000 or 20261225, is probably a time, and
+ * is never replaced by the end.
  */
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import { Failure } from '../failure.js'
 import type { LogPosition, LogRange } from '../offsets.js'
 import { nameOf } from '../partitions.js'
 
-/** The smallest number with eight digits, like a date. */
+/** Offsets from this size on may be dates such as 20261225, which have eight digits. */
 const LARGE_OFFSET_MIN = 10_000_000
-/** September 2001. Times in milliseconds have had thirteen digits since then. */
+/** The smallest number that is taken for a time in milliseconds: September 2001. */
 const TIME_MS_MIN = 10 ** 12
-/** The clocks of producers may be ahead. */
+/** A time may lie this far in the future, because the clocks of producers may be ahead. */
 const FUTURE_MS_MAX = 86_400_000
 
 type Warn = (message: string) => void
@@ -48,7 +48,7 @@ export function warnBeyondEnd(ranges: readonly LogRange[], offsetOf: (range: Log
   warn(`${nameOf(first)} ends before the offset ${offsetOf(first)}, so its end ${first.end} is used${more}`)
 }
 
-/** The end of a message about an offset that does not exist. Empty unless the number looks like a time. */
+/** A hint to append to an error about an unknown offset. It is empty unless the number looks like a time. */
 export function timeHint(number: number): string {
   if (number < LARGE_OFFSET_MIN) return ''
   const timeMs = [number, number * 1000].find(isTimeMs)

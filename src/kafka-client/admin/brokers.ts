@@ -7,7 +7,7 @@ import type { ClusterMetadata } from '../client.js'
 import type { Partition } from '../partitions.js'
 import type { Survey } from './survey.js'
 
-/** The brokers that run, have one of the partitions, or are among `registered`. */
+/** Returns one row for each broker that is running, hosts one of the partitions, or is in `registered`. */
 export function summarizeBrokers(
   metadata: ClusterMetadata,
   partitions: readonly Partition[],

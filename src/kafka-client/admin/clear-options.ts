@@ -9,14 +9,14 @@ import { currentQuorum } from './quorum.js'
 
 const BROKER = 4
 
-/** AlterConfigs deletes what it does not name. Only a running node could list its options. */
+/** Builds a request that deletes all options of a node: AlterConfigs deletes every option that it omits. */
 function clearing(node: number, validateOnly: boolean) {
   return { resources: [{ resourceType: BROKER, resourceName: String(node), configs: [] }], validateOnly }
 }
 
 /**
- * Resolves with whether another broker accepts the deletion. Only Ottla does, if the node has options and is cordoned,
- * fenced or unregistered.
+ * Asks another broker to delete the node's options, and resolves with whether it accepted. Only Ottla's brokers accept,
+ * and only if the node has options and is cordoned, fenced or unregistered.
  */
 export function clearThroughOther(client: Client, node: number, validateOnly: boolean): Promise<boolean> {
   return client.retrying(async () => {
@@ -36,7 +36,10 @@ export function clearThroughOther(client: Client, node: number, validateOnly: bo
   })
 }
 
-/** `address`: that of the node, if it runs. Resolves with false if nobody who can be reached accepts the deletion. */
+/**
+ * Deletes the node's options through another broker, the node itself (at `address`) or the active controller. Resolves
+ * with false if none of them accepts the request.
+ */
 export async function clearOptions(client: Client, node: number, address: Address | undefined): Promise<boolean> {
   if (await clearThroughOther(client, node, false)) return true
   const request = clearing(node, false)

@@ -22,10 +22,10 @@ export interface ConfigChange {
   readonly value: string | null
 }
 
-/** Something that has options. */
+/** A topic, broker, group, quota entity or cluster whose options can be read and changed. */
 export interface ConfigTarget {
   readonly subject: string
-  /** The source of the entries that are set for this resource itself. */
+  /** The `ConfigEntry.source` of options that are set on this resource and not inherited. */
   readonly source: string
   read(): Promise<readonly ConfigEntry[]>
   change(changes: readonly ConfigChange[], validateOnly: boolean): Promise<unknown>
@@ -36,7 +36,7 @@ export type ConfigTargetType = keyof typeof RESOURCE_TYPES
 export interface DocumentedEntry extends ConfigEntry {
   readonly isReadOnly: boolean
   readonly description: string | null
-  /** The values that apply if this one is removed, the strongest first. Their options may have other names. */
+  /** The fallback values that this entry overrides (Kafka's synonyms), in order of precedence. */
   readonly overridden: readonly Omit<ConfigEntry, 'sensitive'>[]
 }
 
@@ -64,7 +64,7 @@ export const SECRET_NAME = /password|secret|jaas|\.key$/i
 export function configResource(client: Client, source: ConfigTargetType, resourceName: string): DocumentedResource {
   const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
   const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
-  // Only a broker itself knows its file, and can check its new options.
+  // Requests about a broker go to that broker, because only it can read its file and validate its options.
   const send: Client['toAny'] = (api, request) =>
     source === 'broker' ? client.toBroker(Number(resourceName), api, request) : client.toAny(api, request)
   const describe = async (inFull: boolean) => {
@@ -119,7 +119,7 @@ function entriesOf({ configs }: Described): ConfigEntry[] {
   }))
 }
 
-/** The options without default values, by topic. A topic whose options the user may not read has none. */
+/** Reads the non-default options of each topic. The list is empty if the user may not read them. */
 export async function topicConfigs(client: Client, topics: readonly Topic[], names: readonly string[] | null) {
   const all = await topicEntries(client, topics, names)
   return new Map(all.map(([topic, entries]) => [topic, entries.filter(({ source }) => source !== 'default')]))
@@ -146,13 +146,13 @@ async function topicEntries(
   return found
 }
 
-/** The value of a retention option. Null stands for no limit, for which some people write the largest 64-bit number. */
+/** Parses a retention option. Returns null for no limit, written as -1 or as the largest 64-bit number. */
 export function parseRetentionLimit(text: string | null | undefined): number | null {
   const limit = Number(text ?? -1)
   return limit >= 0 && limit <= Number.MAX_SAFE_INTEGER ? limit : null
 }
 
-/** The value for a broker: 604800000 for retention.ms=7d. */
+/** Converts a value with a unit to the plain number that brokers expect: 604800000 for retention.ms=7d. */
 export function toPlainValue(name: string, text: string): string {
   const converted = withoutUnit(name, text)
   if (!converted.ok) throw usage(converted.message)

@@ -1,6 +1,6 @@
 /**
- * What only a node itself or a controller listener knows. Controller listeners are often out of a client's reach, or
- * need other credentials, so each caller has a way to do without them.
+ * Requests to single nodes and to controller listeners. A client often cannot reach a controller listener or log in
+ * there, so these functions return null on failure, and each caller has a fallback.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
@@ -18,13 +18,13 @@ const ALL_INTERFACES = ['', '0.0.0.0', '::']
 
 export interface ControllerRole {
   readonly isController: boolean
-  /** controller.quorum.auto.join.enable */
+  /** Whether controller.quorum.auto.join.enable is set. */
   readonly joinsByItself: boolean
-  /** The controller listeners that other nodes can be told. */
+  /** The node's controller listeners that have a concrete host and port. */
   readonly endpoints: readonly RaftEndpoint[]
 }
 
-/** Null unless the node is a broker or voter that responds, and this user may read its options. */
+/** Reads a node's controller settings. Returns null if it does not respond or the user may not read them. */
 export async function readControllerRole(
   client: Client,
   quorum: WatchedQuorum,
@@ -49,7 +49,7 @@ export async function readControllerRole(
   return { isController, joinsByItself: listOf('controller.quorum.auto.join.enable')[0] === 'true', endpoints }
 }
 
-/** One attempt at the controller listener of the leader. Null if the request fails on its way. */
+/** Sends a request once to the active controller's own listener. Returns null if there is no response. */
 export async function toActiveController<Q extends Fields, R extends Fields>(
   client: Client,
   quorum: WatchedQuorum,
@@ -60,7 +60,7 @@ export async function toActiveController<Q extends Fields, R extends Fields>(
   return address === undefined ? null : client.toAddress(address, api, request).catch(nullIfFailure)
 }
 
-/** The registered controllers, each with its endpoint of the leader's listener. Null if the leader does not tell. */
+/** Reads the endpoints of all registered controllers, by node id. Returns null if the request fails. */
 export async function registeredControllers(client: Client, quorum: WatchedQuorum) {
   const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
   const response = await toActiveController(client, quorum, DescribeCluster, {
@@ -76,7 +76,7 @@ function leaderEndpointOf(quorum: WatchedQuorum): RaftEndpoint | undefined {
   return votersOf(quorum).find(({ node }) => node === quorum.leader)?.endpoints[0]
 }
 
-/** Parses an entry of `listeners`; null if it is none. */
+/** Parses an entry of `listeners`. Returns null if it is malformed. */
 export function parseEndpoint(text: string): RaftEndpoint | null {
   const [, name, inBrackets, host, port] = /^([\w-]+):\/\/(?:\[([\w:.%]+)\]|([\w.-]*)):(\d{1,5})$/.exec(text) ?? []
   if (name === undefined || Number(port) > 65535) return null

@@ -5,9 +5,9 @@ import { readLogDirs } from './brokers.js'
 import type { moving } from './reassignments.js'
 import type { Survey } from './survey.js'
 
-/** Adds to reassignments how far they have come. The bytes are null if the leader does not tell them. */
+/** Adds the copied and total bytes to each reassignment. Both are null if the leader reports no size. */
 export async function withCopiedBytes(survey: Survey, rows: Awaited<ReturnType<typeof moving>>) {
-  // The list also has topics that the user may not describe. Asking for them by name would fail.
+  // List all topics, because asking by name fails for a moving topic that the user may not describe.
   const topics = rows.length === 0 ? [] : await findTopics(survey.client, null)
   const partitions = new Map(topics.flatMap(topic => topic.partitions.map(one => [nameOf(one), one] as const)))
   const holders = rows.flatMap(row =>
@@ -26,7 +26,7 @@ export async function withCopiedBytes(survey: Survey, rows: Awaited<ReturnType<t
   })
 }
 
-/** By broker and partition: '1 orders-0'. */
+/** Reads the sizes of replicas. The keys name the broker and the partition: '1 orders-0'. */
 async function replicaSizes(survey: Survey, replicas: readonly (TopicPartition & { readonly broker: number })[]) {
   const sizes = new Map<string, number>()
   await allFinished(

@@ -10,7 +10,7 @@ import { byLeader, byTopic, findTopics, nameOf, partitionOf, type Topic } from '
 import { brokerTimeoutOf, type Transport } from '../transport.js'
 import { topicConfigs } from './configs.js'
 
-/** The client explains this refusal itself, because the response of DeleteRecords has no message. */
+/** Our explanation for POLICY_VIOLATION, because a DeleteRecords response has no error message. */
 const NOT_TRUNCATABLE = 'The topic has cleanup.policy=compact, or it is internal to the schema registry.'
 
 /** A partition and the offset at which it is to start. */
@@ -45,7 +45,7 @@ export async function planEmptying(client: Client, topic: Topic): Promise<Trunca
   })
 }
 
-/** If the user may not read the options of the topic, the brokers refuse the deletion itself. */
+/** Rejects if the topic is only compacted. If its options cannot be read, the check is left to the brokers. */
 async function expectDeletable(client: Client, topic: Topic): Promise<void> {
   const [policy] = (await topicConfigs(client, [topic], ['cleanup.policy'])).get(topic.name) ?? []
   if (!policy?.value?.includes('compact') || policy.value.includes('delete')) return
@@ -66,8 +66,8 @@ export function keptBy(truncations: readonly Truncation[]): number {
 }
 
 /**
- * Resolves when all live replicas have deleted the records. The request names the topic only by its name, so each
- * attempt first checks that this still belongs to the topic which the user saw.
+ * Deletes records, and resolves when all live replicas have done so. DeleteRecords has no topic id, so each attempt
+ * first checks that the topic was not deleted and created again.
  */
 export async function deleteRecords(
   transport: Transport,

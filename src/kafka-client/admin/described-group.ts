@@ -10,7 +10,7 @@ type Assignment = readonly { readonly topicName: string; readonly partitions: re
 export interface GroupView {
   readonly type: 'classic' | 'consumer' | 'share' | 'streams'
   readonly state: string
-  /** A classic group tells its assignments and subscriptions only in the state Stable. */
+  /** The members. In a classic group, their assignments are known only in the state Stable. */
   readonly members: readonly {
     readonly memberId: string
     readonly clientId: string
@@ -18,7 +18,7 @@ export interface GroupView {
     readonly assignment: Assignment
   }[]
   readonly subscribed: ReadonlySet<string>
-  /** The regular expressions that the broker resolves. `subscribed` has their topics once they are assigned. */
+  /** The members' regex subscriptions. Matching topics appear in `subscribed` once they are assigned. */
   readonly regexes?: ReadonlySet<string>
 }
 
@@ -34,7 +34,7 @@ export type AskForGroup = <Q extends Fields, R extends Fields, G extends Outcome
   groupOf: (response: Decoded<R>) => G,
 ) => Promise<G | null>
 
-/** Null if the group does not exist. */
+/** Describes a group of any type by trying each type's API. Returns null if the group does not exist. */
 export async function describeAnyGroup(groupId: string, ask: AskForGroup): Promise<GroupView | null> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
   const first = <G>({ groups }: { readonly groups: readonly G[] }) => groups[0]!
@@ -61,7 +61,7 @@ function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][nu
   }
 }
 
-/** Empty during a rebalance, and for a client with a format of its own. */
+/** Decodes a classic member's assignment. The result is empty during a rebalance or for a custom format. */
 function decoded(bytes: Uint8Array): Assignment {
   return Array.from(assignedPartitionsOf(bytes) ?? [], ([topicName, partitions]) => ({ topicName, partitions }))
 }
@@ -75,7 +75,7 @@ function subscriberView(
   return { type, state: group.groupState, members, subscribed: new Set(topics) }
 }
 
-/** In each source topic, an active task reads the partition that has the task's number, if that partition exists. */
+/** Converts a streams group. Active task N counts as an assignment of partition N of each source topic. */
 function streamsView(group: ResponseOutputOf<typeof StreamsGroupDescribe>['groups'][number]): GroupView {
   const sources = new Map(
     group.topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [

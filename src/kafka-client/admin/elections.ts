@@ -6,7 +6,7 @@ import type { ResponseStatus } from '../failure.js'
 import { byTopic, nameOf, type Partition, type TopicPartition } from '../partitions.js'
 
 const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const
-/** A controller writes at most 10,000 records for one request. */
+/** Keeps a request below the 10,000 records that a controller writes at once. */
 const PARTITIONS_PER_REQUEST = 5000
 
 export function lacksPreferredLeader({ leader, replicas }: Partition): boolean {
@@ -20,7 +20,7 @@ export function electPreferred(
   return elect(client, 'preferred', partitions)
 }
 
-/** Resolves with the failures by `nameOf` their partitions. */
+/** Elects leaders for the partitions. Resolves with the failures, keyed by partition name. */
 export async function elect(
   client: Client,
   type: keyof typeof ELECTION_TYPES,

@@ -7,9 +7,9 @@ import type { Survey } from './survey.js'
 
 export interface Consumed extends TopicPartition {
   readonly offset: number | null
-  /** In a share group, one of the members that have the partition. */
+  /** The member that is assigned the partition. If several share it, this is one of them. */
   readonly member: string | null
-  /** See `Committed`. */
+  /** The lag as the broker reports it. Only share groups have this field. */
   readonly lag?: number
 }
 
@@ -36,12 +36,12 @@ export function lagOf({ offset, lag }: Pick<Consumed, 'offset' | 'lag'>, end: nu
   return lag ?? (end === null || offset === null ? null : Math.max(end - offset, 0))
 }
 
-/** Null if one of the lags is unknown: a sum of the others would look better than the group is. */
+/** Sums the lags. Returns null if any is unknown, because a partial sum would understate the lag. */
 export function totalLag(lags: readonly (number | null)[]): number | null {
   return lags.length > 0 && lags.every(lag => lag !== null) ? sum(lags) : null
 }
 
-/** The end offsets of the topics of committed offsets. A user sees these only for topics that they may describe. */
+/** Reads the end offsets of all topics that appear in `committed`. */
 export async function surveyEnds(survey: Survey, committed: readonly Committed[]): Promise<Offsets> {
   const topics = await findTopics(survey.client, unique(committed.map(({ topic }) => topic)))
   const partitions = topics.flatMap(topic => topic.partitions)

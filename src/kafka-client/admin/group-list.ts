@@ -1,4 +1,4 @@
-/** All groups of a cluster, with a few requests for each broker. */
+/** Lists all groups of a cluster and their lag, with a few requests to each broker. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
@@ -24,7 +24,7 @@ export interface ListedGroup {
   readonly coordinator: number
 }
 
-/** A lag is null if the group has no offsets, or if a part of it is unknown. */
+/** A group with its lag. A lag is null if there are no offsets, or if any partition's lag is unknown. */
 export interface GroupLag extends ListedGroup {
   readonly lag: number | null
   readonly topics: readonly { readonly topic: string; readonly lag: number | null }[]
@@ -32,13 +32,13 @@ export interface GroupLag extends ListedGroup {
 
 const GROUPS_PER_REQUEST = 200
 
-/** Sorted by name. */
+/** Lists the groups of all brokers, sorted by name. */
 export async function listGroups(survey: Survey): Promise<ListedGroup[]> {
   const { brokers, topics } = await survey.client.metadata(['__consumer_offsets'])
   if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
     survey.addGap('Groups may be missing: some partitions of __consumer_offsets have no leader.')
   }
-  // While a coordinator moves, two brokers may list a group.
+  // The map removes duplicates: while a coordinator moves, two brokers may list the same group.
   const groups = new Map<string, ListedGroup>()
   await allFinished(
     brokers.map(async ({ nodeId: coordinator }) => {
@@ -66,7 +66,7 @@ export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<Gr
   })
 }
 
-/** The committed offsets by group. Leaves out the groups whose coordinator does not tell them. */
+/** Reads the committed offsets of each group. Groups whose coordinator fails to answer are left out. */
 export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, Committed[]>> {
   return inBatches(groups, ({ type, coordinator }, names) =>
     (type === 'share' ? startOffsets : committedOffsets)(survey, coordinator, names),
@@ -91,7 +91,7 @@ export async function memberCounts(survey: Survey, groups: readonly ListedGroup[
   return counts
 }
 
-/** The groups of a batch have the type and the coordinator of `first`. */
+/** Calls `read` for batches of groups that have the same type and coordinator, and merges the results. */
 async function inBatches<T>(
   groups: readonly ListedGroup[],
   read: (first: ListedGroup, names: readonly string[]) => Promise<readonly (readonly [string, T])[]>,
@@ -123,7 +123,7 @@ async function committedOffsets(survey: Survey, broker: number, names: readonly 
 
 async function startOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
   const request = { groups: names.map(groupId => ({ groupId, topics: null })) }
-  // The broker asks share coordinators and leaders, so a late response does not mean that it is down itself.
+  // Avoid `survey.ask`, which would mark a late broker as silent: this request also waits for other nodes.
   const reading = survey.client.toBroker(broker, DescribeShareGroupOffsets, request)
   const response = await survey.wait(reading, 'The offsets of some share groups are not available.')
   const groups = response?.groups.filter(one => isComplete(survey, outcomesOf(one))) ?? []

@@ -1,4 +1,4 @@
-/** The positions of groups. A share group commits no offsets: it has start offsets, with requests of their own. */
+/** Reads and changes the offsets of groups: committed offsets, or the start offsets of a share group. */
 
 import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
 import { DeleteShareGroupOffsets } from '#protocol/messages/delete-share-group-offsets.js'
@@ -14,18 +14,15 @@ import { byTopic, inOrder, type TopicPartition } from '../partitions.js'
 
 export interface Committed extends TopicPartition {
   readonly offset: number
-  /**
-   * Only share groups have this field. Some records after the offset may be acknowledged already, so the broker counts
-   * the remaining ones.
-   */
+  /** For share groups only: the number of unacknowledged records, as the broker counts them. */
   readonly lag?: number
 }
 
 export interface GroupOffsetStore {
   read(): Promise<Committed[]>
-  /** The coordinator refuses this while the group has members. */
+  /** Sets the offsets. The coordinator refuses while the group has members. */
   write(offsets: readonly Committed[]): Promise<void>
-  /** The caller must pass all partitions of each topic, because a share group deletes offsets only by topic. */
+  /** Deletes offsets. Pass all partitions of each topic, because a share group deletes only by topic. */
   remove(partitions: readonly TopicPartition[]): Promise<void>
 }
 
@@ -91,7 +88,7 @@ function startOffsets(client: Client, groupId: string): GroupOffsetStore {
   }
 }
 
-/** Before version 8, the request has only the first group, and the response has no `groups`. */
+/** Builds an OffsetFetch request for any version. Versions before 8 send only the first group. */
 export function buildOffsetFetch(names: readonly string[]) {
   return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
 }

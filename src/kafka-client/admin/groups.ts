@@ -31,7 +31,7 @@ export function groupNames(client: Client): Promise<string[]> {
   })
 }
 
-/** Null if the group does not exist. */
+/** Describes a group with its members. Returns null if it does not exist. */
 export async function findGroup(client: Client, group: string): Promise<GroupWithMembers | null> {
   const found = await describeAnyGroup(group, async (api, request, groupOf) => {
     try {

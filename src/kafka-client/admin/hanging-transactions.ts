@@ -31,14 +31,14 @@ export interface PartitionTransaction extends TopicPartition {
   readonly startOffset: number
   readonly producerId: number
   readonly producerEpoch: number
-  /** That of the producer's last marker in the partition; -1 if there is none. */
+  /** The coordinator epoch of the producer's last marker in the partition, or -1 without a marker. */
   readonly coordinatorEpoch: number
-  /** The timestamp of the producer's last record, which the producer has usually chosen. */
+  /** The timestamp of the producer's last record, usually by the producer's clock. */
   readonly lastTimestamp: number
 }
 
 export interface JudgedTransaction extends PartitionTransaction {
-  /** What a coordinator knows of the producer; null if none knows it. */
+  /** The producer's transaction as its coordinator describes it, or null if no coordinator knows it. */
   readonly known: DescribedTransaction | null
   readonly isHanging: boolean
 }
@@ -46,7 +46,7 @@ export interface JudgedTransaction extends PartitionTransaction {
 const PARTITIONS_PER_REQUEST = 500
 /** A broker that has just become a coordinator may list nothing for a moment, so each verdict is checked again. */
 const RECHECK_PAUSE_MS = 500
-/** No ACL names this id, so only a user who may describe all ids may describe it. */
+/** A transactional id that no ACL names. Describing it tests whether the user may describe all ids. */
 const UNUSED_ID = '\u0001 any transactional id'
 
 export async function openTransactions(client: Client, partitions: readonly TopicPartition[]) {
@@ -85,7 +85,7 @@ export async function findHanging(client: Client, partitions: readonly TopicPart
   return (await judge(client, await openTransactions(client, partitions))).filter(({ isHanging }) => isHanging)
 }
 
-/** The second and the third look. */
+/** Compares open transactions with the coordinators' lists, and keeps those that are still open afterwards. */
 async function checkWithCoordinators(
   client: Client,
   open: readonly PartitionTransaction[],
@@ -112,8 +112,8 @@ async function checkWithCoordinators(
 }
 
 /**
- * The transactions of these producers. A broker does not say for which partitions of the state topic it has listed
- * them. So each coordinator must name the same leaders and epochs before and after its list, or the attempt fails.
+ * Lists the transactions of these producers from all coordinators. A coordinator that moves meanwhile could make the
+ * list incomplete, so the attempt fails if the leaders or epochs of the state topic change.
  */
 async function listFromCoordinators(client: Client, producerIds: readonly number[]): Promise<DescribedTransaction[]> {
   const expected = coordinatorsOf(await client.metadata([STATE_TOPIC]))
@@ -144,15 +144,15 @@ function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
 }
 
 /**
- * Coordinators hide the ids that the user may not describe, and every open transaction of such an id would seem to
- * hang. An id can be hidden by the lack of an ACL, or by an ACL that names it, so both kinds of names are tried.
+ * Rejects unless the user may describe all transactional ids. Coordinators hide the other ids, whose transactions would
+ * then seem to hang. The check tries an id that no ACL names, and each id that an ACL names.
  */
 async function expectAllIdsVisible(client: Client): Promise<void> {
   const acls = await findAcls(client, { resourceType: AclResourceType.TRANSACTIONAL_ID }).catch(error => {
     if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
     throw error
   })
-  // The suffix keeps an ACL for exactly the prefix from deciding.
+  // Also try each name with a suffix, which matches a prefixed ACL but not a literal one.
   const names = acls.flatMap(({ resourceName }) => [resourceName, resourceName + UNUSED_ID])
   for (const transactionalIds of batches(unique([UNUSED_ID, ...names]), PARTITIONS_PER_REQUEST)) {
     const { transactionStates } = await client.toAny(DescribeTransactions, { transactionalIds })
@@ -164,8 +164,8 @@ async function expectAllIdsVisible(client: Client): Promise<void> {
 }
 
 /**
- * Whether the records may be those of the transaction that the coordinator has committed last, whose marker the
- * partition has lost. With transaction.version 2, a commit raises the epoch by one.
+ * Whether the hanging records may belong to a committed transaction whose marker was lost. The epochs may differ by
+ * one, because a commit raises the epoch with transaction.version 2.
  */
 export function mayBeCommitted({ known, producerEpoch }: JudgedTransaction): boolean {
   return known !== null && /Commit$/.test(known.state) && known.producerEpoch - producerEpoch <= 1
@@ -179,11 +179,11 @@ export function mayContinue({ known, producerEpoch }: JudgedTransaction): boolea
   return known !== null && known.producerEpoch <= producerEpoch
 }
 
-/** One attempt. The transaction must hang, and neither `mayBeCommitted` nor `mayContinue` may hold. */
+/** Aborts a hanging transaction, without retries. `mayBeCommitted` and `mayContinue` must both be false. */
 export async function writeAbortMarker(client: Client, hanging: PartitionTransaction): Promise<void> {
   const { topic, partition, producerId, producerEpoch } = hanging
   const topics = [{ name: topic, partitionIndexes: [partition] }]
-  // A higher epoch would make the leader refuse the later markers of the real coordinator.
+  // Reuse the last coordinator epoch. A higher one would make the leader refuse the real coordinator's markers.
   const coordinatorEpoch = Math.max(hanging.coordinatorEpoch, 0)
   const markers = [{ producerId, producerEpoch, transactionResult: false, topics, coordinatorEpoch }]
   const response = await client.toLeader([hanging], WriteTxnMarkers, { markers })

@@ -19,7 +19,7 @@ export async function hiddenTopics(survey: Survey, brokers: readonly number[], v
   )
   const names = unique(lists.flat()).filter(name => !visible.has(name))
   if (names.length === 0) return []
-  // The others were just created or deleted.
+  // Ask for each name, to tell forbidden topics from those that were just created or deleted.
   const request = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false }
   const { topics } = await survey.client.toAny(Metadata, request)
   return topics.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? [name!] : []))

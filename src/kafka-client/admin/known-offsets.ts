@@ -6,15 +6,15 @@ import { findTopics, nameOf, type TopicPartition } from '../partitions.js'
 import { firstOf } from './stop-risks.js'
 import { Survey } from './survey.js'
 
-/** An ordinary change of leaders ends within this time. */
+/** How long to retry missing offsets. An ordinary change of leaders takes less time. */
 const RETRY_MS = 3000
 const POLL_MS = 200
 /** The share of the client's timeout after which a leader counts as silent. */
 const SILENCE_SHARE = 1 / 3
 
 /**
- * Lists the offsets at each of the timestamps, for commands that must also describe a cluster with failed nodes. It
- * leaves out partitions without a leader. It also leaves out those whose leader does not tell, and warns of them.
+ * Lists the offsets at each of the timestamps, even in a cluster with failed nodes. Leaderless partitions are left out.
+ * Partitions whose leader fails to answer are left out with a warning.
  */
 export async function listKnownOffsets(
   client: Client,

@@ -8,15 +8,15 @@ import type { Survey } from './survey.js'
 const PARTITIONS_PER_REQUEST = 2000
 
 export interface LeaderLog {
-  /** Only the local part of a tiered log counts. */
+  /** The size of the log on the leader's disk, without remote segments. */
   readonly bytes: number
-  /** The disk of the log. Its sizes are -1 if the broker does not tell them. */
+  /** The log directory. Its sizes are -1 if the broker does not report them. */
   readonly directory: { readonly path: string; readonly totalBytes: number; readonly usableBytes: number }
-  /** Null if the log is not tiered, and for Kafka's brokers. */
+  /** The state of tiered storage. Null if the log is not tiered, or if the broker is Apache Kafka. */
   readonly tier: ReportedTier | null
 }
 
-/** The log of each leader, by `nameOf` its partition. Leaves out those whose leader does not tell. */
+/** Describes each partition's log on its leader, by partition name. Unreported logs are left out. */
 export async function leaderLogs(survey: Survey, partitions: readonly Partition[]): Promise<Map<string, LeaderLog>> {
   const found = new Map<string, LeaderLog>()
   const askLeader = async (led: readonly Partition[]) => {

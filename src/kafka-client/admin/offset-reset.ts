@@ -13,7 +13,7 @@ export interface OffsetChange extends TopicPartition {
   readonly lag: number
 }
 
-/** The new offsets lie within their logs. A shift leaves out the partitions without a committed offset. */
+/** Computes the new offsets, clamped to each log. `shiftBy` skips partitions without a committed offset. */
 export async function planReset(
   client: Client,
   committed: readonly Committed[],

@@ -11,17 +11,17 @@ import { checked, refusal } from '../failure.js'
 /** A voter or an observer. A node whose disk was replaced can be both, with different directory ids. */
 export interface QuorumMember {
   readonly node: number
-  /** Null for the voters of a static quorum. */
+  /** The id of the node's metadata directory. Null for the voters of a static quorum. */
   readonly directoryId: string | null
   readonly isVoter: boolean
-  /** The leader knows only those of the voters. */
+  /** The controller endpoints of a voter. Empty for an observer. */
   readonly endpoints: readonly RaftEndpoint[]
 }
 
 export interface WatchedMember extends QuorumMember {
-  /** Whether it had the whole log at some time after the watch began. */
+  /** Whether the node has caught up with the leader since `watchQuorum` began. */
   readonly isCaughtUp: boolean
-  /** Whether it has fetched since the watch began. */
+  /** Whether the node has fetched from the leader since `watchQuorum` began. */
   readonly isRunning: boolean
   /** The end offset of its log; -1 if the leader does not know it. */
   readonly end: number
@@ -40,7 +40,7 @@ type Response = ResponseOutputOf<typeof DescribeQuorum>
 export const QUORUM_REQUEST = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
 export const LINKS_REQUEST = { ...QUORUM_REQUEST, ...askForLinks('all') }
 
-/** A node that runs fetches at least every 500 ms. This leaves time for a slow one. */
+/** A node counts as down after this time without a fetch. A running node fetches at least every 500 ms. */
 const SILENCE_MS = 2500
 const WATCH_PAUSE_MS = 50
 
@@ -72,7 +72,7 @@ export async function watchQuorum(ask: () => Promise<Response>): Promise<Watched
     last = parseQuorum(await ask())
     if (last.epoch !== first.epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
     return last.replicas.every(({ isLeader, lastFetchTimestamp, lastCaughtUpTimestamp }) => {
-      // A new leader has not heard of anybody yet, so a voter without a fetch may still come.
+      // A voter that has never fetched (-1) is not silent yet, because the leader may have just been elected.
       const isSilent = lastFetchTimestamp >= 0 && last.time - lastFetchTimestamp > SILENCE_MS
       return isLeader || isSilent || lastCaughtUpTimestamp > first.time
     })
@@ -124,7 +124,7 @@ function parseQuorum(response: Response) {
   const own = replicas.find(({ isLeader }) => isLeader)
   // A leader that has removed itself from the voters is about to resign.
   if (own === undefined) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
-  // The leader reports its current time as that of its last fetch.
+  // In the leader's own entry, `lastFetchTimestamp` is the leader's current time.
   const { logEndOffset: end, lastFetchTimestamp: time, member } = own
   return { leader, epoch, highWatermark, isStatic: member.directoryId === null, time, end, replicas }
 }

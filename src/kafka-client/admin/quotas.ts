@@ -12,16 +12,16 @@ export interface QuotaOwner {
   readonly ip?: string
 }
 
-/** Stands for each user, client or address without its own quota. */
+/** The name of the default entity, whose quota applies to users, clients or addresses without their own. */
 export const DEFAULT_NAME = '<default>'
 const Match = { EXACT: 0, DEFAULT: 1 } as const
 export const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
 const IP_QUOTAS = ['connection_creation_rate']
 
-/** Quotas have their own requests. `ottla configs` shows them as options, like kafka-configs. */
+/** Presents the quotas of an entity as options, so that `ottla configs` can read and change them. */
 export function quotaResource(client: Client, owner: QuotaOwner): ConfigTarget {
   const { user, client: clientId, ip } = owner
-  // Apache Kafka would look a host name up.
+  // Accept only IP addresses, because Apache Kafka would resolve a host name.
   if (ip !== undefined && ip !== DEFAULT_NAME && addressBits(ip) === null)
     throw usage(`--ip ${ip}: allowed is an IP address`)
   const known = ip === undefined ? QUOTAS : IP_QUOTAS
@@ -47,7 +47,7 @@ export function quotaResource(client: Client, owner: QuotaOwner): ConfigTarget {
   }
 }
 
-/** The name of a default entity is null. */
+/** Reads all quotas of the cluster. A default entity has the name null. */
 export async function allQuotas(client: Client) {
   const { entries } = checked(await client.toAny(DescribeClientQuotas, { components: [], strict: false }), 'quotas')
   return (entries ?? []).map(({ entity, values }) => ({

@@ -6,13 +6,13 @@ import { checked, type ResponseStatus } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition } from '../partitions.js'
 
 export interface Reassignment extends TopicPartition {
-  /** Null cancels the reassignment in progress. */
+  /** The target replicas, or null to cancel the reassignment in progress. */
   readonly replicas: readonly number[] | null
 }
 
 export async function moving(client: Client) {
   const { topics } = await client.retrying(async () => {
-    // With KRaft, every broker forwards the request, and `controllerId` is a random one that may just have failed.
+    // Try any broker first. With KRaft, all forward the request, and `controllerId` is just a random broker.
     const forwarded = await client.toAny(ListPartitionReassignments, {})
     if (forwarded.errorCode !== ErrorCode.NOT_CONTROLLER) return checked(forwarded, 'reassignments')
     const { controllerId } = await client.metadata([])
@@ -31,7 +31,7 @@ export async function moving(client: Client) {
   )
 }
 
-/** Resolves with the failures by `nameOf` their partitions. The other partitions are changed. */
+/** Starts or cancels reassignments. Resolves with the refused ones, keyed by partition name. */
 export async function reassign(client: Client, changes: readonly Reassignment[]): Promise<Map<string, ResponseStatus>> {
   const topics = byTopic(changes, ({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
   const request = { topics, timeoutMs: client.brokerTimeoutMs }

@@ -12,7 +12,7 @@ export interface RecordedBackup extends BackupMark {
 
 const BACKUPS_MAX = 100
 
-/** The last run of each backup that has one of these groups. `nowMs` is in ms since 1970. */
+/** Reads the last run of each backup from the backup groups among `groups`. `nowMs` is the wall time. */
 export async function recordedBackups(survey: Survey, groups: readonly ListedGroup[], nowMs: number) {
   const backups: RecordedBackup[] = []
   const own = groups.filter(({ group }) => backupNameOf(group) !== null)

@@ -6,7 +6,7 @@ import { UnregisterController } from '#protocol/messages/unregister-controller.j
 import type { Client } from '../client.js'
 import { checked, hasCode } from '../failure.js'
 
-/** Before Kafka 4.0, only the brokers that run are listed, and before 2.8 none. */
+/** Lists the registered brokers. Kafka before 4.0 omits fenced brokers, and before 2.8 the list is empty. */
 export async function registeredBrokers(client: Client) {
   const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
   try {
@@ -19,7 +19,7 @@ export async function registeredBrokers(client: Client) {
   }
 }
 
-/** Resolves with false if the broker was not registered, which is also the case after a lost response. */
+/** Unregisters a broker. Resolves with false if it was not registered, as in a retry after a lost response. */
 export async function unregisterBroker(client: Client, brokerId: number): Promise<boolean> {
   try {
     await client.retrying(async () => checked(await client.toAny(UnregisterBroker, { brokerId }), `node ${brokerId}`))
@@ -30,7 +30,7 @@ export async function unregisterBroker(client: Client, brokerId: number): Promis
   }
 }
 
-/** `unsupported`: the cluster or its metadata.version is older than Kafka 4.4. */
+/** Unregisters a controller. The result is 'unsupported' if the cluster or its metadata.version predates 4.4. */
 export async function unregisterController(client: Client, controllerId: number) {
   try {
     await client.retrying(async () =>

@@ -1,4 +1,4 @@
-/** What speaks against stopping some nodes, given the state of their cluster. */
+/** Finds the risks of stopping some nodes, given the state of their cluster. */
 
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
@@ -16,20 +16,20 @@ export interface Risk {
     | 'hidden'
     | 'no-answer'
   readonly message: string
-  /** False if the cluster would have this risk also with all nodes running and in sync. */
+  /** Whether waiting may remove the risk. False if it would remain with all nodes running and in sync. */
   readonly mayPass: boolean
   readonly partitions?: readonly string[]
 }
 
 export interface StopPartition extends Partition {
   readonly minIsr: number
-  /** The replicas outside of the ISR whose nodes run, except those of a failed disk or of a reassignment. */
+  /** The running replicas that are outside the ISR, except those on failed disks or added by a reassignment. */
   readonly catchingUp: readonly number[]
 }
 
 export interface StopQuestion {
   readonly stopping: readonly number[]
-  /** Whether to accept what has no spare replica or voter, and so is unavailable during each stop. */
+  /** Whether the user accepts an outage of partitions without a spare replica, or of a minimal quorum. */
   readonly acceptsDowntime: boolean
 }
 
@@ -43,7 +43,7 @@ const PARTITION_RISKS = {
   'catching-up': 'would lose a replica while another is still catching up',
 } as const
 
-/** `serving`: the brokers that respond and follow the metadata. The ISRs keep a dead broker for some seconds. */
+/** Finds the risks for partitions. Only `serving` brokers count as in sync, since an ISR may list a dead one. */
 export function partitionRisks(
   partitions: readonly StopPartition[],
   serving: ReadonlySet<number>,
@@ -66,9 +66,9 @@ export function partitionRisks(
 function findRisk(partition: StopPartition, serving: ReadonlySet<number>, { stopping, acceptsDowntime }: StopQuestion) {
   const { replicas, isr, catchingUp } = partition
   const stays = (id: number) => !stopping.includes(id)
-  // A partition without a leader keeps its last replica in the ISR.
+  // The stop changes nothing if the partition is already offline, or if all of its in-sync replicas stay.
   if (partition.leader === null || isr.every(stays)) return null
-  // Brokers lower the minimum to the replication factor.
+  // Brokers cap min.insync.replicas at the replication factor.
   const minIsr = Math.min(partition.minIsr, replicas.length)
   const possible = replicas.filter(stays).length
   const hasSpare = replicas.length > minIsr
@@ -98,7 +98,7 @@ export function quorumRisks(quorum: WatchedQuorum, { stopping, acceptsDowntime }
   return [{ reason: 'quorum', message, mayPass: true }]
 }
 
-/** Whether wrong addresses or a broken network would prevent the election that follows the leader's stop. */
+/** Reports a risk if the remaining voters cannot reach each other well enough to elect a new leader. */
 export function electionRisks(
   quorum: WatchedQuorum,
   report: LinkReport,

@@ -31,7 +31,7 @@ const ATTEMPTS_MAX = 3
 const BROKER_WAIT_MS = 10_000
 const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
 
-/** Empty if the nodes can stop now. Rejects if no broker responds, or if the user may not describe the cluster. */
+/** Lists the risks of stopping the nodes now. Rejects if no broker responds or the user lacks permission. */
 export async function risksOfStopping(client: Client, question: StopQuestion): Promise<Risk[]> {
   const survey = new Survey(client, Math.min(client.timeoutMs, BROKER_WAIT_MS))
   const answering = await answeringBrokers(survey)
@@ -78,7 +78,7 @@ async function answeringBrokers(survey: Survey): Promise<number[]> {
   return brokers.filter((_, at) => responses[at] !== null).map(({ nodeId }) => nodeId)
 }
 
-/** Null for a cluster with ZooKeeper. */
+/** Watches the quorum through one of the brokers. Returns null for a cluster with ZooKeeper. */
 async function quorumThrough(
   survey: Survey,
   brokers: readonly number[],
@@ -93,7 +93,7 @@ async function quorumThrough(
         return response
       }
       const quorum = await watchQuorum(ask)
-      // While the leader stays, the fetches of the others prove all links that the quorum needs.
+      // If the leader keeps running, no election follows, so the links between the other voters need no check.
       if (!stopping.includes(quorum.leader)) return { ...quorum, electionRisks: [] }
       return { ...quorum, electionRisks: electionRisks(quorum, readLinks(await ask(LINKS_REQUEST), quorum), stopping) }
     } catch (error) {
@@ -131,7 +131,7 @@ function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], runni
         leader: leaderId < 0 ? null : leaderId,
         replicas: replicaNodes,
         isr: isrNodes,
-        // All replicas of a broker that is still starting count as offline. Later, only those of a failed disk do.
+        // An offline replica on an unfenced broker has a failed disk. On a fenced broker, it is only starting.
         catchingUp: replicaNodes.filter(
           id => running.has(id) && !isrNodes.includes(id) && !(unfenced.has(id) && offlineReplicas.includes(id)),
         ),
@@ -139,7 +139,7 @@ function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], runni
   )
 }
 
-/** Null if the broker does not respond. `denied` has the topics whose options the user may not read. */
+/** Reads min.insync.replicas by topic, and lists the `denied` topics. Null if the broker does not respond. */
 async function readMinIsrs(survey: Survey, broker: number, topics: readonly string[]) {
   const byTopic = new Map<string, number>()
   const denied: string[] = []

@@ -13,8 +13,8 @@ const WAIT_MS = 3000
 const PARTITIONS_PER_REQUEST = 2000
 
 /**
- * One look at a cluster that may have failed nodes. It does not retry, and waits for each silent broker only once.
- * What it could not read is null, and `gaps` says why.
+ * Reads from a cluster that may have failed nodes. Requests are not retried, and a broker that has timed out once is
+ * skipped afterwards. A failed read returns null and adds an explanation to `gaps`.
  */
 export class Survey {
   readonly client: Client
@@ -27,7 +27,7 @@ export class Survey {
     this.#waitMs = waitMs
   }
 
-  /** Sentences for the user. */
+  /** Messages that tell the user which data could not be read. */
   get gaps(): string[] {
     return [...this.#gaps].sort()
   }
@@ -62,7 +62,7 @@ export class Survey {
     }
   }
 
-  /** Null if `reading` takes too long, or fails for a reason that may pass. Rejects after other errors. */
+  /** Awaits `reading`. After a timeout or a temporary error, records the message `gap` and returns null. */
   async wait<T>(reading: Promise<T>, gap: string): Promise<T | null> {
     let cancel = () => {}
     const timeout = new Promise<never>((_resolve, reject) => {
@@ -79,7 +79,7 @@ export class Survey {
     }
   }
 
-  /** Like `listOffsets`, for distinct partitions. Leaves out those whose leader does not tell. */
+  /** Lists the offsets of distinct partitions. Partitions whose leader fails to answer are left out. */
   async offsets(partitions: readonly Partition[], timestamp: number): Promise<Offsets> {
     const offsets = new Map<string, number>()
     const askLeader = async (led: readonly Partition[]) => {

@@ -5,18 +5,18 @@ import { usage } from '../failure.js'
 import type { Topic } from '../partitions.js'
 import { type ConfigChange, parseRetentionLimit, topicValues } from './configs.js'
 
-/** Null stands for no limit. `bytes` applies to each partition. */
+/** Retention by time and by bytes per partition. Null means no limit. */
 export interface RetentionLimits {
   readonly ms: number | null
   readonly bytes: number | null
 }
 
 export interface TopicTiering {
-  /** Of both tiers together. */
+  /** The retention of local and remote records together. */
   readonly total: RetentionLimits
   readonly local: RetentionLimits
   readonly isCopyDisabled: boolean
-  /** Closed segments wait on purpose before their upload. */
+  /** Whether `remote.copy.lag.*` delays the upload of closed segments. */
   readonly hasCopyLag: boolean
   readonly segmentBytes: number
 }
@@ -37,13 +37,13 @@ const NAMES = [
 ]
 const AS_TOTAL = '-2'
 
-/** Brokers refuse the first change without the second. */
+/** The changes that turn tiering off. Brokers demand the consent to delete remote records with it. */
 export const TURN_OFF: readonly ConfigChange[] = [
   { name: ENABLE, value: 'false' },
   { name: DELETE_ON_DISABLE, value: 'true' },
 ]
 
-/** Those of the topics that are tiered, as far as the user may read their options. */
+/** Reads the settings of the tiered topics among `topics`. Topics with unreadable options are left out. */
 export async function tieredTopics(client: Client, topics: readonly Pick<Topic, 'name'>[]) {
   const tiered = new Map<string, TopicTiering>()
   for (const [name, values] of await topicValues(client, topics, NAMES)) {
@@ -53,10 +53,10 @@ export async function tieredTopics(client: Client, topics: readonly Pick<Topic, 
   return tiered
 }
 
-/** Null unless the topic with these options is tiered. */
+/** Extracts the tiering settings from a topic's options. Returns null if the topic is not tiered. */
 export function parseTiering(values: ReadonlyMap<string, string | null>): TopicTiering | null {
   if (values.get(ENABLE) !== 'true') return null
-  // With an empty policy, only the local retention applies.
+  // With an empty cleanup.policy, remote records never expire.
   const isDeleted = values.get('cleanup.policy') !== ''
   const totalOf = (unit: string) => (isDeleted ? parseRetentionLimit(values.get(`retention.${unit}`)) : null)
   const localOf = (unit: string) => {
@@ -77,7 +77,7 @@ export function savesSpace({ local, total }: TopicTiering): boolean {
   return (['ms', 'bytes'] as const).some(unit => (local[unit] ?? Infinity) < (total[unit] ?? Infinity))
 }
 
-/** The option for a time such as 1h, or for a size such as 10GiB. */
+/** Converts a time such as 1h to local.retention.ms, or a size such as 10GiB to local.retention.bytes. */
 function parseLocalRetention(text: string): { readonly name: string; readonly value: string } {
   const name = /B$|^[\d.]+ ?[kgt]$/i.test(text.trim()) ? 'local.retention.bytes' : 'local.retention.ms'
   const converted = withoutUnit(name, text)
@@ -86,7 +86,7 @@ function parseLocalRetention(text: string): { readonly name: string; readonly va
   throw usage(`the local retention '${text}' needs a unit: give a time such as 1h, or a size such as 10GiB`)
 }
 
-/** The options that tier a topic. `localRetentions`: see `localRetentionOf`. */
+/** The options that make a topic tiered. `localRetentions` has at most one time and one size. */
 export function tierOptions(localRetentions: readonly string[]) {
   const limits = localRetentions.map(parseLocalRetention)
   if (new Set(limits.map(({ name }) => name)).size === limits.length)
@@ -94,7 +94,7 @@ export function tierOptions(localRetentions: readonly string[]) {
   throw usage('the local retention may have one time and one size')
 }
 
-/** For an existing topic. A consent to delete remote records, left from turning it off, is withdrawn. */
+/** The changes that tier an existing topic. They also unset a leftover remote.log.delete.on.disable. */
 export function turnOn(localRetentions: readonly string[], isTiered: boolean): ConfigChange[] {
   return [...tierOptions(localRetentions), ...(isTiered ? [] : [{ name: DELETE_ON_DISABLE, value: null }])]
 }

@@ -10,15 +10,15 @@ import { nameOf, type Partition } from '../partitions.js'
 import type { LeaderLog } from './leader-logs.js'
 import type { Survey } from './survey.js'
 
-/** Null stands for a number that is unknown. Kafka's brokers tell only the offsets and `localBytes`. */
+/** The local and remote extent of a partition. Unknown values are null; Kafka reports only the first three. */
 export interface Tiers {
   readonly localStart: number | null
   readonly uploadedEnd: number | null
   readonly localBytes: number | null
   readonly remoteBytes: number | null
-  /** Closed segments that are not uploaded yet. */
+  /** The size of the closed segments that are not uploaded yet. */
   readonly waitingBytes: number | null
-  /** How long the oldest of them has been due. */
+  /** How long the oldest segment has been waiting for its upload. */
   readonly waitingMs: number | null
   /** Why the last upload or deletion has failed. */
   readonly failure: string | null
@@ -26,7 +26,7 @@ export interface Tiers {
 
 export type TierTotals = Omit<Tiers, 'localStart' | 'uploadedEnd'>
 
-/** The tiers by `nameOf` their partitions, which must be tiered. */
+/** Reads the local and remote extent of tiered partitions, keyed by partition name. */
 export async function surveyTiers(
   survey: Survey,
   partitions: readonly Partition[],
@@ -39,7 +39,7 @@ export async function surveyTiers(
     const { bytes = null, tier = null } = logs.get(name) ?? {}
     return {
       localStart,
-      // A new leader answers -1 until it has read the metadata, although all before its local start is uploaded.
+      // All records before `localStart` are uploaded, even while a new leader still reports `last` as -1.
       uploadedEnd: localStart === null || last === null ? null : Math.max(localStart, last + 1),
       localBytes: bytes,
       remoteBytes: tier?.remoteBytes ?? null,
@@ -51,7 +51,7 @@ export async function surveyTiers(
   return new Map(partitions.map(nameOf).map(name => [name, tiersOf(name)]))
 }
 
-/** A sum is null if one of its parts is. */
+/** Sums the sizes of several partitions. A sum is null if any of its terms is unknown. */
 export function totalOfTiers(parts: readonly TierTotals[]): TierTotals {
   const total = (key: 'localBytes' | 'remoteBytes' | 'waitingBytes') =>
     parts.some(part => part[key] === null) ? null : sum(parts.map(part => part[key]!))

@@ -1,4 +1,4 @@
-/** Creates, enlarges and deletes topics. */
+/** Creates, enlarges and deletes topics, and classifies the health of their partitions. */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
@@ -14,14 +14,14 @@ import { withOptionHint } from './configs.js'
 /** The usual topic of a schema registry, whether it is Ottla's, Confluent's or Karapace. */
 export const SCHEMAS_TOPIC = '_schemas'
 
-/** What is not given comes from the options of the controller. */
+/** The settings of a new topic. Omitted ones take the controller's defaults. */
 export interface TopicOptions {
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
   readonly config?: readonly (readonly [name: string, value: string])[]
 }
 
-/** Resolves with the number of partitions, as far as the broker tells it. */
+/** Creates a topic. Resolves with its number of partitions, or with 1 if that is not known. */
 export async function createTopic(client: Client, name: string, options: TopicOptions): Promise<number> {
   const { partitions: numPartitions = -1, replicationFactor = -1, config = [] } = options
   const configs = config.map(([name, value]) => ({ name, value }))
@@ -35,7 +35,7 @@ export async function createTopic(client: Client, name: string, options: TopicOp
   }
 }
 
-/** `count` includes the existing partitions. */
+/** Adds partitions until the topic has `count` in total. */
 export async function createPartitions(client: Client, name: string, count: number): Promise<void> {
   const request = {
     topics: [{ name, count, assignments: null }],
@@ -45,7 +45,7 @@ export async function createPartitions(client: Client, name: string, count: numb
   await client.toController(`topic '${name}'`, CreatePartitions, request, ({ results }) => results)
 }
 
-/** Deletes by topic id if the broker can, because the name may belong to another topic by the time the user agrees. */
+/** Deletes a topic, by id if the broker supports that, so that a new topic with the same name is safe. */
 export async function deleteTopic(client: Client, name: string, topicId: string): Promise<void> {
   const request = { topics: [{ topicId }], topicNames: [name], timeoutMs: client.brokerTimeoutMs }
   await client.toController(`topic '${name}'`, DeleteTopics, request, ({ responses }) => responses)
@@ -69,11 +69,11 @@ export function expectNotInternal(topics: readonly Topic[]): void {
   if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs it as it is`)
 }
 
-/** The worst comes first. */
+/** The replication states of a partition, from worst to best. */
 export const HEALTHS = ['offline', 'under-min-isr', 'under-replicated', 'ok'] as const
 export type ReplicationHealth = (typeof HEALTHS)[number]
 
-/** `configs`: by topic. */
+/** Classifies a partition by its leader and ISR. `configs` has the options of each topic. */
 export function healthOf(
   { topic, leader, replicas, isr }: Partition,
   configs: ReadonlyMap<string, readonly ConfigEntry[]>,

@@ -20,14 +20,14 @@ export interface DescribedTransaction {
   readonly producerEpoch: number
   readonly coordinator: number
   readonly timeoutMs: number
-  /** Null unless the transaction is open. */
+  /** When the open transaction began, or null if none is open. */
   readonly startedAt: number | null
-  /** Those that still need a marker. */
+  /** The partitions of the transaction that still need a marker. */
   readonly partitions: readonly TopicPartition[]
 }
 
 export interface TransactionFilter {
-  /** An empty list matches everything, also for `producerIds`. */
+  /** The states to match. An empty or missing list matches all. */
   readonly states?: readonly string[]
   readonly producerIds?: readonly number[]
 }
@@ -54,11 +54,11 @@ export async function listTransactions(survey: Survey, filter: TransactionFilter
       )
     }),
   )
-  // While a coordinator moves, two brokers may list an id.
+  // Remove duplicates: while a coordinator moves, two brokers may list the same id.
   return sortedBy(new Map(lists.flat().map(one => [one.transactionalId, one])).values(), one => one.transactionalId)
 }
 
-/** One attempt. The broker silently leaves out the ids that the user may not describe. */
+/** Lists one broker's transactions, without retries. Ids that the user may not describe are left out. */
 export async function transactionsOn(client: Client, broker: number, filter: TransactionFilter) {
   const request = { stateFilters: filter.states ?? [], producerIdFilters: filter.producerIds ?? [] }
   const listed = checked(await client.toBroker(broker, ListTransactions, request), `broker ${broker}`)
@@ -68,9 +68,9 @@ export async function transactionsOn(client: Client, broker: number, filter: Tra
   return found
 }
 
-/** Null if the cluster does not know the id. */
+/** Describes the transaction with this id. Returns null if the cluster does not know it. */
 export async function findTransaction(client: Client, transactionalId: string): Promise<DescribedTransaction | null> {
-  // Asking for a coordinator would create the topic.
+  // Check that the state topic exists first, because FindCoordinator would create it.
   const { topics } = await client.metadata([STATE_TOPIC])
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
   return client.retrying(async () => {

@@ -18,7 +18,7 @@ import { elect } from './elections.js'
 import { moving, reassign } from './reassignments.js'
 import type { Survey } from './survey.js'
 
-/** A replica on a running node. Its values are null if the node does not tell them. */
+/** A replica on a running node. Fields are null if the node does not report them. */
 export interface Survivor {
   readonly node: number
   readonly end: number | null
@@ -29,9 +29,9 @@ export interface Survivor {
 
 export interface Leaderless extends TopicPartition {
   readonly replicas: readonly number[]
-  /** The most complete one comes first. */
+  /** The running replicas, with the most complete log first. */
   readonly survivors: readonly Survivor[]
-  /** Each of these nodes had all committed records, and is down or lacks that disk. */
+  /** The nodes that had all committed records, but are down or have lost the disk. */
   readonly complete: readonly number[]
 }
 
@@ -40,7 +40,7 @@ const PARTITIONS_PER_REQUEST = 2000
 const REPORTS_MS_MAX = 10_000
 const POLL_MS = 200
 
-/** What is left of partitions without a leader. */
+/** Finds the surviving replicas of leaderless partitions, and how complete their logs are. */
 export async function examineLeaderless(survey: Survey, partitions: readonly Partition[]): Promise<Leaderless[]> {
   const { client } = survey
   const names = unique(partitions.map(({ topic }) => topic))
@@ -66,7 +66,7 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
       node,
       end: ends.get(`${node} ${name}`)?.offset ?? null,
       newestTimestamp: newest.get(`${node} ${name}`)?.timestamp ?? null,
-      // Other brokers tell only the epoch of the record with the greatest timestamp, which is usually the last one.
+      // Only Ottla reports the last epoch. Otherwise use the epoch of the record with the greatest timestamp.
       newestEpoch:
         LAST_EPOCH_TAG.read(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
     }))
@@ -77,8 +77,8 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
 }
 
 /**
- * A later epoch counts before a longer log: the records by which an older leader is ahead were never committed. Equal
- * replicas keep their order.
+ * Sorts replicas by their last leader epoch, then by their end offset. The epoch comes first, because the extra records
+ * of an older leader were never committed.
  */
 export function mostCompleteFirst(survivors: readonly Survivor[]): Survivor[] {
   const hasEpochs = survivors.every(({ end, newestEpoch }) => !end || newestEpoch !== null)
@@ -86,7 +86,7 @@ export function mostCompleteFirst(survivors: readonly Survivor[]): Survivor[] {
   return [...survivors].sort((left, right) => epochOf(right) - epochOf(left) || (right.end ?? -1) - (left.end ?? -1))
 }
 
-/** The results by node and partition. Leaves out what a node does not tell. */
+/** Sends ListOffsets to each replica. Returns the successful results under keys such as '1 orders-0'. */
 async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { node: number })[], timestamp: number) {
   const found = new Map<string, ListedOffset>()
   await allFinished(
@@ -105,7 +105,7 @@ async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { nod
   return found
 }
 
-/** The eligible leader replicas, or else the last known leader. Empty before Kafka 3.8, where the ISR keeps it. */
+/** Reads each partition's eligible leader replicas, or else its last known leader. Empty before Kafka 3.8. */
 async function eligibleReplicas(client: Client, names: readonly string[]): Promise<Map<string, readonly number[]>> {
   const found = new Map<string, readonly number[]>()
   let cursor: { topicName: string; partitionIndex: number } | null = null
@@ -133,7 +133,7 @@ async function eligibleReplicas(client: Client, names: readonly string[]): Promi
   return found
 }
 
-/** The controller refuses an election until the running replicas have reported their logs, so this tries again. */
+/** Requests an unclean election, and retries while the controller waits for the replicas' log reports. */
 async function electWhenReported(
   client: Client,
   partitions: readonly TopicPartition[],
@@ -148,7 +148,7 @@ async function electWhenReported(
   return failures
 }
 
-/** Elects the first survivor of each partition. Resolves with the failures by `nameOf` their partitions. */
+/** Elects the first survivor of each partition. Resolves with the failures, keyed by partition name. */
 export async function electSurvivors(
   client: Client,
   partitions: readonly Leaderless[],
@@ -169,7 +169,7 @@ export async function electSurvivors(
     try {
       for (const [name, failure] of await electWhenReported(client, batch.filter(isReady))) failures.set(name, failure)
     } finally {
-      // A partition that was moving gets its target back, which lacks the replicas that it was about to lose.
+      // Restore the original order. For a partition that was being reassigned, restore its target replicas.
       const restored = misordered.filter(isReady).map(one => ({
         ...one,
         replicas: one.replicas.filter(node => !removing.get(nameOf(one))?.includes(node)),

@@ -37,10 +37,7 @@ export function expectMajority(voters: readonly Pick<WatchedMember, 'node' | 'is
   )
 }
 
-/**
- * Throws if a static quorum cannot become dynamic, which needs the directory id of each voter. Those of `leaving` may
- * be down.
- */
+/** Throws if a static quorum cannot become dynamic. All voters except those in `leaving` must be running. */
 export function expectUpgradable(quorum: WatchedQuorum, leaving: readonly number[]): void {
   const down = votersOf(quorum).filter(({ node, isRunning }) => !isRunning && !leaving.includes(node))
   if (!quorum.isStatic || down.length === 0) return
@@ -71,8 +68,8 @@ export async function makeDynamic(client: Client, leaving: readonly number[]): P
 }
 
 /**
- * A voter that is gone cannot report its directory id, and would block the upgrade for ever. It gets a random one.
- * That is safe, because it is removed next, and the other voters are a majority before and after that.
+ * Reports a random directory id on behalf of a dead voter, which would otherwise block the upgrade forever. That is
+ * safe, because the voter is removed next, and the other voters are a majority before and after that.
  */
 async function reportForLostVoter(client: Client, quorum: WatchedQuorum, voter: WatchedMember): Promise<void> {
   const response = await toActiveController(client, quorum, UpdateRaftVoter, {
@@ -104,7 +101,7 @@ export function addVoter(client: Client, node: number, directoryId: string, list
   })
 }
 
-/** Removes a voter of a dynamic quorum; with `directoryId`, only if it has this one. */
+/** Removes a voter from a dynamic quorum. If `directoryId` is given, the voter must match it. */
 export function removeVoter(client: Client, node: number, directoryId?: string | null) {
   return change(client, async (quorum, clusterId) => {
     const voters = votersOf(quorum)
@@ -122,8 +119,8 @@ export function removeVoter(client: Client, node: number, directoryId?: string |
 }
 
 /**
- * An error says little: the leader may have stored the change before it timed out or resigned. So each attempt begins
- * with a new look at the quorum.
+ * Runs a change of the voters with retries. Each attempt reads the quorum again, because a failed attempt may have
+ * taken effect before the leader timed out or resigned.
  */
 function change(client: Client, attempt: (quorum: WatchedQuorum, clusterId: string | null) => Promise<void>) {
   return client.retrying(async () => {
@@ -137,7 +134,7 @@ function change(client: Client, attempt: (quorum: WatchedQuorum, clusterId: stri
   })
 }
 
-/** A failure after which `retrying` goes on. */
+/** Creates a temporary failure, which makes `Client.retrying` try again. */
 function pending(message: string): Failure {
   return new Failure(message, Status.FAILED, ErrorCode.REQUEST_TIMED_OUT)
 }

@@ -17,12 +17,12 @@ import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } 
 import { signToken } from './token.js'
 
 const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.com(?:\.cn)?|(?:api|on)\.aws)\.?$/
-/** A login has at least ten seconds. The search for credentials ends earlier, so that the user sees its error. */
+/** Timeouts for finding credentials. They are below the login's 10 s, so that the user sees the real error. */
 const IDLE_MS = 4000
 const RETRY_MS = 5000
 const FIRST_BACK_OFF_MS = 200
 
-/** Throws if the properties are wrong. The first login looks for credentials. */
+/** Creates the SASL mechanism, or throws for invalid properties. Credentials are loaded at the first login. */
 export function iamMechanism(properties: ConfigMap, ports: SaslPorts, variables: Variables): ClientMechanism {
   const settings = readIamSettings(properties, ports)
   const wallTime = () => ports.clock.wallTime()

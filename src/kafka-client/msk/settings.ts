@@ -10,7 +10,7 @@ import { HANDLER_OPTIONS, IAM_PACKAGE, REGION_OPTION } from './properties.js'
 
 export interface IamSettings {
   readonly region: string | undefined
-  /** Where the credentials come from. With a `role`, they only serve to assume it. */
+  /** Where the credentials come from. If `role` is set, they are used only to assume that role. */
   readonly source: AwsLocation
   readonly role: IamRole | undefined
   readonly stsRegion: string | undefined
@@ -32,10 +32,10 @@ const OPTIONS = [
   'awsMaxRetries',
   'awsMaxBackOffTimeMs',
 ]
-/** Ottla behaves as the library does if these are false. */
+/** Boolean options of Amazon's library that Ottla accepts only with the value false. */
 const SWITCHES = ['awsDebugCreds', 'awsAddDefaultProviders', 'awsShouldUseFips']
 
-/** Throws an error for each setting that would have no effect. */
+/** Parses the IAM settings. Throws for a setting that Ottla would otherwise ignore. */
 export function readIamSettings(properties: ConfigMap, ports: SaslPorts): IamSettings {
   const text = (name: string) => properties.get(name)?.trim() || undefined
   for (const name of HANDLER_OPTIONS) expectClass(name, text(name), HANDLERS)
@@ -73,7 +73,7 @@ function readJaas(text: string | undefined, ports: SaslPorts): ConfigMap {
   const { options } = entry
   for (const [name, value] of options) {
     if (SWITCHES.includes(name) && value === 'false') continue
-    // After a missing quote, a name may be a part of a secret.
+    // Show only names that look like options: after a missing quote, a name may be part of a secret.
     const shown = /^aws[A-Za-z]+$/.test(name) ? name : 'an option'
     if (!OPTIONS.includes(name))
       throw new Error(`${JAAS}: ${shown} is not supported; allowed are ${OPTIONS.join(', ')}`)
@@ -99,7 +99,7 @@ function readSource(jaas: ConfigMap, credentials: string | undefined): AwsLocati
   throw new Error(`${JAAS}: a key needs both awsRoleAccessKeyId and awsRoleSecretAccessKey`)
 }
 
-/** Platforms that repackage the library put a prefix before the names of its classes. */
+/** Throws unless the Java class is allowed. A prefix is ignored, because some platforms repackage the library. */
 function expectClass(option: string, given: string | undefined, allowed: readonly string[]): void {
   if (given === undefined || allowed.some(name => `.${given}`.endsWith(`.${name}`))) return
   throw new Error(`${option}: a login with IAM cannot use this Java class; use ${allowed.join(' or ')}`)

@@ -20,11 +20,11 @@ function shareOfThreads(): NonNullable<typeof threads> {
   return { read: count === 1 ? change : new Limiter(Math.ceil(count / 2)), change }
 }
 
-/** Errors that may pass. On Windows, a virus scanner or an indexer blocks a file for a moment. */
+/** Errors that are worth a retry. On Windows, EPERM may mean that a virus scanner has the file open. */
 const PASSING = ['EAGAIN', 'EBUSY', 'EMFILE', 'ENFILE', ...(isWindows ? ['EPERM'] : [])]
 const RETRY_MS: Millis = 2000
 
-/** The system calls of one call of a store. */
+/** Runs the system calls of one store operation, with a timeout, retries and a limit on threads. */
 export class TimedFileCalls {
   readonly signal: AbortSignal
   readonly #call: AbortController
@@ -41,7 +41,7 @@ export class TimedFileCalls {
     this.#timeoutMs = timeoutMs
   }
 
-  /** If the system call takes too long, the call of the store is aborted, but this promise waits for the system. */
+  /** Runs a system call. A timeout aborts the store operation, but this promise still waits for the call. */
   readonly run: typeof offLoop = (name, ...parameters) => {
     const policy: RetryPolicy = {
       backOff: { firstMs: 5, factor: 2, maxMs: 250 },
@@ -55,11 +55,11 @@ export class TimedFileCalls {
     )
   }
 
-  /** For releasing what the call holds. It also runs after an abort. */
+  /** Runs a system call that releases a resource, even after the operation was aborted. */
   readonly cleanUp: typeof offLoop = (name, ...parameters) =>
     this.#timed(() => this.#slots.run(() => trackFolderCall(offLoop(name, ...parameters))))
 
-  /** Opens a file for the time of `use`. */
+  /** Opens a file, calls `use`, and closes the file. */
   async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {
     return this.closing(await this.run('open', path, flags, 0o644), use)
   }

@@ -10,7 +10,7 @@ const PAGE_SIZE = 1000
 /** Lists the files whose keys begin with a prefix, in the order of the keys. It does not follow symbolic links. */
 export class FolderListing {
   readonly #root: string
-  /** The files and folders that are still to come, the next one last. The key of a folder ends with a slash. */
+  /** The stack of files and folders still to visit. The key of a folder ends with a slash. */
   readonly #stack: StoredObject[] = []
   #prefix: string | null
 
@@ -19,7 +19,7 @@ export class FolderListing {
     this.#prefix = prefix
   }
 
-  /** An empty page is the end. */
+  /** Returns the next page of files, or an empty page at the end. */
   async nextPage(calls: TimedFileCalls): Promise<StoredObject[]> {
     if (this.#prefix !== null) await this.#expand(calls, this.#prefix)
     this.#prefix = null
@@ -35,7 +35,7 @@ export class FolderListing {
   async #expand(calls: TimedFileCalls, prefix: string): Promise<void> {
     const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1)
     const names = (await unlessAbsent(calls.run('readdir', join(this.#root, folder)))) ?? []
-    // Only the administrator may read the folder lost+found at the top of a file system.
+    // Skip lost+found at the top of a file system, which only root may read.
     const keys = names.map(name => folder + name).filter(key => key.startsWith(prefix) && key !== 'lost+found')
     const entries = await mapConcurrently(keys, async key => {
       const found = await unlessAbsent(calls.run('lstat', join(this.#root, key)))

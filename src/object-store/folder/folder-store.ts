@@ -25,7 +25,7 @@ import { RootFolder } from './root-folder.js'
 const REFUSALS = /^E(ACCES|PERM|ROFS|FBIG|NAMETOOLONG|NOTDIR|ISDIR|LOOP|INVAL|NOTEMPTY)$/
 const ABSENCES = /^E(NOENT|NOTDIR|ISDIR)$/
 
-/** What the stores with different prefixes in one folder share. */
+/** The state shared by all stores that use the same folder with different prefixes. */
 interface Folder {
   readonly root: RootFolder
   readonly calls: StoreCalls
@@ -40,7 +40,7 @@ export function openFolderStore({ path, prefix }: FolderLocation, timeoutMs: Mil
   return new FolderStore(folder, prefix)
 }
 
-/** Each object is a file whose path is its key. */
+/** An object store in a folder. Each object is a file, and its key is the relative path. */
 class FolderStore implements ObjectStore {
   readonly url: string
   readonly #folder: Folder
@@ -70,7 +70,7 @@ class FolderStore implements ObjectStore {
     try {
       await this.#run('change', key, signal, calls => writeObject(calls, this.#root, path, source))
     } catch (error) {
-      // An error of the disk that has the content is not a failure of the store.
+      // If reading the content failed, throw that error unchanged, so that the store is not blamed.
       throw contentError === undefined ? error : contentError.error
     }
   }
@@ -78,7 +78,7 @@ class FolderStore implements ObjectStore {
   get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer> {
     return this.#withObject(key, signal, async (calls, descriptor) => {
       const { size } = await calls.run('fstat', descriptor)
-      // Only a read tells a folder from a file on all systems.
+      // Read one byte, which fails on every system if the path is a folder.
       await calls.run('read', descriptor, Buffer.alloc(1), 0, 1, 0)
       if (size > bytesMax) {
         throw new StoreFailure('damaged', `${this.url}: ${key} has ${size} bytes, but at most ${bytesMax} are expected`)
@@ -139,7 +139,7 @@ class FolderStore implements ObjectStore {
   }
 
   async *#files(prefix: string, signal: AbortSignal | undefined): AsyncIterable<StoredObject[]> {
-    // This checks the folders of the prefix, so that the listing stays in the root.
+    // Validate the prefix as part of a key, so that the listing cannot leave the root.
     this.#pathOf(`${prefix}x`)
     const listing = new FolderListing(this.#root.path, this.#prefix + prefix)
     for (;;) {
@@ -201,7 +201,7 @@ class FolderStore implements ObjectStore {
   }
 }
 
-/** Node.js 20 has no name for EDQUOT, and reports only its number. */
+/** Whether the error is EDQUOT, which Node.js 20 reports only by number. */
 function isOverQuota(error: NodeJS.ErrnoException | null): boolean {
   return codeOf(error) === 'EDQUOT' || error?.errno === -system.errno.EDQUOT
 }

@@ -5,13 +5,13 @@ import type { ObjectContent } from '../object-store.js'
 import { codeOf, type TimedFileCalls } from './file-calls.js'
 import type { RootFolder } from './root-folder.js'
 
-/** The end of the name of a file that is being written, with the id of its upload. */
+/** Matches the suffix of a temporary file, and captures the id of its upload. */
 export const UPLOAD_SUFFIX = /\.([0-9a-f]{16})\.upload$/
 const PIECE_BYTES = 2 ** 20
 /** A large file is synced in steps, so that no sync holds a thread or the device for long. */
 const SYNC_BYTES = 32 * 2 ** 20
 const CREATE_ATTEMPTS_MAX = 100
-/** Enough for the default numbers of remote reads and uploads. New buffers cause full garbage collections. */
+/** How many buffers are kept for reuse. Allocating new ones causes full garbage collections. */
 const SPARE_PIECES_MAX = 20
 const sparePieces: Buffer[] = []
 
@@ -47,7 +47,7 @@ async function createFile(calls: TimedFileCalls, root: RootFolder, path: string)
       if (attempt > 1) await root.makeFolder(calls, dirname(path))
       return await calls.run('open', path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o644)
     } catch (error) {
-      // The folder is new, or a concurrent `delete` has just removed it.
+      // Retry after ENOENT: the folder does not exist yet, or a concurrent `delete` has just removed it.
       if (codeOf(error) !== 'ENOENT' || attempt === CREATE_ATTEMPTS_MAX) throw error
     }
   }
@@ -74,7 +74,7 @@ async function writeAll(
   await calls.run('fsync', descriptor)
 }
 
-/** Reads into a buffer that belongs to the call. Returns the number of bytes. */
+/** Reads directly into `target` until it is full or the file ends. Returns the number of bytes. */
 export async function readFully(calls: TimedFileCalls, descriptor: number, position: number, target: Buffer) {
   let done = 0
   while (done < target.length) {
@@ -86,7 +86,7 @@ export async function readFully(calls: TimedFileCalls, descriptor: number, posit
   return done
 }
 
-/** Reads into a buffer of the caller. The system never gets that buffer, because a read may end after its timeout. */
+/** Reads through a spare buffer, so that a read which ends after its timeout cannot overwrite `target`. */
 export function readCopying(
   calls: TimedFileCalls,
   descriptor: number,

@@ -4,7 +4,7 @@ import { isWindows } from '#storage/system/node-descriptors.js'
 import { StoreFailure } from '../object-store.js'
 import { codeOf, type TimedFileCalls, unlessAbsent } from './file-calls.js'
 
-/** The errors of file systems that cannot sync a folder, and of a parent that we may not open. */
+/** Errors to ignore when syncing a folder: the file system cannot do it, or we may not open the folder. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
 
 /** The folder of a store, and the folders in it. */
@@ -22,8 +22,8 @@ export class RootFolder {
   }
 
   /**
-   * Whether the folder exists. Throws if it has existed and is gone. A share that is unmounted leaves no folder, or an
-   * empty one on another device. Its objects are then not missing, and new ones must not go to the disk below it.
+   * Whether the folder exists. Throws if it has vanished, or has become an empty folder on another device. Both are
+   * signs of an unmounted share, whose objects must not be reported as missing or written to the local disk.
    */
   async exists(calls: TimedFileCalls): Promise<boolean> {
     const wasSeen = this.wasSeen
@@ -51,7 +51,7 @@ export class RootFolder {
     return makeFolder(calls, path, this.path)
   }
 
-  /** Makes the names in a folder durable, and the names that lead to it. */
+  /** Syncs a folder and its parents up to the root. */
   async sync(calls: TimedFileCalls, folder: string): Promise<void> {
     for (let at = folder; ; at = dirname(at)) {
       await syncFolder(calls, at)
@@ -59,10 +59,10 @@ export class RootFolder {
     }
   }
 
-  /** Removes a folder and its parents as far as they are empty, and makes the removals in it durable. */
+  /** Removes a folder and its parents while they are empty, and syncs the first one that remains. */
   async prune(calls: TimedFileCalls, folder: string): Promise<void> {
     let at = folder
-    // The system removes only an empty folder, so the temporary file of a `put` protects it.
+    // rmdir removes only empty folders, so it cannot disturb a `put` that has created its temporary file.
     const isRemoved = (): Promise<boolean> =>
       calls.run('rmdir', at).then(
         () => true,

@@ -6,20 +6,20 @@ import { Proxies } from './proxies.js'
 import { S3Error } from './s3-error.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
-/** What the user has chosen. A login at Amazon MSK has no bucket. */
+/** The user's AWS settings. All are optional, because a login at Amazon MSK has no bucket. */
 export type AwsLocation = Partial<BucketLocation>
 export type Profile = ReadonlyMap<string, string>
 
 export interface AwsSettings {
   readonly region: string
-  /** Undefined for AWS itself. */
+  /** The URL of an S3-compatible server, or undefined for AWS itself. */
   readonly endpoint: string | undefined
   /** The trusted certificates, as PEM. */
   readonly authorities: string | undefined
   readonly proxies: Proxies
 }
 
-/** The URL comes first, then the variables, then the profile. */
+/** Resolves each setting from the store's URL, else from environment variables, else from the AWS profile. */
 export async function readAwsSettings(location: AwsLocation, variables: Variables): Promise<AwsSettings> {
   const profile = await readProfile(location, variables)
   const setting = (key: string, names: readonly string[], check: (value: string, name: string) => void) => {
@@ -55,7 +55,7 @@ export function readText(path: string, what: string): Promise<string> {
   })
 }
 
-/** The settings of the chosen profile in AWS's two files. It is empty if none is chosen and there is no default. */
+/** Reads the chosen or default profile from AWS's config and credentials files. The default may be absent. */
 export async function readProfile(location: AwsLocation, variables: Variables): Promise<Profile> {
   const chosen = location.profile ?? (variables.AWS_PROFILE || undefined)
   const name = chosen ?? 'default'
@@ -63,7 +63,7 @@ export async function readProfile(location: AwsLocation, variables: Variables): 
     try {
       return parseIni(await readFile(path || join(variables.HOME || homedir(), '.aws', file), 'utf8'))
     } catch (error) {
-      // A service often has no home folder, or no right to read it.
+      // Ignore errors at the default path, because a service often has no readable home folder.
       if (!path || (error as NodeJS.ErrnoException).code === 'ENOENT') return null
       throw new S3Error('refused', `cannot read AWS's ${file} file: ${(error as Error).message}`)
     }
@@ -77,7 +77,7 @@ export async function readProfile(location: AwsLocation, variables: Variables): 
   return new Map(sections.flatMap(section => [...(section ?? [])]))
 }
 
-/** The sections of an AWS file by name. The indented settings below an empty one are for single services. */
+/** Parses an AWS file into its sections. Nested settings, which apply to single services, are skipped. */
 export function parseIni(text: string): Map<string, Map<string, string>> {
   const sections = new Map<string, Map<string, string>>()
   let section: Map<string, string> | undefined

@@ -15,15 +15,15 @@ import { parseXml, textAt, type XmlElement } from './xml.js'
 export interface S3Limits {
   /** An attempt fails if no byte moves for this time. */
   readonly idleMs: Millis
-  /** No attempt at a request begins later than this after the first one, or after its end if it had content. */
+  /** How long a request is retried. For an upload, the time counts from the end of the first attempt. */
   readonly retryMs: Millis
   readonly attemptsMax: number
-  /** The mean of the first pause. Each further one is twice as long. */
+  /** The average pause before the first retry. Each further pause is twice as long. */
   readonly backOffMs: Millis
 }
 
 export interface S3Request<T> extends Omit<OutgoingRequest, 'url'> {
-  /** With the prefix. It is missing in a request about the bucket. */
+  /** The full key of the object, including the prefix. Absent in a request about the bucket. */
   readonly key?: string
   readonly query?: Readonly<Record<string, string>>
   readonly attemptsMax?: number
@@ -37,7 +37,7 @@ interface Connection {
   readonly credentials: CredentialCache
 }
 
-/** What a request was signed with. */
+/** The credentials, region and clock correction with which a request was signed. */
 interface Signing {
   readonly credentials: AwsCredentials
   readonly region: string
@@ -47,7 +47,7 @@ interface Signing {
 const READS_MAX = 64
 const CHANGES_MAX = 32
 const PAUSE_MS_MAX: Millis = 5000
-/** S3 refuses a request whose time is wrong by 15 minutes, and some other servers by 5. */
+/** A larger clock difference is corrected. S3 refuses a skew of 15 minutes, and some servers one of 5. */
 const SKEW_MS: Millis = 240_000
 const KEY_ERRORS = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)/
 
@@ -61,9 +61,9 @@ export class BucketClient {
   readonly #changes = new Limiter(CHANGES_MAX)
   readonly #signingKeys = new Map<string, ArrayBuffer>()
   #connection: Promise<Connection> | null = null
-  /** The region that the server has named. */
+  /** The bucket's region, once the server has corrected the configured one. */
   #region: string | null = null
-  /** The clock of the server minus ours, if the difference matters. */
+  /** The server's clock minus ours. It stays 0 until a refusal shows a difference above SKEW_MS. */
   #clockOffsetMs: Millis = 0
 
   constructor(location: BucketLocation, variables: Variables, limits: S3Limits) {
@@ -72,7 +72,7 @@ export class BucketClient {
     this.#limits = limits
   }
 
-  /** Rejects with S3Error, or with the reason of the signal. */
+  /** Sends a request with retries. Rejects with S3Error, or with the reason of the signal. */
   async request<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
     const { method, body } = request
     // A bucket with Object Lock demands a checksum even for an empty object.
@@ -93,7 +93,7 @@ export class BucketClient {
         .runUnlessAborted(signal, () => this.#attempt(checked, signal))
         .catch(error => {
           signal.throwIfAborted()
-          // On a slow network, sending the content once may take all the time for repetitions.
+          // Restart the retry deadline, because a slow first upload may have used all of it.
           if (hasContent && !isRepeated) retry.deadline.restart()
           throw asS3Error(error)
         }),
@@ -104,7 +104,7 @@ export class BucketClient {
     this.#connection?.then(({ http }) => http.close()).catch(() => {})
   }
 
-  /** The settings are read by the first request, and again after they were wrong. */
+  /** Reads the settings and creates the HTTP client on first use. A failure is not cached. */
   #connect(): Promise<Connection> {
     this.#connection ??= readAwsSettings(this.#location, this.#variables).then(
       settings => {
@@ -146,7 +146,7 @@ export class BucketClient {
 
   async #sign(request: S3Request<unknown>, url: URL, signing: Signing): Promise<Record<string, string>> {
     const { accessKeyId, secretAccessKey, sessionToken } = signing.credentials
-    // There is a key for each day, region and secret.
+    // Bound the cache, which gains a signing key for each day, region and secret.
     if (this.#signingKeys.size > 8) this.#signingKeys.clear()
     const { headers } = await new AwsV4Signer({
       method: request.method,
@@ -165,7 +165,7 @@ export class BucketClient {
     return Object.fromEntries(headers)
   }
 
-  /** Takes over the region or the time from a refusal. Returns whether the request had another one. */
+  /** Adopts the server's region and time from a refusal. Returns whether the request had either one wrong. */
   #correct({ status, headers, body }: HttpAnswer, used: Signing): boolean {
     if (![301, 307, 400, 403].includes(status)) return false
     const region = String(headers['x-amz-bucket-region'] ?? textAt(parseXml(body.toString()), 'Region'))
@@ -178,15 +178,15 @@ export class BucketClient {
   }
 }
 
-/** The status 416 answers a range that begins after the end of the object. */
+/** Whether the request has succeeded. Status 416, a range beyond the object's end, counts as an empty read. */
 function isSuccess({ method, headers }: S3Request<unknown>, { status, body }: HttpAnswer): boolean {
-  // A server may send the status 200 before it has done the work. The bytes of an object are never in `body`.
+  // A server may send status 200 and then an error document. `body` never holds an object's content.
   if (status === 200) return !(body.includes('<Error') && parseXml(body.toString())?.name === 'Error')
   const others = headers?.range !== undefined ? [206, 416] : method === 'DELETE' ? [204] : []
   return others.includes(status)
 }
 
-/** The root of a successful answer, which must have this name. */
+/** Parses the XML of a successful answer. Throws unless its root element has this name. */
 export function parseDocument(answer: HttpAnswer, name: string): XmlElement {
   const root = parseXml(answer.body.toString())
   if (root?.name === name) return root
@@ -203,7 +203,7 @@ export function buildUrl(
   { key, query = {} }: Pick<S3Request<unknown>, 'key' | 'query'>,
 ): URL {
   const { protocol, host, pathname } = new URL(endpoint ?? `https://s3.${region}.${domainOf(region)}`)
-  // The certificate of AWS does not cover a name with a dot.
+  // Bucket names with a dot go into the path, because AWS's wildcard certificate does not cover them.
   const inPath = isPathStyle ?? (endpoint !== undefined || !/^[a-z0-9-]{3,63}$/.test(bucket))
   const parts = [...(inPath ? [bucket] : []), ...(key?.split('/') ?? [])]
   const path = `${pathname.replace(/\/$/, '')}/${parts.map(encoded).join('/')}`
@@ -213,7 +213,7 @@ export function buildUrl(
   )
 }
 
-/** Encodes as the signature does, so that no server can read the text in another way. */
+/** Percent-encodes text exactly as AWS signatures do, so that the server computes the same signature. */
 function encoded(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, found => `%${found.charCodeAt(0).toString(16).toUpperCase()}`)
 }

@@ -4,7 +4,7 @@ import { yieldToOthers } from '../../base/concurrency.js'
 
 /** Hashing this many bytes takes about 0.2 ms. */
 const SLICE_BYTES = 128 * 1024
-/** Only one large body is hashed at a time, so a turn of the event loop has one slice however many uploads run. */
+/** Large bodies are hashed one at a time, so that each turn of the event loop hashes only one slice. */
 const turns = new Limiter(1)
 
 /** The header Content-MD5, with which the server checks an upload. It is the one checksum that all servers know. */

@@ -24,13 +24,13 @@ export class CredentialCache {
     if (current === null || time >= (current.expiresMs ?? Infinity)) return this.#renew()
     if (time >= this.#renewAt) {
       this.#renewAt = time + PAUSE_MS
-      // A failure is reported when the current credentials have expired.
+      // Ignore a failed renewal for now, because the current credentials are still valid.
       this.#renew().catch(() => {})
     }
     return current
   }
 
-  /** Is called when a server has rejected `used`. Resolves with whether there are other credentials now. */
+  /** Reloads the credentials after a server has rejected `used`. Resolves with whether they have changed. */
   async replace(used: AwsCredentials): Promise<boolean> {
     const next = this.#current === used || this.#current === null ? await this.#renew() : this.#current
     return (['accessKeyId', 'secretAccessKey', 'sessionToken'] as const).some(part => next[part] !== used[part])

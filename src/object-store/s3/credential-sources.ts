@@ -16,7 +16,7 @@ import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt } from './xml.js'
 
 export interface AwsCredentials extends AccessKey {
-  /** Ms since 1970. */
+  /** When the credentials expire, in ms since 1970. */
   readonly expiresMs?: Millis
 }
 
@@ -25,7 +25,7 @@ export interface CredentialContext {
   readonly variables: Variables
   readonly region: string
   readonly client: Pick<HttpClient, 'send'>
-  /** How to ask for the role of an EC2 instance, if not in a URL. */
+  /** For error messages: how the user enables the credentials of an EC2 instance. */
   readonly instanceAdvice?: string
 }
 
@@ -42,7 +42,7 @@ const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23
 const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
 const CHAINED_ROLES_MAX = 5
 
-/** Asks the first source that is configured. If that one fails, no other is tried, because it is another identity. */
+/** Loads credentials from the first configured source. There is no fallback, which would change the identity. */
 export async function findCredentials(context: CredentialContext): Promise<AwsCredentials> {
   const { location, variables } = context
   if (location.credentials === 'instance') return fromInstance(context)
@@ -70,7 +70,7 @@ function fromVariables(variables: Variables): AwsCredentials {
   return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
 }
 
-/** `depth` counts the steps through source_profile. In such a source, a key comes before a role. */
+/** Loads a profile's credentials. In a source_profile (`depth` > 0), an access key wins over a role. */
 async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<AwsCredentials | null> {
   const tokenFile = profile.get('web_identity_token_file')
   if (tokenFile !== undefined) {
@@ -107,7 +107,7 @@ async function sourceOfRole(context: CredentialContext, profile: Profile, depth:
   throw new S3Error('refused', `role_arn in an AWS profile is not supported without ${needed}`)
 }
 
-/** The name of the session stays the same, because a broker refuses a re-authentication as another principal. */
+/** Assumes a role. The session name is fixed, because brokers refuse re-authentication as another principal. */
 export async function assumeRole(
   context: CredentialContext,
   own: AwsCredentials,
@@ -144,7 +144,7 @@ async function fromWebIdentity(
   session: string | undefined,
 ): Promise<AwsCredentials> {
   if (!role) throw new S3Error('refused', 'a web identity needs AWS_ROLE_ARN, or role_arn in its profile')
-  // The platform replaces the file before its token expires.
+  // Read the file each time, because the platform replaces the token before it expires.
   const token = (await readText(tokenFile, 'the web identity token')).trim()
   const request = stsRequest(context, {
     Action: 'AssumeRoleWithWebIdentity',
@@ -228,14 +228,14 @@ function fromJson(source: string, text: string): AwsCredentials {
   try {
     fields = Object(JSON.parse(text))
   } catch {
-    // The error of the parser would quote the text, which may have secrets.
+    // Drop the parser's error, because it would quote text that may have secrets.
   }
   const key = { accessKeyId: fields.AccessKeyId, secretAccessKey: fields.SecretAccessKey, sessionToken: fields.Token }
   return checked(`the answer of ${source}`, key, fields.Expiration)
 }
 
 function checked(source: string, key: Partial<Record<keyof AccessKey, unknown>>, expiration?: unknown): AwsCredentials {
-  // A secret that was made with `echo` ends with a line break.
+  // Trim the values, because a secret that was written with `echo` ends with a line break.
   const [accessKeyId = '', secretAccessKey = '', token = ''] = [
     key.accessKeyId,
     key.secretAccessKey,

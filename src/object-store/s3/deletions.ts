@@ -17,7 +17,7 @@ export async function deleteObjects(client: BucketClient, keys: readonly string[
   }
 }
 
-/** Returns false if the server cannot delete several objects in one request. */
+/** Deletes the keys with one DeleteObjects request. Returns false if the server lacks that API. */
 async function deleteTogether(client: BucketClient, keys: readonly string[], signal: AbortSignal): Promise<boolean> {
   const objects = keys.map(key => `<Object><Key>${escapeXml(key)}</Key></Object>`)
   const body = Buffer.from(`<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`)
@@ -26,7 +26,7 @@ async function deleteTogether(client: BucketClient, keys: readonly string[], sig
   return (await client.request(request, signal).catch(ignoring('NotImplemented'))) === true
 }
 
-/** The answer has the status 200 even if no object was deleted. */
+/** Throws if the body reports an error for any key. DeleteObjects answers with status 200 even then. */
 function expectAllDeleted(answer: HttpAnswer): true {
   const errors = childrenOf(parseDocument(answer, 'DeleteResult'), 'Error').map(entry => {
     const code = textAt(entry, 'Code')

@@ -31,7 +31,7 @@ export async function readRange(
   signal: AbortSignal,
 ): Promise<number> {
   let count = 0
-  /** Null if the answer does not tell the size of the object. */
+  /** The number of bytes that the answer should have, or null if it has no Content-Range. */
   let expected: number | null = null
   const receive = (head: HttpHead): Receiver => {
     expectFramed(head)
@@ -60,7 +60,7 @@ export async function readRange(
   return client.request({ method: 'GET', key, headers, answerBytes: target.length, range, receive, result }, signal)
 }
 
-/** Without one of these headers, a connection that breaks would look like the end of the object. */
+/** Throws unless the body has a length or is chunked. Otherwise a broken connection would look like its end. */
 function expectFramed({ headers }: HttpHead): void {
   if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) {
     throw new S3Error('unavailable', 'the answer does not tell its length')

@@ -8,7 +8,7 @@ const HEADER = 'x-amz-server-side-encryption'
 
 /** Asks the server to encrypt new objects, if the URL says so. Reads need no headers. */
 export class Encryption {
-  /** For PutObject and CreateMultipartUpload. */
+  /** The encryption headers to send with PutObject and CreateMultipartUpload. */
   readonly headers: Headers
   #isDemandedForParts = false
 
@@ -19,7 +19,7 @@ export class Encryption {
     }
   }
 
-  /** Checks the answer to PutObject, because some servers ignore the headers. */
+  /** Throws unless the answer to PutObject confirms the encryption, which some servers silently ignore. */
   expectConfirmed(answer: HttpAnswer): void {
     if (HEADER in this.headers && answer.headers[HEADER] === undefined) {
       throw new S3Error('refused', `the server does not confirm the encryption with sse=${this.headers[HEADER]}`)
@@ -27,8 +27,8 @@ export class Encryption {
   }
 
   /**
-   * Sends a part or a completion. AWS refuses the headers in these requests, but MinIO applies a policy that demands
-   * them to each request of an upload. So they are added only after a request without them was denied.
+   * Sends a part or the completion of an upload. AWS refuses encryption headers in these requests, but a MinIO policy
+   * may demand them. So the headers are added only after a request without them was denied.
    */
   async continueUpload<T>(send: (headers: Headers) => Promise<T>): Promise<T> {
     if (this.#isDemandedForParts) return send(this.headers)

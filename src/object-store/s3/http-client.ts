@@ -11,13 +11,13 @@ export interface OutgoingRequest {
   readonly url: URL
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Buffer | undefined
-  /** True for a service of this machine or container, which no proxy may see. */
+  /** Whether to bypass any proxy, as for the credential service of a machine or container. */
   readonly isDirect?: boolean
-  /** The size of a large answer, which extends the time limit. */
+  /** The expected size of the answer. A larger size extends the time limit. */
   readonly answerBytes?: number | undefined
-  /** Takes the body of an answer with the status 200 or 206. Without it, the body is collected. */
+  /** Streams the body of an answer with status 200 or 206. By default, the body is collected in memory. */
   readonly receive?: ((head: HttpHead) => Receiver) | undefined
-  /** The range that a GET asks for, and its place. The usual answer may be written there instead of to `receive`. */
+  /** The position and buffer of a ranged GET. The fast path fills that buffer without calling `receive`. */
   readonly range?: RangeTarget | undefined
 }
 
@@ -37,11 +37,11 @@ export interface HttpAnswer extends HttpHead {
   readonly proxyNote?: string
 }
 
-/** A page of 1,000 keys has less, even if each of their characters is escaped. */
+/** The limit for a body that is collected in memory. It fits any listing of 1,000 keys. */
 const COLLECTED_BYTES_MAX = 8 * 2 ** 20
 /** A body is written in pieces, so that progress can be seen and TLS encrypts little at a time. */
 const WRITE_BYTES = 256 * 1024
-/** S3 closes a connection that has been unused for about 20 seconds. */
+/** Idle connections are closed after this time, before S3 does so at about 20 seconds. */
 const UNUSED_MS: Millis = 15_000
 
 /** HTTP requests over connections that are kept open. Unused connections do not keep the process alive. */
@@ -60,7 +60,7 @@ export class HttpClient {
     this.#idleMs = idleMs
   }
 
-  /** One attempt. It follows no redirect, and resolves with any status. */
+  /** Sends a request once, without following redirects. Resolves with the answer, whatever its status. */
   async send(request: OutgoingRequest, signal?: AbortSignal): Promise<HttpAnswer> {
     const { url, headers = {}, range } = request
     const proxy = request.isDirect ? null : await this.#proxies?.choose(url)
@@ -106,7 +106,7 @@ export class HttpClient {
         const head = { status: response.statusCode ?? 0, headers: response.headers }
         const pieces: Buffer[] = []
         const finish = (isWhole: boolean): void => {
-          // A server may answer with an error before it has read the whole request.
+          // Reuse the connection only if the whole request was sent: a server may answer early with an error.
           if (!isOver) end(isWhole && sent.writableEnded)
           resolve({ ...head, body: Buffer.concat(pieces) })
         }

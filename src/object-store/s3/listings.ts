@@ -8,11 +8,11 @@ import { childrenOf, textAt, type XmlElement } from './xml.js'
 type Query = Readonly<Record<string, string>>
 
 const SEEN_MAX = 10_000
-/** By the id of the upload, the one that was listed last at the end. */
+/** When each upload id was first listed. The least recently listed id comes first. */
 const firstSeen = new Map<string, number>()
 
 export interface Page<T> {
-  /** With whole keys, some of which may lack the prefix. A page may be empty although others follow. */
+  /** The entries with their full keys, possibly outside the prefix. An empty page need not be the last. */
   readonly entries: readonly T[]
   /** The parameters that ask for the following page; null after the last one. */
   readonly next: Query | null
@@ -36,7 +36,7 @@ export const listObjects: Lister<StoredObject> = (client, query, signal) => {
 export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => {
   const result = (answer: HttpAnswer): Page<UnfinishedUpload> => {
     const root = parseDocument(answer, 'ListMultipartUploadsResult')
-    // MinIO takes a prefix as a whole key, so it is asked again without one.
+    // MinIO matches the prefix only as a whole key, so list again without a prefix.
     if (answer.headers.server === 'MinIO' && query.prefix !== '') return { entries: [], next: { prefix: '' } }
     const entries = childrenOf(root, 'Upload').map(entry => ({
       key: textAt(entry, 'Key'),
@@ -54,17 +54,17 @@ function timeAt(entry: XmlElement, name: string): number | null {
   return timeMs > 0 ? timeMs : null
 }
 
-/** SeaweedFS does not tell when an upload began. It is then at least as old as its first listing in this process. */
+/** When this process first listed an upload. It stands in for the start time, which SeaweedFS omits. */
 function firstSeenMs(id: string): number {
   const timeMs = firstSeen.get(id) ?? wallTime()
   firstSeen.delete(id)
   firstSeen.set(id, timeMs)
-  // An upload that is forgotten counts as new again, so nothing removes it too early.
+  // Evicting an id is safe: its upload then seems newer, so it is never removed too early.
   if (firstSeen.size > SEEN_MAX) firstSeen.delete(firstSeen.keys().next().value!)
   return timeMs
 }
 
-/** `markers` has the element of the answer for each parameter. */
+/** Builds the query for the next page, or null at the end. `markers` maps query parameters to XML elements. */
 function nextQuery(root: XmlElement, query: Query, markers: Query): Query | null {
   if (textAt(root, 'IsTruncated') !== 'true') return null
   const found = Object.entries(markers).map(([name, element]) => [name, textAt(root, element)] as const)

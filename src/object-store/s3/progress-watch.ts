@@ -1,7 +1,7 @@
 import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** A request may take three times the idle limit, and the time for its bytes at this rate. */
+/** The slowest transfer rate that the total time limit of a request allows for. */
 const BYTES_PER_MS_MIN = 32
 
 /** Fails a request that makes no progress, or so little that it would never end. */

@@ -14,11 +14,11 @@ import type { Variables } from './aws-settings.js'
 import { S3Error } from './s3-error.js'
 
 export interface HttpProxy {
-  /** Without the user and the password. */
+  /** The URL of the proxy, without the user and the password. */
   readonly url: URL
-  /** The login, if there is one. Only the proxy may get these headers. */
+  /** The Proxy-Authorization header, if there is a login. It must be sent only to the proxy. */
   readonly headers: Readonly<Record<string, string>>
-  /** The end of the message of each failure. It names the proxy. */
+  /** A suffix for error messages that names the proxy. */
   readonly note: string
 }
 
@@ -28,10 +28,10 @@ interface KnownHost {
   firstLookup?: Promise<void>
 }
 
-/** These lists have the form of NO_PROXY. Loopback and link-local addresses would mean other hosts at the proxy. */
+/** Loopback and link-local hosts, in NO_PROXY syntax. A proxy would resolve them to its own machine or link. */
 const NEVER_PROXIED = 'localhost, 127.0.0.0/8, ::1, 0.0.0.0, ::, 169.254.0.0/16, fe80::/10'
 const LOCAL_NETWORK = `${NEVER_PROXIED}, .svc, .local, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, fc00::/7`
-/** Behind a proxy, the name server may never answer for outside names. */
+/** The longest wait for DNS. Behind a proxy, the name server may never answer for outside names. */
 const LOOKUP_WAIT_MS: Millis = 2000
 const LOOKUP_INTERVAL_MS: Millis = 10_000
 const HOSTS_MAX = 16
@@ -50,7 +50,7 @@ export class Proxies {
     this.#isExempt = parseHostList([NEVER_PROXIED, variables.no_proxy, variables.NO_PROXY].join())
   }
 
-  /** Resolves with null for a direct connection. An invalid variable is refused only if the request needs it. */
+  /** Chooses the proxy for a URL, or null for a direct connection. Rejects if the needed variable is invalid. */
   async choose(url: URL): Promise<HttpProxy | null> {
     const names = url.protocol === 'https:' ? ['https_proxy', 'HTTPS_PROXY'] : ['http_proxy', 'HTTP_PROXY']
     const name = names.find(candidate => this.#variables[candidate]?.trim())
@@ -60,7 +60,7 @@ export class Proxies {
     return parseProxy(name, this.#variables[name]!.trim())
   }
 
-  /** Requests wait only for the first lookup of a name. A lookup that fails leaves the last result in place. */
+  /** Whether a host is in the local network. DNS results are cached, and refreshed in the background. */
   async #isInLocalNetwork(host: string): Promise<boolean> {
     if (isIP(host) !== 0) return this.#isLocal(host)
     if (!host.includes('.') || this.#isLocal(host)) return true
@@ -86,7 +86,7 @@ export function hostAndPort({ hostname, port, protocol }: URL): { host: string; 
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (protocol === 'https:' ? 443 : 80)) }
 }
 
-/** The login ends at the last @, because people often do not encode their password. */
+/** Parses a proxy URL. The login ends at the last @, because passwords are often not percent-encoded. */
 function parseProxy(name: string, text: string): HttpProxy {
   const [, scheme = 'http', login, address] = /^(?:(\w+):\/\/)?(?:(.*)@)?(.*)$/s.exec(text)!
   if (!/^https?$/i.test(scheme) || !URL.canParse(`${scheme}://${address}`)) {
@@ -108,7 +108,7 @@ function parseHostList(text: string): HostTest {
   return (host, port) => tests.some(test => test(host.replace(/\.$/, ''), port))
 }
 
-/** An entry that is not understood matches nothing, because NO_PROXY also serves other programs. */
+/** Parses an entry of NO_PROXY. Unknown syntax matches nothing, since it may be meant for other programs. */
 function parseHostEntry(text: string): HostTest {
   const entry = text.replace(/^https?:\/\/|\/$/g, '')
   const [, pattern = entry, wanted] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? []

@@ -40,7 +40,7 @@ export class RangeDownloads {
     this.#options = options
   }
 
-  /** Returns the number of bytes, or null if the request must be sent with node:http. */
+  /** Downloads a range and returns its byte count, or null if the caller must fall back to node:http. */
   async get(url: URL, headers: Readonly<Record<string, string>>, range: RangeTarget, signal?: AbortSignal) {
     const lines = Object.entries({ host: url.host, ...headers }).map(([name, value]) => `${name}: ${value}`)
     const isPlain = lines.every(line => /^[ -~]*$/.test(line))
@@ -66,7 +66,7 @@ export class RangeDownloads {
 
 interface Download extends RangeTarget {
   head: string
-  /** -1 until the head is complete. */
+  /** The length of the body, or -1 until the headers have arrived. */
   length: number
   count: number
   isLast: boolean
@@ -88,7 +88,7 @@ class RangeConnection {
     const isSecure = url.protocol === 'https:'
     const host = url.hostname.replace(/^\[|\]$/g, '')
     const onread = {
-      // TLS may hand over bytes after the socket was destroyed, when the buffer belongs to the caller again.
+      // TLS reads into the scratch buffer, because it may deliver bytes even after the socket was destroyed.
       buffer: () => (isSecure ? this.#scratch : this.#nextBuffer()),
       callback: (length: number, buffer: Uint8Array) => this.#onRead(length, buffer),
     }
@@ -136,7 +136,7 @@ class RangeConnection {
     this.#download?.settle({ error })
   }
 
-  /** Node.js asks for it after each read. */
+  /** The buffer for the socket's next read: scratch space for headers, or the rest of the target. */
   #nextBuffer(): Buffer {
     const download = this.#download
     return download === null || download.length === -1
@@ -175,7 +175,7 @@ class RangeConnection {
   }
 }
 
-/** Returns whether the head is that of the usual answer. */
+/** Parses the response headers into `download`. Returns false unless they announce exactly the wanted range. */
 function readHead(download: Download, head: string): boolean {
   const field = (name: string): string => {
     const matches = head.matchAll(new RegExp(`\r\n${name}:[ \t]*([^\r]*)`, 'gi'))
@@ -192,7 +192,7 @@ function readHead(download: Download, head: string): boolean {
   return true
 }
 
-/** The error that node:http has for this. */
+/** Creates the same error as node:http does for a connection that closes early. */
 function hangUp(): Error {
   return Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' })
 }

@@ -101,7 +101,7 @@ export class Routes {
   }
 }
 
-/** TLS does not allow an address as the name of a server. */
+/** The TLS server name (SNI) for a URL. It is empty for an IP address, which TLS does not allow there. */
 function serverName(url: URL): string {
   const { host } = hostAndPort(url)
   return isIP(host) === 0 ? host : ''

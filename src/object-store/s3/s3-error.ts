@@ -16,7 +16,7 @@ export class S3Error extends Error {
   }
 }
 
-/** The codes of errors that may pass, whatever their status is. */
+/** The S3 error codes that are worth a retry, whatever the HTTP status is. */
 const PASSING = [
   /^(InternalError|ServiceUnavailable|SlowDown|Throttl|RequestTimeout|IDPCommunicationError)/,
   /^KMS\.(Throttling|KMSInternal|DependencyTimeout|KeyUnavailable)/,
@@ -37,7 +37,7 @@ export function kindOfCode(code: string, status: number, message = ''): StoreFai
   return isPassing || PASSING.some(pattern => pattern.test(code)) ? 'unavailable' : 'refused'
 }
 
-/** The error in an answer of S3 or STS. Servers repeat parts of a request, so `secrets` are removed from it. */
+/** Converts an error answer of S3 or STS. It hides `secrets`, because servers may echo parts of a request. */
 export function errorOfAnswer(
   { status, body, proxyNote = '' }: HttpAnswer,
   secrets: readonly (string | undefined)[],
@@ -47,7 +47,7 @@ export function errorOfAnswer(
   const whole = code === '' ? `HTTP status ${status}` : `${code} (${status})${message === '' ? '' : `: ${message}`}`
   const text = secrets.reduce((rest: string, secret) => (secret ? rest.replaceAll(secret, '[hidden]') : rest), whole)
   const kind = kindOfCode(code, status, message)
-  // S3 may send the status 200 before it has done the work, and an error in the body after it.
+  // An error in the body of a 200 answer is retried, unless it is known to be permanent.
   const mayPass = status === 200 && kind !== 'full' && !/^(InvalidPart|EntityToo|AccessDenied|NoSuchUpload)/.test(code)
   return new S3Error(mayPass ? 'unavailable' : kind, printable(text.slice(0, MESSAGE_LENGTH_MAX)) + proxyNote, code)
 }

@@ -13,7 +13,7 @@ import { Uploads } from './uploads.js'
 
 const LIMITS: S3Limits = { idleMs: 20_000, retryMs: 60_000, attemptsMax: 7, backOffMs: 100 }
 
-/** What the stores with different prefixes in one bucket share. */
+/** The state shared by all stores that use the same bucket with different prefixes. */
 interface Bucket {
   readonly name: string
   readonly client: BucketClient
@@ -28,7 +28,7 @@ export function openS3Store(
 ): ObjectStore {
   const client = new BucketClient(location, variables, { ...LIMITS, ...limits })
   const calls = new StoreCalls(`s3://${location.bucket}/${location.prefix}`)
-  // This is a call of its own, so that it also runs after the abort of a `put`. What it leaves is an unfinished upload.
+  // The cleanup of a failed upload has its own signal, so that it also runs after the `put` was aborted.
   const abandon = (key: string, id: string): Promise<void> =>
     calls.run(undefined, ({ signal }) => abortUpload(client, { key, id }, signal, { attemptsMax: 2 })).catch(() => {})
   const uploads = new Uploads(client, location, abandon)
@@ -76,7 +76,7 @@ class S3Store implements ObjectStore {
   }
 
   abortUnfinished({ key, id }: UnfinishedUpload, signal?: AbortSignal): Promise<void> {
-    // Without an id, the request would delete the object.
+    // Skip an empty upload id, with which the request would delete the object itself.
     return this.#run(key, signal, async own => {
       if (id !== '') await abortUpload(this.#client, { key: this.#whole(key), id }, own)
     })
@@ -105,7 +105,7 @@ class S3Store implements ObjectStore {
     for (let next: Page<T>['next'] = { prefix: whole }; next !== null; ) {
       const query = next
       const page: Page<T> = await this.#run(`${prefix}*`, signal, own => lister(this.#client, query, own))
-      // Other programs make keys that no call accepts, such as the markers of folders.
+      // Skip keys that this store would refuse, such as the folder markers of other programs.
       const entries = page.entries.filter(({ key }) => key.startsWith(whole) && isKey(key))
       if (entries.length > 0) yield entries.map(entry => ({ ...entry, key: entry.key.slice(this.#prefix.length) }))
       next = page.next
@@ -119,11 +119,11 @@ class S3Store implements ObjectStore {
       } catch (error) {
         if (!(error instanceof S3Error)) throw error
         if (error.kind === 'missing') throw new StoreFailure('missing', `${this.url}: ${subject} does not exist`)
-        // MinIO gives this answer to each attempt at a part that does not fit on its disk.
+        // MinIO answers IncompleteBody when a part does not fit on its disk.
         if (error.code === 'IncompleteBody') {
           throw new StoreFailure('full', `${this.url}: ${subject}: the server's disk may be full: ${error.message}`)
         }
-        // A rule of the bucket or a sweep may have removed the upload, and a new one can succeed.
+        // NoSuchUpload is temporary: a lifecycle rule or a cleanup has removed the upload, and a new one can succeed.
         const kind = error.code === 'NoSuchUpload' ? 'unavailable' : error.kind
         throw new StoreFailure(kind, `${this.url}: ${subject}: ${error.message}`)
       }

@@ -12,10 +12,10 @@ import { escapeXml, textAt } from './xml.js'
 const PART_BYTES_DEFAULT = 8 * 2 ** 20
 const PARTS_MAX = 10_000
 const PARTS_OF_UPLOAD = 4
-/** The parts of all uploads that are in memory at the same time. */
+/** The most parts that all uploads together hold in memory. */
 const PARTS_IN_MEMORY = 8
 const HEADERS = { 'content-type': 'application/octet-stream' }
-/** Metadata with a random value, which tells the object of one `put` from all others with its key. */
+/** A metadata header with a random id, which shows which `put` has written an object. */
 const PUT_ID = 'x-amz-meta-ottla-put'
 /**
  * A new upload can succeed after these errors. Either the upload was aborted, or a delayed attempt has replaced a part,
@@ -23,7 +23,7 @@ const PUT_ID = 'x-amz-meta-ottla-put'
  */
 const SPOILED_UPLOAD = ['NoSuchUpload', 'InvalidPart']
 
-/** The parts grow if the object would otherwise have more than S3 allows. */
+/** The part size for an object: `wanted`, or more if the object would exceed S3's number of parts. */
 export function partBytesOf(size: number, wanted: number): number {
   return Math.max(wanted, Math.ceil(size / PARTS_MAX))
 }
@@ -98,7 +98,7 @@ export class Uploads {
       }
     }
     try {
-      // A part that is still being sent could outlive the abort, so a failure waits for the other parts.
+      // Wait for all parts even after a failure, because a part in flight could outlive the abort.
       await allFinished(Array.from({ length: PARTS_OF_UPLOAD }, sendParts))
       await this.#complete(key, uploadId, tags, signal).catch(async error => {
         if (!(await this.#isStored(key, putId, size, signal))) throw error
@@ -142,7 +142,7 @@ export class Uploads {
         query: { uploadId },
         headers: { 'content-type': 'application/xml' },
         body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
-        // The server may take minutes to join the parts, and sends spaces until then.
+        // Extend the time limit, because the server may take minutes to join the parts.
         answerBytes: tags.length * 2 ** 16,
         result: answer => parseDocument(answer, 'CompleteMultipartUploadResult'),
       },
@@ -176,7 +176,7 @@ export class Uploads {
   }
 }
 
-/** A content on a disk that hangs must not keep its place in memory from other uploads after its call has ended. */
+/** Waits for `work`, but rejects when the signal aborts, so that a hanging read frees its memory slot. */
 function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason)

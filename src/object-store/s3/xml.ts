@@ -8,7 +8,7 @@ export interface XmlElement {
 const TOKEN = /<!\[CDATA\[(.*?)\]\]>|<\?.*?\?>|<!--.*?-->|<(\/?)([\w:.-]+)(\s[^<>]*|\/)?>|([^<]+)/sy
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
-/** Returns null unless the text is one complete element. */
+/** Parses an XML document. Returns null unless the text is one complete element. */
 export function parseXml(text: string): XmlElement | null {
   const open: XmlElement[] = [{ name: '', children: [], text: '' }]
   for (TOKEN.lastIndex = 0; TOKEN.lastIndex < text.length; ) {

@@ -1,4 +1,4 @@
-/** Makes one backup. It continues the newest one of the destination, and what interrupted runs have uploaded. */
+/** Makes one backup. It builds on the newest backup in the destination, and on uploads of interrupted runs. */
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
@@ -25,9 +25,9 @@ export interface BackupOptions extends SavedSelection {
   readonly takesOver: boolean
   /** Do not check that the objects of the previous backup still exist. */
   readonly trustsObjects?: boolean
-  /** The name under which the caller commits the mark of each backup, if it does. */
+  /** The backup's name, if the caller records each completed backup in the cluster with `commitMark`. */
   readonly markName?: string | undefined
-  /** It is used if the cluster has no topic of schemas that can be read. */
+  /** Connects to the schema registry. It is called only if the cluster has no readable `_schemas` topic. */
   registry(): Promise<RegistryAccess | null>
   readonly signal: AbortSignal
   onProgress(addedBytes: number): void
@@ -44,7 +44,7 @@ interface RunOptions extends BackupOptions {
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<BackupManifest> {
   const clusterId = (await client.metadata([])).clusterId ?? ''
   for (let count = 1; count <= RUNS_MAX; count++) {
-    // Faster backups may replace each choice before its lease is written. So later runs first protect all backups.
+    // Faster backups may keep replacing our base. After two such runs, take a lease that protects all backups.
     const guard = count < GUARDED_RUN ? null : await Lease.take(store, options.signal, options.wallTime, GUARD_TERMS)
     const running = runOnce(client, store, { ...options, clusterId, isGuarded: guard !== null })
     const { manifest, isBehind } = await running.finally(() => guard?.end())
@@ -56,7 +56,7 @@ export async function backUp(client: Client, store: ObjectStore, options: Backup
   throw new Failure(`other backups have replaced what this one continues ${RUNS_MAX} times`)
 }
 
-/** The manifest is null if another backup has taken the place of the one that this run has chosen to continue. */
+/** Makes one attempt at a backup. The manifest is null if a concurrent backup has replaced its base. */
 async function runOnce(client: Client, store: ObjectStore, options: RunOptions) {
   const { clusterId, isGuarded, topics, exclude, without, signal, wallTime } = options
   const selection = { topics, exclude, without }
@@ -69,7 +69,7 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
   const needs = [...(isBaseOlder ? [manifestKey(base.id, base.timeMs)] : []), ...progress.runs.map(({ id }) => id)]
   const lease = await Lease.take(store, signal, wallTime, { sequence: sequence + 1, needs })
   try {
-    // The choice must still be right now that the lease protects it.
+    // Check the base again, because it may have been replaced before the lease was written.
     if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }

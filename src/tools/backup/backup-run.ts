@@ -1,4 +1,4 @@
-/** Copies a cluster under one lease, and publishes the result at its place in the chain. */
+/** Copies a cluster under one lease, and publishes the manifest with the next sequence number. */
 
 import { HttpError } from '../../base/http.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
@@ -26,9 +26,9 @@ import { isSelected } from './source/selection.js'
 import { SourceSnapshotter } from './source/snapshot.js'
 import type { StartingPoint } from './starting-point.js'
 
-/** A run that is overtaken takes at most this many snapshots, because the other backups may always be faster. */
+/** The most snapshots in one run. A run takes another one whenever a concurrent backup finishes first. */
 const SNAPSHOTS_MAX = 3
-/** A full backup that is overtaken while it writes its manifest writes it again, this far ahead of the others. */
+/** If other backups keep publishing first, a full backup retries this many sequence numbers ahead of them. */
 const SEQUENCE_LEADS = [2, 20, 200, 2000]
 
 export interface RunParts {
@@ -41,16 +41,16 @@ export interface RunParts {
   readonly from: StartingPoint
   /** The newest backup that could be continued, even if this run copies everything. */
   readonly previous: BackupManifest | null
-  /** The highest `fullSequence` at the start. */
+  /** The sequence number of the latest full backup when this run began. */
   readonly generation: number
-  /** Of the backup that this run continues. */
+  /** Whether the cluster still has the mark that the base backup has committed. */
   readonly mark: MarkState
 }
 
 type Contents = Omit<BackupManifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
 
 export class BackupRun {
-  /** Whether this full backup has taken a place above backups that may have later records. */
+  /** Whether this full backup was numbered after concurrent backups that may have newer records. */
   isBehind = false
   readonly #parts: RunParts
   readonly #writer: ObjectWriter
@@ -69,7 +69,7 @@ export class BackupRun {
     this.#snapshotter = new SourceSnapshotter(copierParts, !options.without.includes('groups'))
   }
 
-  /** Resolves with null if a full backup has replaced the generation that this run continues. */
+  /** Copies and publishes the backup. Resolves with null if a concurrent full backup has made its base obsolete. */
   async complete(): Promise<BackupManifest | null> {
     const { chain, lease, options } = this.#parts
     try {
@@ -78,7 +78,7 @@ export class BackupRun {
         const rivals = await chain.findRivals(highest)
         if (this.#isReplaced(rivals)) return null
         const isLast = rivals.length === 0 || count === SNAPSHOTS_MAX
-        // Without another snapshot, only the clocks tell its place. But a full backup must become the newest.
+        // After the last snapshot, follow only the backups with earlier times. A full backup must follow all.
         const earlier = isLast && !options.isFull ? rivals.filter(({ timeMs }) => timeMs <= contents.timeMs) : rivals
         highest = earlier[0]?.sequence ?? highest
         this.isBehind = options.isFull && rivals.length > 0
@@ -141,8 +141,8 @@ export class BackupRun {
   }
 
   /**
-   * Another backup may appear between the last look at the chain and the manifest. Each run looks again after it has
-   * published, so at least one of the two sees the other.
+   * Writes the index and the manifest. Another backup may publish at the same time, so each run lists the manifests
+   * again afterwards: at least one of the two then sees the other.
    */
   async #publish(contents: Contents, firstSequence: number): Promise<BackupManifest | null> {
     const { client, options, chain, lease, start, from } = this.#parts

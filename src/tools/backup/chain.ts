@@ -25,7 +25,7 @@ export class OtherClusterError extends Error {}
 
 export interface ChainEntry {
   readonly name: BackupName
-  /** A failure if it is damaged, or was pruned after the listing. */
+  /** The manifest, or the failure if it is damaged or was pruned after the listing. */
   readonly manifest: BackupManifest | StoreFailure
 }
 
@@ -39,14 +39,14 @@ export interface ChainHead {
   readonly sequence: number
   /** The newest backup that covers the selection, or else the newest one. Null if none can be continued. */
   readonly base: BackupManifest | null
-  /** The generation of `base`. Null unless it covers the selection. */
+  /** The sequence of the full backup on which `base` builds. Null unless `base` covers the selection. */
   readonly fullSequence: number | null
-  /** The narrower backups after `base` that are of a later generation. */
+  /** Backups of fewer topics that stem from a later `--full` than `base`. Their topics are copied again. */
   readonly repairs: readonly BackupGeneration[]
   readonly notes: readonly string[]
 }
 
-/** Reads the backups whose names are wanted, the newest first. */
+/** Reads the manifests that have a sequence greater than `above` and pass `isWanted`, the newest first. */
 export async function* readChain(
   store: ObjectStore,
   signal: AbortSignal | undefined,
@@ -66,7 +66,7 @@ export async function* readChain(
   }
 }
 
-/** The backups of a destination, as one run sees them. Its calls reject if the newest is of another cluster. */
+/** Searches the backups of a destination. Searches reject if the newest backup is of another cluster. */
 export class Chain {
   readonly #store: ObjectStore
   readonly #clusterId: string
@@ -90,12 +90,12 @@ export class Chain {
       sequence ||= sequenceOf(name.id)
       if (manifest instanceof StoreFailure) {
         if (manifest.kind === 'damaged') notes.push(`Backup ${name.id} cannot be continued: ${manifest.message}.`)
-        // A prune has deleted the newest of the listing, so there is a newer one.
+        // The manifest was pruned after the listing. If a newer backup has appeared, start over.
         else if (await this.hasGrown(sequence)) return this.findHead(selection)
         continue
       }
       if (newest === null) this.#expectOwn(manifest)
-      // A damaged manifest may have replaced the ones before it.
+      // Do not search past a damaged manifest (see `notes`), which may have made the older backups obsolete.
       if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
       if (covers(selectionOf(manifest), selection)) {
         return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
@@ -139,6 +139,6 @@ export class Chain {
 export interface ConcurrentBackup {
   readonly sequence: number
   readonly timeMs: number
-  /** -1 if it is of another cluster, or cannot be read. */
+  /** The sequence of its latest full backup, or -1 if its manifest is unreadable or of another cluster. */
   readonly fullSequence: number
 }

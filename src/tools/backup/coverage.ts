@@ -1,4 +1,4 @@
-/** Compares what two backups contain. A newer backup takes the place of an older one only if it leaves out no more. */
+/** Compares the contents of two backups, to decide whether the newer one can replace the older. */
 
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { BackupManifest, SavedPartition, SavedSelection } from './format/manifest.js'
@@ -6,7 +6,7 @@ import { isSelected, matches } from './source/selection.js'
 
 const NAMES_SHOWN_MAX = 10
 const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }
-/** The names of `--without`, with their fields. */
+/** The values of `--without`, each with the manifest field that it leaves empty. */
 const PARTS = [
   ['groups', 'groups'],
   ['acls', 'acls'],
@@ -14,14 +14,14 @@ const PARTS = [
   ['users', 'scramUsers'],
 ] as const
 
-/** A manifest that does not tell its selection counts as one of the whole cluster. */
+/** The selection of a backup. An old manifest without one counts as a backup of the whole cluster. */
 export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): SavedSelection {
   return selection ?? EVERYTHING
 }
 
 /** Whether `wide` selects all that `narrow` selects, in any cluster. The relation is transitive. */
 export function covers(wide: SavedSelection, narrow: SavedSelection): boolean {
-  // A pattern that matches the text of another pattern, with its stars, matches all names that the other one matches.
+  // One pattern includes another if it matches that pattern's text: 'a*' matches 'ab*'.
   const isAmong = (patterns: readonly string[], pattern: string) => patterns.some(one => matches(one, pattern))
   const included = ({ topics }: SavedSelection) => (topics.length === 0 ? ['*'] : topics)
   const isCovered = (pattern: string) =>
@@ -34,7 +34,7 @@ export function covers(wide: SavedSelection, narrow: SavedSelection): boolean {
   )
 }
 
-/** Whether any name matches both patterns. The first has a star. */
+/** Whether any name matches both patterns. `pattern` must contain a `*`. */
 function overlaps(pattern: string, other: string): boolean {
   if (!other.includes('*')) return matches(pattern, other)
   const [start, otherStart] = [pattern.split('*')[0]!, other.split('*')[0]!]
@@ -44,20 +44,20 @@ function overlaps(pattern: string, other: string): boolean {
   )
 }
 
-/** The flags that narrow a backup. Empty for the whole cluster. */
+/** Formats a selection as command-line flags. The text is empty for the whole cluster. */
 export function selectionText(selection: SavedSelection): string {
   return (['topics', 'exclude', 'without'] as const)
     .flatMap(flag => (selection[flag].length > 0 ? `--${flag} ${selection[flag].join()}` : []))
     .join(' ')
 }
 
-/** Names what `older` has, and `newer` has left out or could not read. What the cluster has deleted does not count. */
+/** Lists the data that `older` has and `newer` has excluded or failed to read. Deleted data does not count. */
 export function findOmissions(newer: BackupManifest, older: BackupManifest): string[] {
   const selection = selectionOf(newer)
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))
   const refused = new Set(newer.refusedTopics)
-  // Without a selection, only a note tells a deleted topic from one that `--topics` has left out.
+  // An old manifest has no selection, so only its notes show that a topic was deleted and not just excluded.
   const isDeleted = (name: string) =>
     newer.selection === undefined
       ? newer.notes.includes(`Topic '${name}' was deleted.`)
@@ -65,7 +65,7 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
     if (newer.clusterId !== older.clusterId) {
-      // A cluster that was restored from a backup has at least its offsets.
+      // A backup of another cluster replaces this topic only if each partition reaches the same end offset.
       const isShorter = partitions.some((old, at) => (topic?.partitions[at]?.endOffset ?? -1) < old.endOffset)
       return isShorter ? `records of ${name} in cluster ${older.clusterId}` : []
     }
@@ -86,7 +86,7 @@ export function omissionsText(omissions: readonly string[]): string {
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {
   if (newer === undefined || older.startOffset === older.endOffset) return false
-  // Manifests without `isStale` have an unreadable partition as an empty one.
+  // Old manifests have no `isStale`, and store an unreadable partition with the end offset 0.
   if (!newer.isStale && newer.endOffset > 0) return false
   if (newer.endOffset < older.endOffset) return true
   return newer.log !== older.log && (!older.isStale || newer.unread !== undefined)

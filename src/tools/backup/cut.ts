@@ -35,17 +35,17 @@
  */
 import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
 
-/** What one transaction has written to one partition, unless its marker has slot 0. */
+/** The records of one transaction in one partition. Parts that ended before the first sample are not tracked. */
 export interface TransactionPart {
   readonly partition: string
   readonly producerId: number
   readonly firstOffset: number
-  /** Of its records. */
+  /** The producer epoch of the records. */
   epoch: number
-  /** The distinct slots of its records, ascending. */
+  /** The numbers of the high-watermark samples in which its records first appeared, ascending. */
   readonly slots: number[]
   marker: Marker | null
-  /** The offsets that it commits for groups. */
+  /** The consumer offsets that the transaction commits, if this part is in `__consumer_offsets`. */
   readonly consumed: { readonly partition: string; readonly offset: number }[]
 }
 
@@ -56,33 +56,33 @@ export interface Marker {
   readonly timestamp: number
 }
 
-/** Just before sample `slot`, the coordinator of this producer was not between its decision and its last marker. */
+/** Evidence that this producer's coordinator was not writing markers just before sample number `slot`. */
 export interface IdleCoordinatorSample {
   readonly producerId: number
   readonly slot: number
 }
 
 export interface TransactionCut {
-  /** The committed parts that the backup has as aborted. */
+  /** The parts that were committed too late for the backup. A restore aborts them. */
   readonly late: ReadonlySet<TransactionPart>
-  /** Producers whose boundary was chosen by the timestamps of their markers. */
+  /** The producers whose last whole transaction could only be guessed from the timestamps of markers. */
   readonly guessed: readonly number[]
-  /** Producers with a silent open transaction, which is assumed to have no marker anywhere. */
+  /** The producers with an idle open transaction that is assumed, without proof, to be committed nowhere. */
   readonly assumed: readonly number[]
-  /** Whether all transactions are kept whose records a kept one has consumed. */
+  /** True if no kept transaction has consumed the records of a transaction that the cut aborts. */
   readonly isCausal: boolean
 }
 
-/** Tells whether a committed part is kept. */
+/** Decides whether a committed part of a transaction stays committed in the backup. */
 type Boundary = (part: TransactionPart) => boolean
 
-/** All transactions with a marker up to slot `after` have all their markers up to slot `by`. */
+/** A proven bound: a transaction with any marker by sample `after` has all its markers by sample `by`. */
 interface Witness {
   readonly after: number
   readonly by: number
 }
 
-/** `lastSlot` is at least 1. */
+/** Decides which transactions stay committed. `lastSlot`, the number of the last sample, is at least 1. */
 export function findCut(
   parts: readonly TransactionPart[],
   idleSamples: readonly IdleCoordinatorSample[],
@@ -141,9 +141,9 @@ function byEpoch(parts: readonly TransactionPart[], lastSlot: number): Boundary[
 }
 
 /**
- * The markers of one transaction are written at almost the same time, so the long pauses between markers are probably
- * boundaries. There are at least as many as one partition has markers, less one. This takes the middle one of those,
- * because the very longest may be a broker that was slow to write a marker.
+ * Guesses a boundary between transactions. The markers of one transaction have almost the same timestamp, so long
+ * pauses between markers are probably boundaries. If a partition has N markers, there are at least N - 1 of them. This
+ * picks the median of the N - 1 longest pauses, because the very longest may come from a slow broker.
  */
 function byTimestamps(committed: readonly TransactionPart[], lastSlot: number): Boundary {
   const early = committed.filter(({ marker }) => marker!.slot < lastSlot)
@@ -156,7 +156,10 @@ function byTimestamps(committed: readonly TransactionPart[], lastSlot: number): 
   return ({ marker }) => marker!.timestamp <= (chosen?.from ?? latest)
 }
 
-/** Drops the first choice of each producer until it has what others have consumed. Returns false if none has it. */
+/**
+ * Advances each producer's boundary until all transactions whose records a kept transaction has consumed are kept too.
+ * `choices` has each producer's possible sets of kept parts, the current one first. Returns false on failure.
+ */
 function keepConsumed(
   committed: readonly TransactionPart[],
   choices: ReadonlyMap<number, Set<TransactionPart>[]>,

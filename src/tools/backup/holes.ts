@@ -18,11 +18,11 @@ const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
 
 export class Holes {
-  /** Whether the copy has met holes on its way to the current cut. */
+  /** Whether the copy has met compacted offsets during the current snapshot attempt. */
   areNew = false
-  /** When the copy last had all records of the source, or else when it began. */
+  /** When the copy was last complete, or when it began if it never was. */
   sinceMs: number
-  /** Of all batches of the copy. Null after the copy has been complete. */
+  /** A hash of all copied batches, for comparison with a second reading. Null once the copy has been complete. */
   digest: number | null
   #tombstoneMs: number
   #holeAgeMs: number
@@ -47,12 +47,12 @@ export class Holes {
     return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
   }
 
-  /** The lowest `delete.retention.ms` counts, also for the holes that were met before it became known. */
+  /** Notes a value of `delete.retention.ms`. The lowest value applies to all holes, including earlier ones. */
   limitTombstones(ms: number): void {
     this.#tombstoneMs = Math.min(this.#tombstoneMs, ms > 0 ? ms : 0)
   }
 
-  /** The copy has no batches at `nowMs`, so the holes of the next response cannot hide a tombstone that it needs. */
+  /** Resets the state for an empty copy. It has no old values, so a missed tombstone cannot harm it yet. */
   begin(nowMs: number): void {
     this.sinceMs = nowMs
     this.digest = 0
@@ -60,7 +60,7 @@ export class Holes {
     this.#responseAgeMs = NO_AGE
   }
 
-  /** A response has arrived that continues the batches of the copy. */
+  /** Notes the time of a fetch response, which gives the age of any holes in it. */
   continueAt(nowMs: number): void {
     this.#responseAgeMs = Math.abs(nowMs - this.sinceMs)
   }
@@ -79,12 +79,12 @@ export class Holes {
     if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.#holeAgeMs = FOREVER_MS
   }
 
-  /** The source has exactly the batches of the copy. */
+  /** Marks the copy as trustworthy again, after it was verified or emptied. */
   dropDoubt(): void {
     this.#holeAgeMs = NO_AGE
   }
 
-  /** The copy has reached an end that was sampled after `timeMs`, and is not in doubt. */
+  /** Notes that the copy has all records that the source had at `timeMs`. */
   complete(timeMs: number): void {
     this.sinceMs = timeMs
     this.digest = null

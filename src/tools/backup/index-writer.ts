@@ -1,8 +1,7 @@
-/*
- * Continues the index of the previous backup. As in counting, 16 pages of one level become one page of the next, so a
- * manifest refers to at most 15 pages of each level. Small pages are merged, and large ones become children. When the
- * index has doubled, it is written again without the chunks that are no longer needed. So the work for each chunk grows
- * only with the logarithm of the number of backups.
+/**
+ * Extends the index of the previous backup. Every 16 pages of one level become one page of the next, so a manifest
+ * refers to at most 15 pages of each level. Small pages are merged, and large ones become children. When the index has
+ * doubled, it is rewritten without obsolete chunks. So the work per chunk is logarithmic in the number of backups.
  */
 import { sum } from '../../base/lists.js'
 import { encodeDocument } from './format/document.js'
@@ -31,7 +30,7 @@ export class IndexWriter {
   #pages: IndexReference[] = []
   #written = 0
 
-  /** `startOffsets`: of the logs of the new backup. */
+  /** `startOffsets` has the start offset of each log in the new backup. Earlier chunks are obsolete. */
   constructor(lease: Lease, startOffsets: ReadonlyMap<string, number>, pageChunks = PAGE_CHUNKS) {
     this.#lease = lease
     this.#startOffsets = startOffsets
@@ -60,7 +59,7 @@ export class IndexWriter {
     }
   }
 
-  /** Leaves out the chunks that are not needed. */
+  /** Groups objects into pages of about `#pageChunks` chunks, and drops obsolete chunks. */
   async *#inPages(all: AsyncIterable<DataObject> | Iterable<DataObject>): AsyncGenerator<DataObject[]> {
     let objects: DataObject[] = []
     let chunks = 0

@@ -32,7 +32,7 @@ interface Lineage {
   readonly bytes: number
 }
 
-/** `spent` are those of runs that have a manifest. They remain after a kill, or if the run may not delete objects. */
+/** Lists the receipts: `open` ones of unfinished runs, and `spent` ones that completed runs have left behind. */
 export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
   const all = await listOwn([PROGRESS], prefix => store.list(prefix, signal))
   const published = new Set<string>()
@@ -42,8 +42,8 @@ export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
 }
 
 /**
- * Chooses the runs that have uploaded the most. `base` of the result is what they have started from: `own.base`, or
- * null if they have begun a first backup and `own.base` is only a narrower backup that was made since.
+ * Chooses the chain of interrupted runs that has uploaded the most. The result's `base` is the backup on which they
+ * build. That is `own.base`, or null if they began from scratch and `own.base` has only some of the topics.
  */
 export async function findInterruptedRuns(
   store: ObjectStore,
@@ -55,7 +55,7 @@ export async function findInterruptedRuns(
   const usable = new Map<string, RunStart>()
   const replaced = [spent.map(({ key }) => key)]
   for (const { id, keys, start } of all) {
-    // A copy of everything is of use until a backup of a new generation exists.
+    // A run that began from scratch stays useful until another full backup completes.
     const isOpenCopy = start.base === null && start.fullSequence === own.fullSequence
     const isUsable = isOpenCopy
       ? own.base === null || own.fullSequence === null
@@ -92,8 +92,8 @@ function longestLineage(
 }
 
 /**
- * Yields the receipts of the runs up to the first that cannot be read, each with the part of its run that it ends. The
- * caller's lease must name the runs: a receipt that still exists then shows that no prune will delete its object.
+ * Yields the receipts of the runs in order, and stops at the first unreadable one. The caller's lease must name the
+ * runs: a receipt that still exists then proves that no prune will delete its object.
  */
 export async function* readReceipts(
   store: ObjectStore,
@@ -112,10 +112,7 @@ export async function* readReceipts(
   }
 }
 
-/**
- * Deletes the receipts of the runs that copy everything although there is a backup to continue, so that a prune frees
- * their objects. Resolves with whether there were any.
- */
+/** Deletes the receipts of unfinished `--full` runs, so that `prune` frees their objects. True if there were any. */
 export async function dropUnfinishedFull(store: ObjectStore, signal: AbortSignal): Promise<boolean> {
   const all = await readRuns(store, (await listReceipts(store, signal)).open, signal)
   const runs = all.filter(({ start }) => start.base === null && start.fullSequence !== null)
@@ -123,7 +120,7 @@ export async function dropUnfinishedFull(store: ObjectStore, signal: AbortSignal
   return runs.length > 0
 }
 
-/** The runs that have written the receipts, each with the keys of its own. */
+/** Groups the receipts by run, and reads the starting point of each run. */
 async function readRuns(store: ObjectStore, receipts: readonly StoredObject[], signal: AbortSignal) {
   const all = receipts.map(({ key }) => key)
   const runs: { readonly id: string; readonly keys: string[]; readonly start: RunStart }[] = []

@@ -1,11 +1,11 @@
-/** Preconditions of the deletions of backups and restores. A violation is a bug and ends the command. */
+/** Assertions that guard each deletion by a backup, prune or restore. A violation is a bug. */
 import { strict as assert } from 'node:assert'
 import { restoringClusterId } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { parseManifestKey, sequenceOf, writerOf } from './format/keys.js'
 
-/** What a prune has found to be in use. */
+/** The backups and objects that a prune must keep. */
 export interface InUse {
   /** The sequence of the newest backup; 0 if there is none. */
   readonly newestSequence: number
@@ -29,7 +29,7 @@ export function expectPrunable(key: string, { newestSequence, keys, running }: I
     assert(sequenceOf(id) !== sequence + 1, `kept backups stay complete: ${id} continues ${key}`)
 }
 
-/** A backup that has failed deletes only what it has written itself. */
+/** Asserts that a run cleans up only objects that it has written itself. */
 export function expectWrittenBy(id: string, key: string): void {
   assert(writerOf(key) === id, `only own files are deleted: backup ${id} has not written ${key}`)
 }

@@ -10,9 +10,9 @@ import { dropUnfinishedFull } from './interrupted-runs.js'
 import { expectMeant, type Keep } from './keep.js'
 import { isEmptyPlan, type PrunePlan, planPrune, prune } from './prune.js'
 
-/** A prune reads all manifests that it keeps, so a job prunes only this often within the time of `--keep`. */
+/** How many times a job prunes within one `--keep` period. Pruning is costly, as it reads all manifests. */
 const PRUNES_PER_KEEP = 20
-/** The search for missing objects lists all of them, so a job repeats it only after this time. */
+/** The interval between checks for missing objects, each of which lists all data objects. */
 const CHECK_MS = 3_600_000
 
 export interface JobOptions extends BackupOptions {
@@ -20,7 +20,7 @@ export interface JobOptions extends BackupOptions {
 }
 
 export interface JobEvents {
-  /** The backup is complete. The job prunes afterwards. */
+  /** Called when a backup is complete, before the job prunes. */
   onBackup?(manifest: BackupManifest): Promise<void> | void
   onPruned?(plan: PrunePlan): void
 }
@@ -59,7 +59,7 @@ export class BackupJob {
     return manifest
   }
 
-  /** In a full destination, it first deletes what has expired, and then the uploads of an unfinished `--full`. */
+  /** Makes a backup. If the store is full, it prunes and retries, then drops an unfinished `--full` and retries. */
   async #backUpWithRoom(): Promise<BackupManifest> {
     const { isFull, signal } = this.#options
     const remedies = [
@@ -92,7 +92,7 @@ export class BackupJob {
     return manifest
   }
 
-  /** Without `keep`, it deletes only what no backup needs. Resolves with whether it has deleted anything. */
+  /** Deletes unused objects and, with `keep`, expired backups. Resolves with whether it has deleted anything. */
   async #prune(isStoreFull: boolean): Promise<boolean> {
     const { keep, wallTime, signal } = this.#options
     const plan = await planPrune(this.#store, keep?.ms ?? Infinity, wallTime(), signal, { isStoreFull })

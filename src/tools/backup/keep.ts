@@ -1,17 +1,17 @@
-/** The value of `--keep`. It deletes backups, so a spelling that probably means a much longer time deletes nothing. */
+/** Guards against mistakes in `--keep`, such as 6m (minutes) for six months, which would delete backups. */
 import { calendarAdvice, parseTerms, TIME_UNITS } from '../../config/amounts.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { BackupName } from './format/keys.js'
 
 const HOUR_MS = 3_600_000
-/** A daily job finds a backup of this age, even if it has started some hours early. */
+/** A backup of this age counts as yesterday's. It is below 24 hours, because a daily job may start early. */
 const YESTERDAY_MS = 20 * HOUR_MS
-/** Nobody means ten times as many months as a year has. */
+/** The largest number before `m` that a user might plausibly mean as months. */
 const MONTHS_MAX = 120
 
 export interface Keep {
   readonly ms: number
-  /** As the user has written it. */
+  /** The value of `--keep` as the user has written it. */
   readonly text: string
 }
 
@@ -28,7 +28,7 @@ export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[], 
   }
 }
 
-/** Null unless the `m` in the text may be meant as months. Beside hours or seconds, it clearly means minutes. */
+/** Returns advice if the unit `m` may be meant as months, or else null. In '1h30m' it clearly means minutes. */
 export function monthsAdvice({ ms, text }: Keep): string | null {
   const terms = parseTerms(text, TIME_UNITS) ?? []
   const doubtful = terms.find(({ unit }) => unit === 'm')

@@ -1,6 +1,6 @@
 /**
- * Finds the backups that no newer one replaces. `prune` keeps them whatever their age, and only they are continued.
- * A backup with problems never replaces one without, because a problem can be about anything.
+ * Finds the backups that have data which no newer backup has. `prune` keeps them whatever their age. A backup with
+ * problems never replaces one without, because it may lack anything.
  */
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from './coverage.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
@@ -9,7 +9,7 @@ import type { BackupManifest } from './format/manifest.js'
 export class LastCopies {
   readonly #found: { readonly name: BackupName; readonly manifest: BackupManifest }[] = []
 
-  /** Takes the backups from the newest to the oldest. Returns the one that replaces this one, or why none does. */
+  /** Returns the newer backup that replaces this one, or the reason why none does. Call it newest first. */
   judge(name: BackupName, manifest: BackupManifest): { readonly successor: BackupName } | { readonly reason: string } {
     const selection = selectionOf(manifest)
     const flags = selectionText(selection)

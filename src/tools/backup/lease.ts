@@ -12,7 +12,7 @@ import { INDEX, leaseKey, manifestKey, PROGRESS, runTokenOf } from './format/key
 import { type BackupManifest, encodeManifest } from './format/manifest.js'
 import { expectWrittenBy } from './invariants.js'
 
-/** A lease that was not written for so long belongs to a backup that has died. */
+/** A lease expires if it is not renewed for this time. Its backup then counts as dead. */
 export const LEASE_MS = 6 * 3_600_000
 const LEASE_BYTES_MAX = 16 * 1024 * 1024
 const RENEWAL_MS = 5 * 60_000
@@ -20,18 +20,15 @@ const CLEANUP_MS = 5000
 const CLEANUP_MS_PER_RECEIPT = 20
 
 export interface LeaseTerms {
-  /** One more than the highest sequence at the start. */
+  /** The run's sequence number: one more than that of the newest backup when it began. */
   readonly sequence: number
-  /**
-   * What this run continues: the key of a manifest that is not the newest, and the ids of interrupted runs. The folder
-   * of the manifests stands for any of them.
-   */
+  /** The manifest keys and ids of interrupted runs that `prune` must keep. `MANIFESTS` protects all backups. */
   readonly needs: readonly string[]
 }
 
 export class Lease {
   readonly store: ObjectStore
-  /** The keys of the run's objects have it. Its manifest has a higher sequence if other backups overtake it. */
+  /** The id of the run, which is part of the keys of its objects. */
   readonly id: string
   readonly signal: AbortSignal
   readonly #content: Buffer
@@ -41,7 +38,7 @@ export class Lease {
   #renewedMs: number
   #hasLapsed = false
   #isPublished = false
-  /** A manifest whose upload has failed may still appear. */
+  /** Whether a manifest's upload is unconfirmed. The manifest may still appear, so `end` must delete nothing. */
   #isInDoubt = false
 
   private constructor(store: ObjectStore, signal: AbortSignal, wallTime: () => number, terms: LeaseTerms) {
@@ -92,9 +89,9 @@ export class Lease {
   }
 
   /**
-   * Deletes the lease. A run that has published also deletes its receipts, and the `replaced` ones of other runs. A run
-   * that has failed deletes what no later run can use. Never rejects: what it cannot delete is left to `prune`. No
-   * `put` may be in progress.
+   * Deletes the lease. After success, it also deletes the run's receipts and those in `replaced`. After a failure, it
+   * deletes the objects that no later run can use. Errors are ignored, because `prune` cleans up later. No `put` may be
+   * in progress.
    */
   async end(replaced: readonly string[] = []): Promise<void> {
     this.#cancelRenewal()
@@ -129,7 +126,7 @@ export class Lease {
   }
 }
 
-/** The `needs` of a lease. Empty if its run has ended. */
+/** Reads which manifests and runs a lease protects. The list is empty if the lease is gone. */
 export async function readNeeds(store: ObjectStore, key: string, signal: AbortSignal): Promise<string[]> {
   try {
     return (await store.get(key, LEASE_BYTES_MAX, signal)).toString().split('\n')

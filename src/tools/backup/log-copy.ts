@@ -9,7 +9,7 @@ import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from './forma
 import { Holes } from './holes.js'
 import { compareHistory, describeBatch, isThinned, type OtherHistory, type SourceBatch } from './same-history.js'
 
-/** Batches that continue a log. */
+/** Consecutive batches from one fetch, ready to be stored as a chunk. */
 export interface CopiedBatches {
   readonly log: string
   readonly baseOffset: number
@@ -30,10 +30,10 @@ interface Sample {
   readonly leaderEpoch: number
 }
 
-/** How far one partition is saved, and what its batches tell about transactions. It does no I/O. */
+/** Tracks the copy of one partition: its offsets and the transactions in its batches. It does no I/O. */
 export class LogCopy implements TopicPartition {
   readonly topic: string
-  /** Null if the source has no topic ids. */
+  /** The id of the topic, or null if the source has no topic ids. */
   readonly knownTopicId: string | null
   readonly partition: number
   readonly name: string
@@ -42,21 +42,21 @@ export class LogCopy implements TopicPartition {
   leaderEpoch = -1
   isCompacted = false
   topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
-  /** It must not change during a backup, because the writer keeps the order of chunks only within a lifetime. */
+  /** The retention class by which chunks are grouped into objects. Changing it mid-run would reorder chunks. */
   lifetime = ''
-  /** Whether the next fetch must first show that the source still has the saved history. */
+  /** Whether the next fetch must first verify that the source's log has not diverged from the copy. */
   needsCheck = false
   /** Whether the cluster may have returned to an earlier state since the history was last checked. */
   mayBeRolledBack = false
-  /** Is called for each batch that is taken, with the part of a transaction to which its records belong. */
+  /** Called for each copied data batch. `part` is its transaction, or null if it is not transactional. */
   onBatch: ((bytes: Uint8Array, position: number, part: TransactionPart | null) => void) | null = null
   producerIdMax: number
   hasCommits = false
-  /** Whether the source has deleted records that the current cut needs. */
+  /** Whether the source has deleted records of the current snapshot before they were copied. */
   isOvertaken = false
-  /** The partition in the previous backup, as long as this copy continues it. */
+  /** The partition's state in the previous backup. Null if this copy has started from scratch. */
   #previous: SavedPartition | null
-  /** The state after the last batches that this backup has taken. */
+  /** The state after the batches that this run has copied last, or null before the first ones. */
   #after: SavedPartition | null = null
   #log: string
   #startOffset: number
@@ -64,7 +64,7 @@ export class LogCopy implements TopicPartition {
   #lastBatch: LastBatch | null
   #bytes: number
   #unread: UnreadRange | null
-  /** The last leader epoch in which the source is known to have had the saved history. */
+  /** The last leader epoch in which the source's log was verified to match the copy. */
   #provenEpoch: number
   #cutMs = 0
   #samples: Sample[] = []
@@ -141,7 +141,7 @@ export class LogCopy implements TopicPartition {
     return this.needsCheck && !this.#isEmpty
   }
 
-  /** Starts a new cut. Its samples must be read after `timeMs`. */
+  /** Resets the samples for a new snapshot attempt. The new samples must be read after `timeMs`. */
   beginCut(timeMs: number): void {
     this.#cutMs = timeMs
     this.#samples = []
@@ -151,18 +151,18 @@ export class LogCopy implements TopicPartition {
     for (const { slots } of this.#open.values()) slots.splice(0, slots.length, 0)
   }
 
-  /** Sets the next sample, or moves the last one. Samples must ascend. */
+  /** Records a high watermark as sample number `slot`, the next or the last one. Offsets must not decrease. */
   setSample(slot: number, offset: number): void {
     this.#samples[slot] = { offset, leaderEpoch: this.leaderEpoch }
     this.needsCheck ||= this.#previous?.endOffset === this.#offset && offset > this.#offset
   }
 
-  /** Call this when the copy has reached its target, and is not in doubt. */
+  /** Marks the copy as complete. It must have reached its target, and `holes.isInDoubt` must be false. */
   complete(): void {
     this.holes.complete(this.#cutMs)
   }
 
-  /** Forgets all that is saved, and the samples. */
+  /** Discards the copy and its samples, so that the partition is copied from scratch. */
   restart(): void {
     this.#forget(0)
     this.beginCut(this.#cutMs)
@@ -170,7 +170,7 @@ export class LogCopy implements TopicPartition {
 
   /** Follows the source's log start offset. */
   startAt(offset: number): void {
-    // A crash or an election can bring deleted records back.
+    // Start a new copy if the log start has passed ours, or has moved back after a crash or an election.
     if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
     this.#startOffset = offset
     if (this.#isEmpty) this.#open.clear()
@@ -184,7 +184,7 @@ export class LogCopy implements TopicPartition {
     this.needsCheck = false
   }
 
-  /** For a compacted partition that has no batch from `fetchOffset` to the target. */
+  /** Skips to the target when compaction has left no batch before it. Returns a reason if the logs may differ. */
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
@@ -193,8 +193,8 @@ export class LogCopy implements TopicPartition {
   }
 
   /**
-   * Takes the batches before the target from the response to a fetch at `fetchOffset`, which was sent at `sentMs`.
-   * Returns null if there are none.
+   * Consumes the response to a fetch at `fetchOffset` that was sent at `sentMs`. Returns its batches before the target,
+   * null if there are none, or a reason if the source's log may have diverged from the copy.
    */
   take(bytes: Uint8Array, sentMs: number, nowMs: number): CopiedBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)
@@ -256,7 +256,7 @@ export class LogCopy implements TopicPartition {
     }
   }
 
-  /** The state of a copy that lacks records of the cut, or is in doubt. */
+  /** The manifest entry for a copy that is incomplete, or may have missed tombstones. */
   savedAsStale(late: ReadonlySet<TransactionPart>): SavedPartition {
     return {
       ...this.saved(late, this.holes.sinceMs),
@@ -299,7 +299,7 @@ export class LogCopy implements TopicPartition {
     return 'same'
   }
 
-  /** Such a batch has replaced the records that the sample has counted. */
+  /** Whether a later leader wrote the batch after its offset was sampled, which means that the log was truncated. */
   #isAfterItsSample({ baseOffset, leaderEpoch }: SourceBatch): boolean {
     if (this.leaderEpoch === this.#samples[0]!.leaderEpoch) return false
     return leaderEpoch > (this.#samples[this.slotOf(baseOffset)]?.leaderEpoch ?? Infinity)
@@ -315,7 +315,7 @@ export class LogCopy implements TopicPartition {
     const epoch = batch.producerEpoch(bytes, at)
     const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, offset)
     const slot = this.slotOf(offset)
-    // Records of an older epoch are those of a hanging transaction. They say nothing about the times of this one.
+    // On a new epoch, forget the slots of earlier records, which belong to a hanging transaction.
     if (epoch !== part.epoch) part.slots.length = 0
     part.epoch = epoch
     if (part.slots.at(-1) !== slot) part.slots.push(slot)

@@ -1,4 +1,4 @@
-/** Tells the cluster about a completed backup. kafka-client/backup-groups.ts describes how. */
+/** Records a completed backup in the cluster, as offsets of a group. See kafka-client/admin/backup-groups.ts. */
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
@@ -17,7 +17,7 @@ import type { BackupManifest } from './format/manifest.js'
 
 /** The offsets of a request must fit into one batch of the coordinator. */
 const PARTITIONS_PER_REQUEST = 500
-/** A topic may have been deleted since, and the schemas of a registry are in no topic of the cluster. */
+/** Commit errors to ignore: a topic was deleted since, or `_schemas` was saved through a registry's API. */
 const HARMLESS: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
 export async function commitMark(
@@ -41,10 +41,10 @@ export async function commitMark(
   }
 }
 
-/** With 'unknown', no marks are written, or they cannot be read. */
+/** Whether the cluster has a backup's mark. It is 'unknown' if marks are disabled or unreadable. */
 export type MarkState = 'found' | 'missing' | 'unknown'
 
-/** A cluster that still has the mark of a backup has not returned to a state from before that backup. */
+/** Looks for a backup's mark in the cluster. Finding it proves that the cluster was not rolled back since. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
   const groupId = backupGroupOf(name)
   try {

@@ -10,11 +10,11 @@ import type { CopiedBatches, LogCopy } from './log-copy.js'
 
 export const OBJECT_BYTES = 16 * 1024 * 1024
 /**
- * An upload starts only when the one this many before it has arrived. A later run cannot use the objects after a
- * missing one, so this also bounds what an interruption wastes.
+ * The most uploads in flight, counted from the oldest unfinished one. A later run cannot use the objects after a
+ * missing one, so this also bounds the work that an interruption wastes.
  */
 const UPLOADS_MAX = 4
-/** A run that adds less than this part of an object writes no receipts, because repeating it costs as little. */
+/** A run that adds less than this share of one object writes no receipts, because it is cheap to repeat. */
 const RESUMABLE_SHARE = 1 / 16
 
 interface Draft {
@@ -30,7 +30,7 @@ interface Draft {
  * as a whole, so batches that expire at different times go into different objects: the caller names their `lifetime`.
  */
 export class ObjectWriter {
-  /** The chunks of each log are in the order in which they were added. */
+  /** The data objects whose upload has started. The chunks of each log keep their order. */
   readonly objects: DataObject[] = []
   bytes = 0
   readonly #lease: Lease
@@ -38,12 +38,12 @@ export class ObjectWriter {
   readonly #objectBytes: number
   readonly #drafts = new Map<string, Draft>()
   readonly #spare: Buffer[] = []
-  /** The oldest first. They never reject. */
+  /** The uploads in flight, the oldest first. They store errors in `#failure` instead of rejecting. */
   readonly #uploads: Promise<void>[] = []
-  /** Calls of `add` take turns. */
+  /** The latest call of `add`. Each call waits for the previous one. */
   #lastAdd: Promise<unknown> = Promise.resolve()
   #writesReceipts: boolean | null = null
-  /** No object is written before it, so that a prune which lists an object of this run also lists a receipt. */
+  /** The upload of the first receipt. Data objects wait for it, so that `prune` never sees them without one. */
   #firstReceipt: Promise<void> | null = null
   #failure: { readonly error: unknown } | null = null
 
@@ -54,8 +54,8 @@ export class ObjectWriter {
   }
 
   /**
-   * Resolves when it has copied the bytes, and rejects if an upload has failed. A later run cannot continue after
-   * batches without an `origin`.
+   * Adds batches to an object, and resolves when their bytes are copied. Rejects if an upload has failed. Only batches
+   * with an `origin` appear in receipts, from which a later run can resume.
    */
   add(lifetime: string, taken: CopiedBatches, origin?: LogCopy): Promise<void> {
     const added = this.#lastAdd.then(() => this.#add(lifetime, taken, origin))
@@ -100,7 +100,7 @@ export class ObjectWriter {
     return this.#spare.pop() ?? Buffer.allocUnsafeSlow(this.#objectBytes)
   }
 
-  /** Resolves when the upload has started. */
+  /** Uploads the pending object of this lifetime. Resolves as soon as the upload has started. */
   async #upload(lifetime: string): Promise<void> {
     await this.#waitUntil(UPLOADS_MAX - 1)
     const draft = this.#drafts.get(lifetime)!

@@ -28,7 +28,7 @@ import { LEASE_MS, readNeeds } from './lease.js'
 const KEYS_PER_CALL = 1000
 /** Receipts are deleted when no run has written one for so long. The next prune then deletes their objects. */
 const RECEIPT_MS = 14 * 86_400_000
-/** A full store gets no new objects that would show its time. Its clock is assumed to be at most this far behind. */
+/** How far a full store's clock is assumed to lag ours at most. It gets no new objects that show its time. */
 const CLOCK_ERROR_MS = 18 * 3_600_000
 
 export interface PruneOptions {
@@ -40,10 +40,10 @@ export interface PruneOptions {
 
 export interface PrunePlan {
   readonly expired: readonly BackupName[]
-  /** The backups that are old enough, but that no newer one replaces. They stay unless `expired` has them too. */
+  /** The old backups that have data which no newer one has. They are kept unless `dropsLastCopies` is set. */
   readonly lastCopies: readonly { readonly id: string; readonly reason: string }[]
   readonly kept: number
-  /** Data objects, index pages, and the leases and receipts of backups that have died. */
+  /** The objects to delete: unused data and index pages, and the leases and receipts of dead runs. */
   readonly objects: readonly StoredObject[]
   readonly bytes: number
   readonly uploads: readonly UnfinishedUpload[]
@@ -52,9 +52,9 @@ export interface PrunePlan {
 }
 
 /**
- * Keeps the backups of the last `keepMs`, the newest, and the last copies. Rejects if one of them cannot be read,
- * because what it needs is not known then. Also rejects if the newest, or one that replaces an expired one, lacks data.
- * What a plan deletes is never needed again, so it may be carried out much later.
+ * Plans what to delete. It keeps the backups of the last `keepMs`, the newest, and those that no newer one replaces.
+ * Rejects if a kept manifest is unreadable, or if the newest backup or a replacement for an expired one lacks data. The
+ * plan stays valid, so it may be carried out much later.
  */
 export async function planPrune(
   store: ObjectStore,
@@ -68,7 +68,7 @@ export async function planPrune(
   const candidates = await allBackups(store, signal)
   const { open, spent } = await listReceipts(store, signal)
   const leases = await listOwn([RUNNING], prefix => store.list(prefix, signal))
-  // Both clocks must say that a lease is old. The store's has reached at least the time of its newest object.
+  // A lease must be expired by both our clock and the store's, which is estimated from its newest object.
   const storeMs = Math.max(newestMs([...objects, ...leases]), isStoreFull ? nowMs - CLOCK_ERROR_MS : 0)
   const deadBeforeMs = Math.min(nowMs, storeMs) - LEASE_MS
   const live = leases.filter(({ modifiedMs }) => modifiedMs > deadBeforeMs)
@@ -91,11 +91,11 @@ export async function planPrune(
     for (const name of successors) await expectData(store, name, isDoubtful, signal)
 
   const resumable = new Set([...needs, ...[...open, ...spent].map(({ key }) => writerOf(key)!)])
-  // This matters only if a listing has left out a new lease or manifest, which a store must not do.
+  // Keep recent objects of unpublished runs, in case a faulty store has omitted their lease from a listing.
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
   const keptKeys = keySet(kept)
-  // A running backup continues an unnamed backup, or a last copy that was dropped, so it may need any object.
+  // If a lease needs a manifest that is not kept, we cannot tell which objects it needs, so keep all.
   const isBlind = [...needs].some(key => key.startsWith(MANIFESTS) && !keptKeys.has(key))
   const garbage = [
     ...objects.filter(one => !isBlind && !needed.has(one.key) && !resumable.has(writerOf(one.key)!) && !isRecent(one)),
@@ -124,9 +124,9 @@ export async function prune(store: ObjectStore, plan: PrunePlan, signal: AbortSi
   const remove = async (some: readonly { readonly key: string }[]) => {
     for (const batch of batches([...keySet(some)], KEYS_PER_CALL)) await store.delete(batch, signal)
   }
-  // The oldest go first, so that no backup outlasts the one that has replaced it.
+  // Delete the oldest first, so that an interruption never leaves a backup without its replacement.
   await remove(plan.expired.toReversed())
-  // A backup may have begun to continue a last copy since the plan, so the objects need a new one.
+  // After deleting a last copy, plan again before deleting objects: a new run may have begun to build on it.
   if (plan.lastCopies.some(({ id }) => plan.expired.some(name => name.id === id))) {
     return prune(store, await planPrune(store, Infinity, plan.plannedMs, signal), signal)
   }
@@ -141,14 +141,14 @@ export async function allBackups(store: ObjectStore, signal: AbortSignal): Promi
 }
 
 interface Choice {
-  /** The keys of the first listing. Only these backups count as replacements. */
+  /** The manifest keys of the first listing. Only these backups may replace older ones. */
   readonly candidates: ReadonlySet<string>
-  /** Those that are old enough, and that no running backup continues. */
+  /** The manifest keys of the backups that are older than `--keep`, and on which no running backup builds. */
   readonly old: ReadonlySet<string>
   readonly dropsLastCopies: boolean
 }
 
-/** Reads each manifest once. `successors` are the backups that must be intact for the expired ones to go. */
+/** Divides the backups into expired and kept ones. `successors` are the kept backups that must be intact. */
 async function sortOut(store: ObjectStore, backups: readonly BackupName[], choice: Choice, signal: AbortSignal) {
   const expired: BackupName[] = []
   const kept: BackupName[] = []
@@ -181,7 +181,7 @@ async function sortOut(store: ObjectStore, backups: readonly BackupName[], choic
   return { expired, kept, lastCopies, successors: kept.filter(name => successors.has(name)), needed }
 }
 
-/** Asks the store, because the listing does not have the objects of a backup that has completed since. */
+/** Rejects if a doubtful object of the backup is missing or short. It reads each, as the listing may be stale. */
 async function expectData(
   store: ObjectStore,
   name: BackupName,
@@ -195,7 +195,7 @@ async function expectData(
   }
 }
 
-/** The keys that the logs need, each with the least size of its object. It is 0 for the pages, which were read. */
+/** Maps the key of each needed object to its minimum size. Index pages get 0, because they were just read. */
 async function neededBytes(
   store: ObjectStore,
   roots: readonly IndexReference[],

@@ -18,7 +18,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { LastBatch, SavedPartition } from './format/manifest.js'
 
-/** With 'unproven', the history may be the same, but nothing shows it. */
+/** Why a copy cannot be continued: the source's log has diverged, or nothing proves that it has not. */
 export type OtherHistory = 'diverged' | 'unproven'
 
 export interface SourceBatch extends LastBatch {
@@ -34,14 +34,14 @@ interface SourceLog {
   readonly mayBeRolledBack: boolean
 }
 
-/** `found` is the first batch of a fetch at the last saved offset. */
+/** Checks that the source's log continues the saved one. `found` is the batch fetched at the last saved offset. */
 export function compareHistory(
   { endOffset, leaderEpoch, lastBatch }: Pick<SavedPartition, 'endOffset' | 'leaderEpoch' | 'lastBatch'>,
   source: SourceLog,
   found: SourceBatch | null,
 ): 'same' | OtherHistory {
   const last = lastBatch?.endOffset === endOffset ? lastBatch : null
-  // The epochs of a topic that is created again start at 0.
+  // Without topic ids, we cannot detect a re-created topic, whose leader epochs start at 0 again.
   const mayRepeatEpochs = source.knownTopicId === null || source.mayBeRolledBack
   const trustsEpochs = source.isCompacted && !mayRepeatEpochs && source.leaderEpoch >= leaderEpoch
   const isProof = (epoch = -1) => trustsEpochs && epoch >= 0 && (epoch === leaderEpoch || epoch === last?.leaderEpoch)
@@ -53,7 +53,7 @@ export function compareHistory(
   return isProof(source.leaderEpoch) || isProof(found?.leaderEpoch) ? 'same' : 'unproven'
 }
 
-/** The offset field of a message with magic 0 or 1 is that of its last record. */
+/** Reads the header of a batch. For magic 0 and 1, only the offset of the last record is known. */
 export function describeBatch(bytes: Uint8Array, at: number): SourceBatch {
   const baseOffset = batch.baseOffset(bytes, at)
   if (batch.magic(bytes, at) < batch.CURRENT_MAGIC) {

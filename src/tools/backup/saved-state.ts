@@ -10,7 +10,7 @@ import type { Partitions } from './source/partitions.js'
 import type { BackupReport } from './source/report.js'
 import type { SourceSnapshot } from './source/snapshot.js'
 
-/** A partition that cannot be read is saved as stale, unless that could split a transaction. */
+/** Builds the manifest's topics. An unreadable partition is marked stale, or throws if transactions could split. */
 export function savedTopics(
   { topics, cut, timeMs }: SourceSnapshot,
   { unavailable, refusedOptions }: Partitions,
@@ -44,7 +44,7 @@ export function savedTopics(
   })
 }
 
-/** What a backup keeps of an unavailable partition: its `old` state, unless a first copy has come further. */
+/** The state to save for an unavailable partition: the previous one, unless a first copy has made progress. */
 function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
   const { after } = log
   if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
@@ -55,7 +55,7 @@ function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedP
   return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
 
-/** Leaves out what was copied of a partition before it became unavailable. */
+/** Drops the chunks beyond each log's saved end, which were copied before a partition became unavailable. */
 export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
   const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
   const isSaved = ({ log, endOffset }: SavedChunk) => endOffset <= (ends.get(log) ?? 0)

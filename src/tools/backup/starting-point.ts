@@ -1,4 +1,4 @@
-/** What a backup need not copy: the records of the backup that it continues, and those of interrupted runs. */
+/** The records that a run need not copy: those of its base backup, and those uploaded by interrupted runs. */
 import { sum } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { isDamage } from './format/document.js'
@@ -16,11 +16,11 @@ import type { BackupReport } from './source/report.js'
 export class StartingPoint {
   /** The data objects of interrupted runs. No index lists them yet. */
   readonly objects: DataObject[] = []
-  /** The last of those runs. */
+  /** The last interrupted run that this run continues, or null. */
   parent: RunPrefix | null = null
-  /** Whether the saved records end among the markers of committed transactions, and not at a cut. */
+  /** Whether the saved records may have a transaction's COMMIT marker in some partitions but not in others. */
   hasUncutCommits: boolean
-  /** Null if there is no base, or its index cannot be read. */
+  /** The index of the base backup. Null if there is no base, or its index cannot be read. */
   index: Pick<BackupManifest, 'index' | 'indexChunksMax'> | null
   readonly #lease: Lease
   readonly #base: BackupManifest | null
@@ -52,7 +52,7 @@ export class StartingPoint {
     this.#report.note(`This backup continues an unfinished one, which had uploaded ${mebibytes} MiB.`)
   }
 
-  /** Forgets the logs that the base has of some topics. New copies of interrupted runs stay. */
+  /** Discards the base backup's copies of some topics. Fresh copies made by interrupted runs are kept. */
   dropTopics(isDropped: (name: string) => boolean): void {
     const logs = startOffsetsOf(this.#base?.topics.filter(({ name }) => isDropped(name)) ?? [])
     for (const { name, partitions } of this.#topics.values()) {
@@ -92,7 +92,7 @@ export class StartingPoint {
     }
   }
 
-  /** A `prune` that knows no receipts takes the objects of interrupted runs for garbage. */
+  /** Rejects if an object of an interrupted run is gone, as after a prune by a version that knows no receipts. */
   async expectObjects(): Promise<void> {
     if (this.objects.length === 0) return
     const sizes = await listDataSizes(this.#lease.store, this.#lease.signal)

@@ -13,11 +13,11 @@ export interface ObjectFault {
   readonly message: string
   /** The newest of the verified backups that needs the object. */
   readonly backup: string
-  /** Of a data object: the topics of that backup which have records in it. */
+  /** For a data object: the topics that have records in it. */
   readonly topics: readonly string[]
 }
 
-/** Each chunk is read once, however many backups share it. */
+/** Verifies the checksums of backups. Each chunk is read once, however many backups share it. */
 export class Verifier {
   bytes = 0
   readonly #store: ObjectStore
@@ -41,7 +41,7 @@ export class Verifier {
     return this.#read.size
   }
 
-  /** Rejects only if the store cannot be read, or the format is newer. */
+  /** Verifies one backup and adds to `faults`. Rejects only if the store fails or the format is too new. */
   async verify(name: BackupName): Promise<void> {
     const store = this.#store
     const manifest = await this.#attempt(name.key, name, () => readManifest(store, name, this.#signal))

@@ -9,17 +9,17 @@ import type { WantedReplicas } from './assignments.js'
 
 export interface AssignmentFile {
   readonly assignments: readonly WantedReplicas[]
-  /** The place of their list in the file. */
+  /** The position of the `partitions` list in the file, for error messages. */
   readonly place: Place
 }
 
-/** In `log_dirs`, this word leaves the choice to the node. */
+/** In `log_dirs`, this word lets the node choose the directory. */
 const ANY = 'any'
 const INT32_MAX = 2 ** 31 - 1
 const EXAMPLE = '{"topic": "orders", "partition": 0, "replicas": [1, 2]}'
 const FIELDS = ['topic', 'partition', 'replicas', 'log_dirs']
 
-/** Throws a TypeError that begins with 'file:line:column'. */
+/** Parses a reassignment file. Throws a TypeError whose message begins with 'file:line:column'. */
 export function parseAssignmentFile(file: string, bytes: Uint8Array): AssignmentFile {
   const text = decodeText(bytes).replace(/\r\n?/g, '\n')
   try {
@@ -33,7 +33,7 @@ export function parseAssignmentFile(file: string, bytes: Uint8Array): Assignment
   }
 }
 
-/** Kafka's script prints the old and the new assignment below headings, and only the user knows which one is meant. */
+/** Refuses the raw output of Kafka's script, which has both the current and the proposed assignment. */
 function expectNoHeadings(text: string): void {
   const proposed = text.search(/^Proposed partition reassignment/m)
   const heading = proposed >= 0 ? proposed : text.search(/^Current partition replica assignment/m)
@@ -74,7 +74,7 @@ function parseAssignment(value: unknown, place: Place): WantedReplicas {
   return { topic, partition, replicas, directories: paths.map(path => (path === ANY ? null : path)) }
 }
 
-/** Kafka ignores unknown names, so files may have comments in them. Names that should have an effect are refused. */
+/** Refuses misspelled field names and Confluent's `observers`. Other unknown fields are ignored, as in Kafka. */
 function expectNothingLost(fields: Readonly<Record<string, unknown>>, place: Place): void {
   const absent = FIELDS.filter(name => fields[name] === undefined)
   for (const name of Object.keys(fields).filter(one => !FIELDS.includes(one))) {
@@ -101,7 +101,7 @@ function parseIndex(value: unknown, place: Place): number {
   return place.integer(value ?? null, 0, INT32_MAX)!
 }
 
-/** The text of a file. Each partition has its own line, so that people can edit and compare files. */
+/** Formats a reassignment file with one partition per line, so that it is easy to edit and compare. */
 export function assignmentText(assignments: readonly WantedReplicas[]): string {
   const entries = assignments.map(({ topic, partition, replicas, directories }, at) => {
     const entry = JSON.stringify({ topic, partition, replicas, log_dirs: directories.map(path => path ?? ANY) })

@@ -1,4 +1,4 @@
-/** Makes a plan of replicas that a user has placed, and checks it by the rules that the planner follows. */
+/** Turns a user's own replica assignment into a plan, and checks it by the planner's safety rules. */
 
 import { unique } from '../../base/lists.js'
 import { listed, type Path, shown, suggestion } from '../../base/place.js'
@@ -22,13 +22,13 @@ export interface WantedReplicas extends TopicPartition {
 
 /** Why an assignment cannot be carried out. */
 export interface AssignmentError {
-  /** The index of the assignment, and below it the names and indexes of Kafka's JSON. */
+  /** Where the error is in the file's list of partitions, such as [3, 'replicas', 0]. */
   readonly path: Path
   readonly message: string
 }
 
 export interface AssignmentPlan extends Plan {
-  /** One for each partition that does not exist, and for each obstacle other than a move in progress. */
+  /** An error for each unknown partition, and for each blocker other than a move in progress. */
   readonly refusals: readonly AssignmentError[]
 }
 
@@ -38,7 +38,7 @@ interface Problem extends AssignmentError {
 
 type Nodes = ReadonlyMap<number, NodeLayout>
 
-/** The plan leaves out the partitions that are where they should be, or are on their way there. */
+/** Plans the moves to the wanted replicas. Partitions that have them, or are moving to them, are skipped. */
 export function planAssignments(layout: Layout, assignments: readonly WantedReplicas[]): AssignmentPlan {
   const nodes: Nodes = new Map(layout.nodes.map(node => [node.id, node]))
   const partitions = new Map(layout.partitions.map(one => [nameOf(one), one]))
@@ -52,7 +52,7 @@ export function planAssignments(layout: Layout, assignments: readonly WantedRepl
   const plan = { moves: [] as Move[], blockers: [] as MoveBlocker[], refusals: [] as AssignmentError[] }
   for (const [at, change] of changes.entries()) {
     const { topic, partition } = assignments[at]!
-    // Looking for a similar name is slow, and one refusal is enough to stop a command.
+    // Only the first error suggests a similar topic name, because that search is slow.
     if (change === undefined) plan.refusals.push(absence(assignments[at]!, at, topics, plan.refusals.length === 0))
     if (!change?.move) continue
     const { current, move } = change
@@ -77,7 +77,7 @@ function absence(
   return { path: [at, 'topic'], message: `topic '${shown(topic)}' does not exist${hint}` }
 }
 
-/** Null if nothing changes. */
+/** Builds the move to the wanted replicas. Returns null if the partition already has them. */
 function buildMove(current: PartitionLayout, wanted: WantedReplicas, nodes: Nodes): Move | null {
   const { topic, partition, bytes, replicas: from } = current
   const to = wanted.replicas
@@ -90,7 +90,7 @@ function buildMove(current: PartitionLayout, wanted: WantedReplicas, nodes: Node
   return isSame ? null : { topic, partition, bytes, from, to, directories }
 }
 
-/** Nodes report their directories without a separator at the end, but shells add one when they complete a path. */
+/** Finds a node's directory by path, ignoring the trailing separator that shell completion adds. */
 function directoryNamed(node: NodeLayout | undefined, path: string): DirectoryLayout | undefined {
   let length = path.length
   while (length > 1 && '/\\'.includes(path[length - 1]!)) length--
@@ -118,7 +118,7 @@ function findProblem(current: PartitionLayout, move: Move, nodes: Nodes): Proble
   return { path: ['replicas'], reason: 'min-isr', message: belowMinIsrText(current, move.to) }
 }
 
-/** Says why a node, or one of its directories, takes no replica. Null if it does. */
+/** Explains why a node or directory cannot receive a replica. Returns null if it can. */
 function whyClosed(id: number, path: string | null, nodes: Nodes): string | null {
   const node = nodes.get(id)
   if (node === undefined)
@@ -143,7 +143,7 @@ function unknownDirectoryText({ id, directories }: NodeLayout, path: string): st
   return `node ${id} has no directory ${shown(path)}; it has ${listed(directories.map(one => one.path))}`
 }
 
-/** For replicas for which `endsBelowMinIsr` is true. */
+/** Explains to the user why a move to `replicas` would violate min.insync.replicas. */
 export function belowMinIsrText(current: PartitionLayout, replicas: readonly number[]): string {
   const { topic, isr, minIsr } = current
   if (minIsr === UNKNOWN_MIN_ISR)
@@ -177,7 +177,7 @@ class FreeSpace {
     }
   }
 
-  /** A replica that may go into any directory counts for the one with the most room. */
+  /** Reserves space for a move, or returns the problem. Without a named directory, the roomiest one is used. */
   take(move: Move): Problem | null {
     for (const [at, id] of move.to.entries()) {
       const path = move.directories[at] ?? null
@@ -204,7 +204,7 @@ class FreeSpace {
   }
 }
 
-/** The moves to other nodes after which a partition is in fewer racks than it could be. */
+/** Finds the moves that leave a partition in fewer racks than the cluster would allow. */
 export function sharingRacks({ nodes }: Layout, moves: readonly Move[]): Move[] {
   const racks = new Map(nodes.map(({ id, rack }) => [id, rack]))
   const count = unique(nodes.filter(({ isUp }) => isUp).map(({ rack }) => rack)).length

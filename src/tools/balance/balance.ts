@@ -18,7 +18,7 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
   readonly leaders?: boolean | undefined
 }
 
-/** The arguments of `carryOut` that balance a cluster, and the reasons why a plan leaves it uneven. */
+/** Returns the planner and options with which `carryOut` balances a cluster, and `explainImbalance`. */
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const withFreedSpace = countingFreedSpace()

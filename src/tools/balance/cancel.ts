@@ -19,9 +19,9 @@ export interface Cancellation extends TopicPartition {
 
 const ENDED: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
-/** Stops a running command, and cancels all moves. Unless one continues, removes the throttles of commands. */
+/** Stops a running command and cancels all moves. If all were cancelled, it also removes the throttles. */
 export async function cancelAll(client: Client): Promise<Cancellation[]> {
-  // A command that starts a move after this notices it, and cancels that move itself.
+  // Remove the claim first. A running command notices that, and cancels any move that it starts meanwhile.
   await settleClaim(client, null).catch(unlessDenied)
   const { partitions } = await readLayout(client)
   const cancellations = await cancelMoves(client, partitions)
@@ -29,14 +29,14 @@ export async function cancelAll(client: Client): Promise<Cancellation[]> {
   return cancellations
 }
 
-/** Whether cancelling would drop new replicas that the partition needs to have enough in sync. */
+/** Whether cancelling the move would leave too few replicas in sync, by dropping the new ones. */
 export function needsItsMove(state: ClusterPartition): boolean {
   const { isr, adding } = state
   if (!adding.some(id => isr.includes(id))) return false
   return endsBelowMinIsr({ ...state, replicas: [...state.replicas, ...state.removing] }, moveInProgress(state).from)
 }
 
-/** Cancels the moves of those of the partitions that are moving, unless that is not safe. */
+/** Cancels the moves in progress among `partitions`, except where that is not safe. */
 export async function cancelMoves(client: Client, partitions: readonly ClusterPartition[]): Promise<Cancellation[]> {
   const moving = partitions.filter(({ isMoving }) => isMoving)
   const unsafe = 'too few of the old replicas are in sync, so the new ones must stay'
@@ -65,7 +65,7 @@ export async function cancelMoves(client: Client, partitions: readonly ClusterPa
   }))
 }
 
-/** For a change that may be sent again if its response was lost. */
+/** Rethrows a lost response as a temporary failure, so that an idempotent change is retried. */
 export function asRepeatable(error: unknown): never {
   if (!(error instanceof Failure) || error.status !== Status.UNREACHABLE) throw error
   throw new Failure(error.message, error.status, ErrorCode.NETWORK_EXCEPTION)

@@ -29,31 +29,31 @@ import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from './settings.js'
 import { describeBlockers, partitionsText } from './texts.js'
 
 /**
- * Is called again whenever moves have ended, until the plan is empty. It may throw a Failure. If that has the code
- * BROKER_NOT_AVAILABLE and work has begun, the node is waited for.
+ * Computes the next plan. `carryOut` calls it after each round of moves, until the plan is empty. If it throws
+ * BROKER_NOT_AVAILABLE after the work has begun, `carryOut` waits for the node.
  */
 export type Planner = (layout: ClusterLayout) => Plan
-/** It may also plan in slices. */
+/** A `Planner` that may return a promise. */
 export type AsyncPlanner = (layout: ClusterLayout) => Plan | Promise<Plan>
 
 export interface CarryOptions {
   /** Bytes per second for each node; null for no limit. */
   readonly throttle?: number | null | undefined
   readonly parallel?: number | undefined
-  /** After the abort, no move starts. Those in progress continue with their throttles. */
+  /** Stops further moves from starting. Moves in progress continue with their throttles. */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
-  /** Gets sentences about what the user should know. */
+  /** Receives status messages for the user. */
   readonly onNote?: ((sentence: string) => void) | undefined
-  /** The plan that the user has seen. By default it is the first one. */
+  /** The plan that the user has confirmed, which limits the bytes to copy. The default is the first plan. */
   readonly agreed?: Plan | undefined
-  /** Moves in progress that lead to one of these places, or wait for it, are cancelled. */
+  /** The nodes and directories being drained. Running moves that target them or wait for them are cancelled. */
   readonly leaving?: readonly NodeOrDirectory[] | undefined
-  /** For a goal that shifts with the load: what is left after a few plans is no failure. */
+  /** Whether to succeed even if moves remain after a few plans, as when balancing under a changing load. */
   readonly isOptional?: boolean | undefined
   /** The partitions that get their preferred leaders at the end, besides those that have moved. */
   readonly elects?: ((partition: Partition) => boolean) | undefined
-  /** How long to wait for a node that is down, or for another hindrance to pass. */
+  /** How long to wait while moves are blocked, for example by a node that is down. */
   readonly patienceMs?: Millis | undefined
   /** How far the metadata of a broker may be behind the controller's. */
   readonly graceMs?: Millis | undefined
@@ -63,7 +63,7 @@ export interface MoveTotals {
   readonly moves: number
   readonly copiedBytes: number
   readonly elections: number
-  /** The moves of the last plan, which only an optional goal leaves undone. */
+  /** The number of planned moves that were left undone. It is 0 unless `isOptional` is set. */
   readonly leftMoves: number
 }
 
@@ -71,7 +71,7 @@ const PATIENCE_MS = 300_000
 const GRACE_MS = 10_000
 const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
-/** A plan is partial if some of its moves had to wait, as for space that others set free. */
+/** The most plans in one run. Plans in which some moves were blocked count separately, as partial. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
@@ -104,14 +104,14 @@ export async function carryOut(client: Client, planOf: AsyncPlanner, options: Ca
   return carried
 }
 
-/** Throws unless the plan can be carried out. A partition that is moving is no obstacle, because it is waited for. */
+/** Throws if the plan has blockers, except for moves in progress, which `carryOut` waits for. */
 export function expectNoBlockers(plan: Plan): Plan {
   const blockers = plan.blockers.filter(({ reason }) => reason !== 'moving')
   if (blockers.length > 0) throw new Failure(`nothing was changed. ${describeBlockers(blockers).join(' ')}`)
   return plan
 }
 
-/** After a failure, the throttles stay only while something is moving. */
+/** Cleans up after a failure: removes the throttles, or tells the user that moves are still running. */
 async function leave(client: Client, claim: Claim, mover: Mover, note: (sentence: string) => void): Promise<void> {
   const count = mover.runningCount || (await readLayout(client)).partitions.filter(one => one.isMoving).length
   if (count === 0) return claim.release()
@@ -158,7 +158,7 @@ async function converge(client: Client, planOf: AsyncPlanner, mover: Mover, opti
       }
       reasons = describeBlockers(blockers)
       if (blockers.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
-      // The moves were lost, cancelled or overtaken, so the next plan differs.
+      // No move finished and none is blocked, so the moves were lost or cancelled. Count that as a used plan.
       if (blockers.length === 0) plans++
     }
     if (reasons.length > 0 && now() - advancedAt >= patienceMs) throw new Failure(reasons.join(' '))
@@ -180,14 +180,14 @@ export function allowedBytes(agreedBytes: number): number {
   return agreedBytes * GROWTH.factor + GROWTH.bytes
 }
 
-/** What the plans may copy. A partition of the agreed plan counts with its size of then, however it has grown. */
+/** The bytes that a run may still copy. Partitions of the agreed plan are charged at their size in that plan. */
 class Budget {
   readonly #sizes: ReadonlyMap<string, number>
   #bytes: number
 
   constructor({ moves, blockers }: Plan, layout: ClusterLayout) {
     this.#sizes = new Map(moves.map(move => [nameOf(move), move.bytes]))
-    // The agreed plan had to leave out the partitions that were moving.
+    // Allow extra bytes for the partitions that the agreed plan left out because they were moving.
     const postponed = new Set(blockers.map(nameOf))
     const open = layout.partitions.filter(one => one.isMoving || postponed.has(nameOf(one)))
     const bytes = sum(moves.map(copiedBytes)) + sum(open.map(one => one.bytes * one.replicas.length))
@@ -207,7 +207,7 @@ class Budget {
   }
 }
 
-/** Cancels the moves onto places that are leaving, which may never end. Resolves with the other partitions. */
+/** Cancels the moves onto nodes or directories being drained. Resolves with the partitions that keep moving. */
 async function cancelMovesToLeaving(
   client: Client,
   moving: readonly ClusterPartition[],
@@ -229,7 +229,7 @@ export function isElectable({ leader, replicas, isr }: Partition): boolean {
   return leader !== replicas[0] && isr.includes(replicas[0]!)
 }
 
-/** An election fails if the replica has just fallen behind. The controller elects it later by itself. */
+/** Elects preferred leaders and returns their number. Failed elections are left to the controller. */
 async function elect(client: Client, done: readonly Move[], elects: CarryOptions['elects'], graceMs: Millis) {
   const moved = new Set(done.map(nameOf))
   const find = async (isWanted: (partition: Partition) => boolean) =>

@@ -1,4 +1,4 @@
-/** The throttles of a command, and its claim to be the one that moves replicas. See planner/throttles.ts. */
+/** Sets a command's throttles, and its claim: the marker that lets only one command move replicas at a time. */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
@@ -31,11 +31,11 @@ export class Claim {
   readonly #bytesPerSecond: number | null
   readonly #note: (sentence: string) => void
   readonly #value = claimValue(createNodeRandom().below(1e9))
-  /** The option that has the claim. It is undefined if the user may not set one, or has set all of them. */
+  /** The cluster option that stores the claim. Undefined without permission, or if users have set all rates. */
   #option: string | undefined
   #cluster: ConfigMap = EMPTY_CONFIG
   readonly #limited = new Set<number>()
-  /** The throttled partitions of each topic, as text. */
+  /** The throttled partitions of each topic, joined into a string to detect changes. */
   #listed = new Map<string, string>()
   #inherited: ReadonlySet<string> = new Set()
 
@@ -45,7 +45,7 @@ export class Claim {
     this.#note = note
   }
 
-  /** Takes over from an earlier command, which stops if it still runs. */
+  /** Writes the claim, and adopts the throttles of an earlier command. That command stops if it still runs. */
   async take(): Promise<void> {
     await this.#ifAllowed(async () => {
       await settleClaim(this.#client, this.#value)
@@ -72,14 +72,14 @@ export class Claim {
     return 'held'
   }
 
-  /** Throttles these moves and no others. `nodes` are those that are up. */
+  /** Throttles exactly these moves. `nodes` lists the running nodes, which get the rate limit. */
   async throttle(nodes: readonly number[], moves: readonly ThrottledMove[]): Promise<void> {
     if (moves.length > 0) await this.limit(nodes)
     const wanted = groupBy(moves, ({ topic }) => topic)
     const listed = new Map([...wanted].map(([topic, some]) => [topic, some.map(nameOf).join()]))
     const all = unique([...listed.keys(), ...this.#listed.keys()])
     const changed = all.filter(topic => listed.get(topic) !== this.#listed.get(topic))
-    // After a failure, the next call must look at all of these topics again.
+    // Mark the topics as unknown first, so that the next call repeats them if this change fails.
     for (const topic of changed) this.#listed.set(topic, 'unknown')
     await this.#ifAllowed(() => settleLists(this.#client, changed, wanted))
     this.#listed = listed
@@ -107,7 +107,7 @@ export class Claim {
     })
   }
 
-  /** Without a throttle, moves need no permission to change options. */
+  /** Runs a change of options. A missing permission is ignored if the user wants no throttle. */
   async #ifAllowed(work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -124,17 +124,17 @@ export async function isClaimed(client: Client): Promise<boolean> {
   return claimOf((await clusterRates(client).catch(unlessDenied)) ?? EMPTY_CONFIG) !== null
 }
 
-/** Rethrows all errors but the lack of a permission. A user who may not change options has set no throttles. */
+/** Ignores an authorization error, and rethrows any other. */
 export function unlessDenied(error: unknown): undefined {
   if (!hasCode(error, ...DENIALS)) throw error
 }
 
-/** Null makes a running command stop. */
+/** Writes the claim to the cluster. Null removes it, which makes a running command stop. */
 export function settleClaim(client: Client, claim: string | null): Promise<void> {
   return settleOptions(client, 'cluster', [''], RATE_OPTIONS, own => claimChanges(own, claim))
 }
 
-/** Removes all that commands have set, the claim last. Resolves with a test for the nodes that were not reached. */
+/** Removes all throttles of commands, then the claim. The returned function tells if a node was unreachable. */
 export async function removeThrottles(client: Client): Promise<(node: number) => boolean> {
   await settleLists(client, [...(await throttledByTopic(client)).keys()], new Map())
   const settled = await removeRates(client)
@@ -142,7 +142,7 @@ export async function removeThrottles(client: Client): Promise<(node: number) =>
   return id => !settled.includes(id)
 }
 
-/** A node keeps its rates if it is down when a command ends. Resolves with the nodes that have none now. */
+/** Removes the rates that commands have set on running nodes. Resolves with the nodes that were reached. */
 export async function removeRates(client: Client): Promise<number[]> {
   const nodes = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
   return (await settleRates(client, nodes, EMPTY_CONFIG, null)).settled
@@ -166,7 +166,7 @@ function settleLists(client: Client, topics: readonly string[], moves: ReadonlyM
   return settleOptions(client, 'topic', topics, LIST_OPTIONS, changesOf)
 }
 
-/** `overridden` are the nodes on which a user's rate applies instead. */
+/** Sets or removes the rate on the nodes. Returns those reached, and those where a user's rate applies. */
 async function settleRates(client: Client, nodes: readonly number[], cluster: ConfigMap, rate: number | null) {
   const survey = startSurvey(client)
   const settled: number[] = []

@@ -17,7 +17,7 @@ export function placeText({ node, directory }: NodeOrDirectory): string {
   return directory === undefined ? `node ${node}` : `${directory} on node ${node}`
 }
 
-/** Checks that the places exist, and spells their directories as the nodes do. */
+/** Checks that the nodes and directories exist, and normalizes each path to the one that its node reports. */
 export function knownPlaces({ nodes, partitions }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
   return places.map(({ node: id, directory }) => {
     const node = nodes.find(one => one.id === id)
@@ -36,7 +36,7 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Node
   })
 }
 
-/** The online directories of a place that are not as wanted. An offline one does not tell, and gets no replicas. */
+/** Lists the online directories of the place whose cordon state differs from `isCordoned`. */
 export function directoriesToChange(
   { nodes }: Layout,
   { node, directory }: NodeOrDirectory,
@@ -47,7 +47,7 @@ export function directoriesToChange(
   return chosen.filter(one => one.isCordoned !== isCordoned).map(({ path }) => path)
 }
 
-/** Resolves with false, and changes nothing, if the node cannot cordon, as before Kafka 4.3. */
+/** Cordons a node or directory. Resolves with false if the node does not support that, as before Kafka 4.3. */
 export async function cordon(client: Client, node: NodeLayout, place: NodeOrDirectory): Promise<boolean> {
   const before = await readCordons(client, node)
   if (before === null) return false
@@ -56,7 +56,7 @@ export async function cordon(client: Client, node: NodeLayout, place: NodeOrDire
   try {
     await write(client, node, isWhole ? '*' : unique([...entries, entryOf(place.directory!)]).join())
   } catch (error) {
-    // Kafka needs a recent metadata.version.
+    // Kafka refuses the option if its metadata.version is too old.
     if (hasCode(error, ErrorCode.INVALID_CONFIG)) return false
     throw error
   }
@@ -65,7 +65,7 @@ export async function cordon(client: Client, node: NodeLayout, place: NodeOrDire
   return false
 }
 
-/** Resolves with whether the place was cordoned. */
+/** Removes the cordon from a node or directory. Resolves with whether it had one. */
 export async function uncordon(
   client: Client,
   node: NodeLayout,
@@ -77,17 +77,17 @@ export async function uncordon(
   const { entries, own, all, entryOf } = before
   const cordoned = entries.includes('*') ? all : entries
   const rest = place.directory === undefined ? [] : cordoned.filter(entry => entry !== entryOf(place.directory!))
-  // A node ignores a value that names a directory which it no longer has.
+  // Also clear a stored value that the node ignores because it names a removed directory.
   const isCordoned = rest.length < cordoned.length || (place.directory === undefined && Boolean(own))
   if (!isCordoned || isDryRun) return isCordoned
   await write(client, node, rest.length > 0 ? rest.join() : null)
-  // Only an empty value overrides one in the node's file.
+  // If the node's file still cordons directories, override it with an empty value.
   if (rest.length === 0 && (await readCordons(client, node))!.entries.length > 0) await write(client, node, '')
   await takesEffect(client, place, false)
   return true
 }
 
-/** The option names directories as `log.dirs` does, whereas the layout has their absolute paths in the same order. */
+/** Reads a node's cordons, or null if unsupported. `entryOf` maps an absolute path to its `log.dirs` entry. */
 async function readCordons(client: Client, { id, directories }: NodeLayout) {
   const options = await client.retrying(() => readOptions(client, 'node', [`${id}`], [CORDONED, 'log.dirs', 'log.dir']))
   const { effective, own } = options.get(`${id}`)!

@@ -12,7 +12,7 @@ export interface TargetDirectory extends TopicPartition {
   readonly directory: string
 }
 
-/** A broker that does not have the replica yet responds with one of these, and creates it in that directory later. */
+/** The codes that count as success. A broker that lacks the replica remembers the directory despite its error. */
 const ACCEPTED: readonly number[] = [
   ErrorCode.NONE,
   ErrorCode.REPLICA_NOT_AVAILABLE,
@@ -20,8 +20,8 @@ const ACCEPTED: readonly number[] = [
 ]
 
 /**
- * Tells nodes in which directories replicas belong. Naming the present directory cancels a move. Resolves with the
- * refusals by `nameOf` their partitions, and with the nodes that did not respond.
+ * Sends AlterReplicaLogDirs to each node. Naming a replica's current directory cancels its move. Resolves with the
+ * refusals by partition name, and with the nodes that did not respond.
  */
 export async function sendToDirectories(client: Client, destinations: readonly TargetDirectory[]) {
   const survey = startSurvey(client)

@@ -20,7 +20,7 @@ import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js
 import { type ClusterLayout, readLayout } from './read-layout.js'
 import { partitionsText } from './texts.js'
 
-/** No topic has this name. A user who may describe all topics learns that, and any other is refused. */
+/** An unused topic name. Describing it tests whether the user may describe all topics. */
 const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
@@ -37,7 +37,7 @@ export function placesToCordon(layout: Layout, places: readonly NodeOrDirectory[
   return knownPlaces(layout, places).filter(place => directoriesToChange(layout, place, true).length > 0)
 }
 
-/** Resolves only when the places have no replica of any topic. They stay cordoned. */
+/** Cordons the nodes or directories and moves all their replicas away. They stay cordoned afterwards. */
 export async function drain(
   client: Client,
   given: readonly NodeOrDirectory[],
@@ -56,7 +56,7 @@ export async function drain(
     options.onNote?.(`Cannot cordon ${placeText(place)}, because ${why}. New topics may get replicas there.`)
   }
   const total = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
-  // A topic may have been created before the controller learned of the cordon.
+  // Repeat until empty, because a topic may have been created before the controller learned of the cordon.
   for (let checks = 0; checks < CHECKS_MAX; checks++) {
     const carried = await carryOut(client, planOf, { ...options, agreed, leaving })
     for (const key of ['moves', 'copiedBytes', 'elections'] as const) total[key] += carried[key]
@@ -65,7 +65,7 @@ export async function drain(
   throw new Failure(`new replicas keep arriving on ${leaving.map(placeText).join(', ')}. Run this again.`)
 }
 
-/** A node does not tell which of its offline directories has a replica, so they are drained together. */
+/** Extends an offline directory to all offline ones of its node, since we cannot tell which has a replica. */
 function withFailedSiblings({ nodes }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
   return places.flatMap(place => {
     const failed = nodes.find(({ id }) => id === place.node)?.directories.filter(({ isOnline }) => !isOnline) ?? []

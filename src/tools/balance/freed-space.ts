@@ -3,9 +3,9 @@ import type { Layout } from '../../planner/layout.js'
 import type { ClusterLayout } from './read-layout.js'
 
 /**
- * A node deletes the files of a replica only `file.delete.delay.ms` after its move. A plan in between would find the
- * disk as full as before, and empty it further. The result corrects the layouts of one run: what a directory holds
- * besides its replicas counts at most as much as it did in the earlier layouts.
+ * Returns a function that corrects the free space in the successive layouts of one run. A node deletes a moved replica
+ * only after `file.delete.delay.ms`, so the next plan would find the disk still full and move too much. The correction
+ * caps the bytes that belong to no replica at the lowest value seen so far.
  */
 export function countingFreedSpace(): (layout: ClusterLayout) => Layout {
   const leastOther = new Map<string, number>()

@@ -1,4 +1,4 @@
-/** Tells why a cluster is not even although its plan is done. An empty plan alone does not mean that all is well. */
+/** Explains why a cluster stays uneven after its plan: full disks, or the rack rule. */
 
 import { unique } from '../../base/lists.js'
 import type { Steps } from '../../base/slices.js'
@@ -12,7 +12,7 @@ import { nodesText } from '../../runtime/text.js'
 const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
 
-/** Returns sentences about the state after the plan. Plans again without a rule to learn whether that is in the way. */
+/** Returns the reasons as messages. To find them, it plans again with unlimited space, and then without racks. */
 export function* findImbalanceReasons(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {
   if (goal.evens !== 'all') return []
   const { fullPercent = FULL_PERCENT } = goal
@@ -33,7 +33,7 @@ export function* findImbalanceReasons(before: Layout, { moves }: Plan, goal: Goa
   const overfilled = (yield* applying(after, unlimited.moves)).nodes
     .filter(node => node.directories.some(one => usedPercent(one) > fullPercent - HEADROOM_PERCENT))
     .map(({ id }) => id)
-  // Other nodes may gain too, as a side effect.
+  // Report only the nodes that would both gain replicas and exceed the fill limit.
   const cramped = findGainingNodes(unlimited).filter(id => overfilled.includes(id))
   if (cramped.length > 0) {
     const limit = `disks are filled only to ${fullPercent - HEADROOM_PERCENT} %`
@@ -51,7 +51,7 @@ function usedPercent({ space }: DirectoryLayout): number {
   return space === null || space.totalBytes === 0 ? 0 : 100 * (1 - space.freeBytes / space.totalBytes)
 }
 
-/** The size stays, because it decides the share of each directory. */
+/** Gives a node unlimited free space. Total sizes are kept, because they determine the directories' weights. */
 function withRoom(node: NodeLayout): NodeLayout {
   const directories = node.directories.map(({ space, ...rest }) => ({
     ...rest,
@@ -60,7 +60,7 @@ function withRoom(node: NodeLayout): NodeLayout {
   return { ...node, directories }
 }
 
-/** The nodes that gain from a plan. A trade of replicas counts only for the node that gets more bytes. */
+/** The nodes that receive more bytes from a plan than they give away. */
 function findGainingNodes({ moves }: Plan): number[] {
   const gains = new Map<number, number>()
   const add = (node: number, amount: number) => gains.set(node, (gains.get(node) ?? 0) + amount)

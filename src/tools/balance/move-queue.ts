@@ -3,17 +3,17 @@ import type { BlockReason, Move, MoveBlocker } from '../../planner/goal.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { copiesOf, EMPTY_MOVES_MAX, INSTANT_MOVES_MAX, kindOfMove } from '../../planner/schedule.js'
 
-/** For each move that may run, the schedule chooses among this many. */
+/** The number of candidate moves that `schedule` gets for each parallel slot. */
 const CHOICES = 4
 
-/** The moves of a plan that have not started. Only the first few are looked at, so a step reads little of a cluster. */
+/** The moves that have not started. It offers a few at a time, so that each poll reads only a few partitions. */
 export class MoveQueue {
-  /** What the moves will copy, by the sizes in the plan. */
+  /** The bytes that the queued moves will copy, by the sizes in the plan. */
   bytes = 0
   readonly #waiting = { instant: new Set<Move>(), empty: new Set<Move>(), copying: new Set<Move>() }
   readonly #blocked = new Map<Move, BlockReason>()
 
-  /** Takes turns between the routes of the moves, so that the first ones are spread over the nodes. */
+  /** Interleaves the moves by source and target nodes, so that the first moves use different nodes. */
   constructor(moves: readonly Move[]) {
     let routes = [...groupBy(moves, move => `${move.from[0]} ${copiesOf(move).map(({ node }) => node)}`).values()]
     for (let at = 0; routes.length > 0; routes = routes.filter(({ length }) => length > at)) {
@@ -28,7 +28,7 @@ export class MoveQueue {
     return instant.size + empty.size + copying.size + this.#blocked.size
   }
 
-  /** Whether all moves that are left are held. */
+  /** Whether the queue is empty or has only blocked moves. */
   get isStuck(): boolean {
     return this.length === this.#blocked.size
   }
@@ -47,14 +47,14 @@ export class MoveQueue {
     ]
   }
 
-  /** Removes the moves that have started, and puts those that are held aside. */
+  /** Removes the started moves from the queue, and sets the blocked ones aside. */
   settle(started: readonly Move[], blocked: ReadonlyMap<Move, BlockReason>): void {
     for (const move of [...started, ...blocked.keys()]) this.#waiting[kindOfMove(move)].delete(move)
     for (const move of started) this.bytes -= copiedBytes(move)
     for (const [move, blockReason] of blocked) this.#blocked.set(move, blockReason)
   }
 
-  /** Puts the held moves at the end of the queue. */
+  /** Puts the blocked moves back at the end of the queue. */
   retryBlocked(): void {
     for (const move of this.#blocked.keys()) this.#waiting[kindOfMove(move)].add(move)
     this.#blocked.clear()

@@ -6,7 +6,7 @@ import { copiesOf } from '../../planner/schedule.js'
 import type { TargetDirectory } from './directories.js'
 import type { ClusterPartition } from './read-layout.js'
 
-/** The move that a partition is making. */
+/** Reconstructs the move in progress from the state of a partition. */
 export function moveInProgress(state: ClusterPartition): Move {
   const { topic, partition, bytes, replicas, adding, removing, stored } = state
   const from = [...replicas.filter(id => !adding.includes(id)), ...removing]
@@ -32,7 +32,7 @@ export function countCopiedBytes(move: Move, state: ClusterPartition): { copiedB
   return { copiedBytes: sum(copies), totalBytes: state.bytes * copies.length }
 }
 
-/** The replicas of a move that are not in their directories yet. */
+/** The replicas of a move that have not reached their target directories yet. */
 export function pendingDirectories(move: Move, state: ClusterPartition): TargetDirectory[] {
   const { topic, partition } = move
   return copiesOf(move).flatMap(({ node, directory }) => {

@@ -1,4 +1,4 @@
-/** Starts the moves of one plan after the other, and follows them until they have ended. */
+/** Starts the moves of a plan, a few at a time, and polls the cluster until they have ended. */
 import { ErrorCode } from '#protocol/errors.js'
 import { backOffMs } from '../../base/back-off.js'
 import { groupBy, sum } from '../../base/lists.js'
@@ -38,12 +38,12 @@ export interface MoverOptions {
 
 interface RunningMove {
   readonly move: Move
-  /** `unsure`: the response to our request was lost. `found`: the move was in progress before. */
+  /** `own`: this command started it. `unsure`: our request is unconfirmed. `found`: it was already running. */
   origin: 'own' | 'unsure' | 'found'
   state: ClusterPartition
-  /** Whether a copy between directories was seen. If it then vanishes, somebody has cancelled it. */
+  /** Whether a future replica was seen in the target directory. If it vanishes, the move was cancelled. */
   hadFuture: boolean
-  /** Since when the cluster shows neither the move nor its result. */
+  /** Since when the move has been neither running nor complete in the cluster's metadata, or null. */
   missingSince: Millis | null
   blockedSince: Millis | null
 }
@@ -66,7 +66,7 @@ export class Mover {
   readonly #meter = new ProgressMeter()
   readonly #runningMoves = new Map<string, RunningMove>()
   #queue = new MoveQueue([])
-  /** Ends the work when the moves in progress have ended. */
+  /** The first failure. No further move starts, and `run` throws it when the running moves have ended. */
   #failure: Failure | null = null
 
   constructor(client: Client, claim: Claim, options: MoverOptions) {
@@ -79,13 +79,13 @@ export class Mover {
     return this.#runningMoves.size
   }
 
-  /** Waits for the partitions, which are moving already. */
+  /** Waits until the moves that these partitions are already making have ended. */
   async follow(partitions: readonly ClusterPartition[]): Promise<void> {
     for (const state of partitions) this.#track(moveInProgress(state), state, 'found')
     await this.run([])
   }
 
-  /** Resolves with the moves that could not start while no other was in progress. */
+  /** Carries out the moves. Resolves with those that are still blocked when no move is running any more. */
   async run(moves: readonly Move[]): Promise<MoveBlocker[]> {
     this.#queue = new MoveQueue(moves)
     this.#meter.restart()
@@ -175,7 +175,7 @@ export class Mover {
       if (origin === 'unsure') running.origin = 'own'
       return
     }
-    // The metadata of a broker may be behind the controller's, but the list of reassignments is not.
+    // The move has vanished. Wait `graceMs` for stale metadata, unless a different reassignment is running.
     running.missingSince ??= now()
     if (!isReassigning(state) && now() - running.missingSince < this.#options.graceMs) return
     end()
@@ -183,7 +183,7 @@ export class Mover {
     this.#fail(new Failure(`somebody else has cancelled or changed the move of ${nameOf(move)}`))
   }
 
-  /** Tells why moves do not advance, and gives up on them after `patienceMs`. */
+  /** Reports running moves that are blocked, and cancels them or fails after `patienceMs`. */
   async #watchBlocked({ nodes }: ClusterLayout): Promise<void> {
     const byId = new Map(nodes.map(node => [node.id, node]))
     for (const [block, runningMoves] of groupBy(this.#runningMoves.values(), one =>
@@ -207,7 +207,7 @@ export class Mover {
     }
   }
 
-  /** Directories come first, so that new replicas are created in them. They are repeated until the nodes comply. */
+  /** Starts moves. Target directories are sent first, and again in each poll until the nodes have applied them. */
   async #launch(starting: readonly RunningMove[]): Promise<void> {
     for (const { move, state } of starting) expectSafeMove(move, state)
     const steered = [...this.#runningMoves.values()].filter(one => one.origin !== 'found' && !one.hadFuture)
@@ -270,7 +270,7 @@ function isCopiedTo({ node, directory }: TargetDirectory, { stored }: ClusterPar
   return stored.some(one => one.node === node && one.directory === directory && one.isFuture)
 }
 
-/** Whether the cluster may only be electing a controller or restarting a node. */
+/** Whether the error may be temporary, as during a controller election or a node's restart. */
 function mayPass(error: unknown): boolean {
   return isTemporary(error) || (error instanceof Failure && error.status === Status.UNREACHABLE)
 }

@@ -8,7 +8,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, refusal } from '../../kafka-client/failure.js'
 
-/** `source` marks the values that are set for the resource itself. */
+/** Kafka's resource type for each scope, and the config source of values that are set directly on it. */
 const SCOPES = {
   topic: { resourceType: 2, source: 1 },
   node: { resourceType: 4, source: 2 },
@@ -27,8 +27,8 @@ export interface ResourceOptions {
 }
 
 /**
- * `names` are those of topics, or the id of one node, or '' for the cluster. Topics that are gone, or whose options
- * the user may not read, are left out. A node gets one attempt.
+ * Reads the options `keys`. `names` has topic names, one node id, or '' for the cluster. Topics that are gone or
+ * forbidden are left out. A request to a node is not retried.
  */
 export async function readOptions(client: Client, scope: Scope, names: readonly string[], keys: readonly string[]) {
   const { resourceType, source } = SCOPES[scope]
@@ -47,8 +47,8 @@ export async function readOptions(client: Client, scope: Scope, names: readonly 
 }
 
 /**
- * Changes options until `changesOf` their values is empty. So a lost response does no harm, and when this resolves,
- * the broker that is asked has applied the changes: Kafka's brokers do that only after the controller has responded.
+ * Reads options and applies `changesOf` to them, until it returns no more changes. Reading again makes a lost response
+ * harmless, and waits for Kafka's brokers, which apply a change only after the controller has responded.
  */
 export async function settleOptions(
   client: Client,
@@ -76,7 +76,7 @@ export async function settleOptions(
   }
 }
 
-/** Only a node itself knows its options, and can check new ones. */
+/** Routes requests about a node to that node, which alone knows its options, and all others to any broker. */
 function senderFor(client: Client, scope: Scope, [name]: readonly string[]): Client['toAny'] {
   return (api, request) => (scope === 'node' ? client.toBroker(Number(name), api, request) : client.toAny(api, request))
 }

@@ -6,15 +6,15 @@ export interface MoveProgress {
   readonly totalMoves: number
   readonly copiedBytes: number
   readonly totalBytes: number
-  /** Over the last half minute; null at first. */
+  /** The copy rate over the last 30 seconds, or null during the first second. */
   readonly bytesPerSecond: number | null
-  /** Null while it is not known, or if the moves do not come closer to their end. */
+  /** The estimated time left. Null at first, and while the moves make no net progress. */
   readonly remainingMs: Millis | null
 }
 
 type Counts = Omit<MoveProgress, 'bytesPerSecond' | 'remainingMs'>
 
-/** Brokers measure a throttle over 11 seconds, and may copy the bytes of all of them at once. */
+/** The window for the copy rate. It is long, because throttled brokers copy in bursts up to 11 seconds apart. */
 const WINDOW_MS = 30_000
 const WINDOW_MS_MIN = 1000
 
@@ -22,12 +22,12 @@ const WINDOW_MS_MIN = 1000
 export class ProgressMeter {
   #samples: (Counts & { readonly at: Millis })[] = []
 
-  /** Forgets the past, after the amount of work has changed. */
+  /** Discards the samples. Call it when the amount of work has changed. */
   restart(): void {
     this.#samples = []
   }
 
-  /** `trend` is `stalled` if nothing was copied in a whole window, and `outrun` if more was written than copied. */
+  /** Adds a sample. `trend` is 'stalled' after a window without progress, or 'outrun' if producers were faster. */
   measure(counts: Counts, at: Millis): { progress: MoveProgress; trend: 'stalled' | 'outrun' | null } {
     this.#samples.push({ ...counts, at })
     while (this.#samples.length > 2 && this.#samples[1]!.at <= at - WINDOW_MS) this.#samples.shift()

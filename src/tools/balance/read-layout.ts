@@ -21,10 +21,10 @@ export interface ClusterLayout extends Layout {
 
 export interface ClusterPartition extends PartitionLayout {
   readonly topicId: string
-  /** Of the reassignment in progress. `replicas` has the added nodes, and lacks the removed ones. */
+  /** The nodes that a running reassignment adds. `replicas` includes them, and excludes those in `removing`. */
   readonly adding: readonly number[]
   readonly removing: readonly number[]
-  /** What the nodes that respond have on their disks. */
+  /** The partition's logs on the disks of the nodes that responded. */
   readonly stored: readonly StoredReplica[]
 }
 
@@ -32,7 +32,7 @@ export interface StoredReplica {
   readonly node: number
   readonly directory: string
   readonly bytes: number
-  /** A copy that will replace the replica in another directory of the node. */
+  /** Whether this is a future replica: the copy made by a move between two directories of a node. */
   readonly isFuture: boolean
 }
 
@@ -41,18 +41,18 @@ type Reassignment = Awaited<ReturnType<typeof moving>>[number]
 type Described = ClusterMetadata['topics'][number]
 
 const MIN_ISR = 'min.insync.replicas'
-/** Stands for a min.insync.replicas that the user may not read. No move may then lose a replica that is in sync. */
+/** Used if min.insync.replicas cannot be read. It is so high that no move may shrink the ISR. */
 export const UNKNOWN_MIN_ISR = 32_767
 const NODE_WAIT_MS = 10_000
 
-/** Waits for a node that hangs only once, and not for the whole timeout. */
+/** Creates a survey that waits at most NODE_WAIT_MS for each node. */
 export function startSurvey(client: Client): Survey {
   return new Survey(client, Math.min(client.timeoutMs, NODE_WAIT_MS))
 }
 
-/** A node that does not respond counts as down. With `only`, the layout has just these partitions. */
+/** Reads the layout of the cluster, or of the partitions in `only`. A node that does not respond is down. */
 export async function readLayout(client: Client, only?: readonly TopicPartition[]): Promise<ClusterLayout> {
-  // The metadata of a moving partition lists its old and new replicas. Asking before and after finds each such one.
+  // List reassignments before and after the metadata, to catch those that start or end in between.
   const before = await moving(client)
   const { brokers, topics } = await readMetadata(client, only ? unique(only.map(({ topic }) => topic)) : null)
   const reassignments = new Map([...before, ...(await moving(client))].map(one => [nameOf(one), one]))
@@ -97,7 +97,7 @@ function readMetadata(client: Client, names: readonly string[] | null) {
   })
 }
 
-/** By the ids of the brokers that respond. */
+/** Reads the log directories of each broker that responds, by broker id. */
 async function readLogDirs(client: Client, brokers: ClusterMetadata['brokers'], only?: readonly TopicPartition[]) {
   const survey = startSurvey(client)
   const topics = only ? byTopic(only, one => one.partition).map(one => ({ ...one, topic: one.name })) : null
@@ -117,7 +117,7 @@ function directoryOf({ errorCode, logDir, isCordoned, totalBytes, usableBytes }:
   return { path: logDir, isOnline: errorCode === ErrorCode.NONE, isCordoned, space }
 }
 
-/** By topic and partition. */
+/** Indexes the reported logs by topic and partition. */
 function storedIn(logDirs: ReadonlyMap<number, LogDirs>) {
   const stored = new Map<string, Map<number, StoredReplica[]>>()
   for (const [node, results] of logDirs) {
@@ -137,7 +137,7 @@ interface Findings {
   readonly minIsr: number
   readonly stored: readonly StoredReplica[]
   readonly reassignment: Reassignment | undefined
-  /** The first offline directory of each node. A broker does not tell what such a directory has. */
+  /** The first offline directory of each node. Unreported replicas of that node are assumed to be there. */
   readonly failed: ReadonlyMap<number, string | undefined>
 }
 
@@ -152,7 +152,7 @@ function buildPartition(
   const leader = described.leaderId < 0 ? null : described.leaderId
   const logOf = (id: number | null, isFuture: boolean) =>
     stored.find(one => one.node === id && one.isFuture === isFuture)
-  // A copy whose source has failed never ends.
+  // Ignore a future replica whose source log is gone, because that copy can never finish.
   const futureOf = (id: number) => logOf(id, false) && logOf(id, true)
   const directories = replicas.map(id => {
     const mayHaveFailed = described.offlineReplicas.includes(id) || !described.isrNodes.includes(id)

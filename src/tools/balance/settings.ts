@@ -1,7 +1,7 @@
-/** The defaults of all that moves replicas. The definitions of the commands load only this file. */
+/** The defaults for moving replicas. They have their own file, so that defining the commands loads little. */
 
-/** Bytes per second for each node: less than half of a gigabit link, and of the smallest cloud volumes. */
+/** The default rate per node in bytes per second: under half of a gigabit link or a small cloud volume. */
 export const DEFAULT_THROTTLE = 50 * 2 ** 20
 export const DEFAULT_PARALLEL = 10
-/** The last three digits of a rate tell who has set it. */
+/** The lowest rate. Smaller ones are impossible, because the last three digits identify the rate's owner. */
 export const THROTTLE_MIN = 1024

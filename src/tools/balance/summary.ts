@@ -5,7 +5,7 @@ import type { Layout } from '../../planner/layout.js'
 import { applied, computeLoads, copiedBytes } from '../../planner/outcome.js'
 import { copiesOf } from '../../planner/schedule.js'
 
-/** What people need to know before they agree to a plan. `throttle` is in bytes per second. */
+/** Summarizes a plan for the user to confirm. The fields appear in JSON output. `throttle` is in bytes/s. */
 export function summarizePlan(layout: Layout, { moves, blockers }: Plan, throttle: number | null) {
   return {
     moves,
@@ -20,7 +20,7 @@ export function summarizePlan(layout: Layout, { moves, blockers }: Plan, throttl
 
 export type Summary = ReturnType<typeof summarizePlan>
 
-/** The throttle limits separately what each node sends, what it receives, and what it copies between directories. */
+/** The most bytes that any node sends, receives or copies locally. Each of these flows is throttled separately. */
 export function busiestBytes({ partitions }: Layout, moves: Plan['moves']): number {
   const leaders = new Map(partitions.map(one => [nameOf(one), one.leader]))
   const flows = new Map<string, { bytes: number }>()

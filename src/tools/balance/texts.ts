@@ -22,13 +22,13 @@ const REASONS: Readonly<Record<BlockReason, string>> = {
     'min.insync.replicas.',
 }
 
-/** One sentence for each reason. */
+/** Groups the blockers by reason, and returns one message with advice for each reason. */
 export function describeBlockers(blockers: readonly MoveBlocker[]): string[] {
   const byReason = groupBy(blockers, ({ reason }) => reason)
   return [...byReason].map(([reason, some]) => `${partitionsText(some)} cannot move: ${REASONS[reason]}`)
 }
 
-/** 'orders-0, orders-1, orders-2 and 7 more' */
+/** Names the first few partitions: 'orders-0, orders-1, orders-2 and 7 more'. */
 export function partitionsText(partitions: readonly TopicPartition[]): string {
   const rest = partitions.length > NAMED_MAX ? ` and ${partitions.length - NAMED_MAX} more` : ''
   return partitions.slice(0, NAMED_MAX).map(nameOf).join(', ') + rest

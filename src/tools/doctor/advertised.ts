@@ -1,4 +1,4 @@
-/** After its first request, a client uses only the addresses that the brokers advertise. This check follows them. */
+/** Checks the addresses that brokers advertise, which clients use for all requests after the first. */
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { addressText, isLocal } from '../../kafka-client/address.js'
@@ -13,14 +13,14 @@ type Advertised = MetadataResponse['brokers'][number]
 
 export interface VisitedBroker {
   readonly nodeId: number
-  /** Null if no address leads to the broker. */
+  /** The connection to the broker, or null if no address leads to it. */
   readonly link: BrokerConnection | null
-  /** Null if they could not be read. */
+  /** The broker's options, or null if they could not be read. */
   readonly options: ConfigMap | null
   readonly findings: readonly Finding[]
 }
 
-/** Failures that the advertised address causes. Others, such as a wrong certificate, keep their own fix. */
+/** Maps connection findings to the findings that blame the advertised address. Unlisted ones stay unchanged. */
 const ADDRESS_FAILURES: Partial<Record<Finding['id'], Finding['id']>> = {
   'unknown-host': 'advertised-unknown-host',
   'connection-refused': 'advertised-unreachable',
@@ -78,12 +78,12 @@ function isLoopbackOnly(broker: Advertised, bootstrap: BrokerConnection): boolea
   return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
 }
 
-/** A client that connects to 0.0.0.0 reaches its own machine, but a broker must not advertise that address. */
+/** Replaces a wildcard address by localhost, which is where a connection to it leads. */
 function withoutWildcard(host: string): string {
   return host === '0.0.0.0' || host === '::' ? 'localhost' : host
 }
 
-/** If the bootstrap address leads to this broker, it is the address to advertise, and later checks can use it. */
+/** Reports a wrong advertised address. If the bootstrap address reaches this broker, the fix suggests that. */
 async function misdirected(
   broker: Advertised,
   bootstrap: BrokerConnection,
@@ -109,7 +109,7 @@ async function misdirected(
   return { nodeId, link: isBootstrap ? bootstrap : null, options, findings: [finding] }
 }
 
-/** The broker's advertised.listeners with another address for the listener that the client uses. */
+/** Builds the fix: advertised.listeners, with `address` for the listener that the client uses. */
 function remedy(broker: Advertised, options: ConfigMap | null, address: string) {
   const entriesOf = (name: string): string[] | null => options?.get(name)?.match(/[^\s,]+/g) ?? null
   const nameOf = (entry: string) => entry.split('://')[0]!

@@ -8,7 +8,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { counted } from '../../runtime/text.js'
 import { CheckSkipped, type Examined, type Finding, firstFew, listed } from './finding.js'
 
-/** A cluster without a backup gets a note, but no finding: many need none, or are saved in another way. */
+/** Reports overdue backups. Having no backup is not a finding, because many clusters need none. */
 export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
   const survey = new Survey(client, client.timeoutMs)
   const backups = await recordedBackups(survey, await listGroups(survey), nowMs)

@@ -1,4 +1,4 @@
-/** What `ottla cluster balance` would change much, and the cordons and throttles that outlive their moves. */
+/** Checks for uneven load, and for cordons and throttles that were left behind. */
 
 import { unique } from '../../base/lists.js'
 import { inSlices } from '../../base/slices.js'
@@ -14,7 +14,7 @@ import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
 import { CheckSkipped, type Finding, firstFew, listed } from './finding.js'
 
-/** A node is lopsided if balancing would change its load by this share, and by at least one of the amounts. */
+/** A node is reported if balancing would change its load by this share, and by REPLICAS_MIN or BYTES_MIN. */
 const SHARE_MIN = 0.25
 const REPLICAS_MIN = 3
 const BYTES_MIN = 2 ** 30
@@ -31,7 +31,7 @@ export async function balanceFindings(client: Client, signal: AbortSignal): Prom
   return [...lopsided(layout, applied(layout, plan!.moves)), ...unfinishedDrains(layout), ...throttles]
 }
 
-/** Comparing with a plan keeps nodes out that are cordoned, smaller, or alone in their rack. */
+/** Reports nodes whose load is far from that after balancing, which allows for cordons, sizes and racks. */
 function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
   const goals = new Map(computeLoads(balanced).map(load => [load.node, load]))
   const differs = (load: NodeLoad, key: 'replicas' | 'bytes', least: number) => {
@@ -58,7 +58,7 @@ function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
   }
 }
 
-/** A drain that was cancelled or killed leaves its cordon. With too many of them, no topic can be created. */
+/** Reports cordoned nodes that still have replicas, as after a drain that was cancelled or killed. */
 function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
   const ids = nodes
     .filter(({ directories }) => directories.length > 0 && directories.every(({ isCordoned }) => isCordoned))
@@ -74,7 +74,7 @@ function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
   }
 }
 
-/** Nothing is moving, so a throttle only slows replicas down that have to catch up. */
+/** Reports throttles that remain although nothing is moving. They slow down replicas that must catch up. */
 async function leftoverThrottles(client: Client, { nodes, partitions }: Layout): Promise<Finding[]> {
   const names = unique(partitions.map(({ topic }) => topic))
   const topics = [...(await readOptions(client, 'topic', names, LIST_OPTIONS))]
@@ -94,7 +94,7 @@ async function leftoverThrottles(client: Client, { nodes, partitions }: Layout):
       commands: ['ottla cluster cancel'],
     })
   }
-  // A star throttles a topic on purpose. Single replicas are what Kafka's tool for reassignments lists.
+  // Report only lists of single replicas, as Kafka's reassignment tool leaves them. A '*' is deliberate.
   const namesReplicas = (own: ConfigMap) => LIST_OPTIONS.some(name => own.get(name)?.includes(':'))
   const byHand = topics.filter(([, { own }]) => namesReplicas(own) && !isOf('command', own) && !isOf('auto', own))
   if (byHand.length > 0 && rates.some(isUsersRate)) {

@@ -17,7 +17,7 @@ const FACTORS = [
   { name: 'default.replication.factor', topic: null, severity: 'error', what: 'Topics with the default factor' },
 ] as const
 
-/** If these differ, the result of a request depends on the broker that gets it. */
+/** Options that should be equal on all brokers. Otherwise a request's result depends on the broker. */
 const SAME_EVERYWHERE = [
   'auto.create.topics.enable',
   'default.replication.factor',
@@ -32,7 +32,7 @@ const SAME_EVERYWHERE = [
   'num.partitions',
 ]
 
-/** `brokers`: the options by node id. */
+/** Checks the options of the brokers, which are given by node id. */
 export function* brokerOptionFindings(
   brokers: ReadonlyMap<number, ConfigMap>,
   overview: ReplicaOverview,

@@ -5,11 +5,11 @@ import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Finding } from './finding.js'
 
-/** A certificate is reported this long before it expires, but a short-lived one only in the last part of its life. */
+/** Warn this long before a certificate expires, or in the last NOTICE_SHARE of its life if that is shorter. */
 const NOTICE_MS = 14 * 86_400_000
 const NOTICE_SHARE = 0.1
 
-/** Null if the certificate is valid, and stays so for a while. */
+/** Reports a certificate that is not valid yet, has expired or expires soon. Otherwise returns null. */
 export function datesFinding(address: Address, certificate: X509Certificate, now: Millis): Finding | null {
   const [from, until] = [dateOf(certificate.validFrom).getTime(), dateOf(certificate.validTo).getTime()]
   if (now >= from && until - now > Math.min(NOTICE_MS, (until - from) * NOTICE_SHARE)) return null

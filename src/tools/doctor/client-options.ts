@@ -7,7 +7,7 @@ const PROTOCOL_FEATURES = new Map([
   ['streams', 'streams.version'],
 ])
 
-/** The client's option, the side on which it is wrong, the broker's limit, and the effect. */
+/** Each row has a client option, the direction of the violation, the broker's limit, a severity and the effect. */
 const LIMITS = [
   ['session.timeout.ms', 'below', 'group.min.session.timeout.ms', 'error', 'Consumers cannot join groups'],
   ['session.timeout.ms', 'above', 'group.max.session.timeout.ms', 'error', 'Consumers cannot join groups'],
@@ -15,7 +15,7 @@ const LIMITS = [
   ['max.request.size', 'above', 'message.max.bytes', 'warning', 'Topics without their own limit reject large records'],
 ] as const
 
-/** `features`: those with a level above 0. Options that are missing on either side are not compared. */
+/** Checks the client's options against each other, a broker's limits and the cluster's enabled `features`. */
 export function* clientOptionFindings(
   client: ConfigMap,
   broker: ConfigMap,

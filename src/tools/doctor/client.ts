@@ -5,7 +5,7 @@ import type { Millis, Network } from '../../runtime/ports.js'
 
 export const CLIENT_ID = 'ottla-doctor'
 
-/** The client whose view the doctor takes. */
+/** The settings and environment of the client that the doctor imitates. */
 export interface ExaminedClient {
   readonly security: DialSecurity
   /** The properties of --command-config. */
@@ -13,23 +13,23 @@ export interface ExaminedClient {
   /** The IP addresses of a host. Rejects if it has none. */
   resolve(host: string): Promise<readonly string[]>
   wallTime(): Millis
-  /** By default CLIENT_ID. */
+  /** The client id in requests. The default is CLIENT_ID. */
   readonly clientId?: string
-  /** By default the network of Node.js. */
+  /** The network to connect through. The default is that of Node.js. */
   readonly network?: Network
   /** Ends the examination early. */
   readonly signal?: AbortSignal
 }
 
-/** A client during one examination. */
+/** The client's settings together with the time limits of one examination. */
 export interface Visit extends ExaminedClient {
   /** The time for one lookup, handshake or request. */
   readonly stepMs: Millis
-  /** The end of the examination, which closes all connections. */
+  /** Aborts when the examination ends, which closes all connections. */
   readonly signal: AbortSignal
 }
 
-/** Rejects if the work takes too long. The work continues. */
+/** Waits for `work`, and rejects after the timeout without cancelling it. */
 export function within<T>(timeoutMs: Millis, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const cancel = startTimer(timeoutMs, () => reject(new Error(`no result within ${timeoutMs} ms`)))

@@ -12,7 +12,7 @@ const TOPIC = 2
 const BROKER = 4
 const TOPICS_OF_A_REQUEST = 1000
 
-/** The options of a broker. A broker describes only itself, so the response also shows who is at an address. */
+/** Reads a broker's options. Returns 'other broker' if the connection leads to a different node. */
 export async function brokerOptions(
   link: BrokerConnection,
   nodeId: number,
@@ -38,7 +38,7 @@ export async function minIsrOfTopics(link: BrokerConnection, topics: readonly st
   return found
 }
 
-/** Some proxies and hosted services do not offer this API. */
+/** Sends DescribeConfigs. Returns no results if a proxy or hosted service lacks that API. */
 async function describe({ peer }: BrokerConnection, resources: DescribeConfigsRequest['resources']) {
   try {
     return (await peer.send(DescribeConfigs, 1, { resources })).results

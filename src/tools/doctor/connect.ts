@@ -33,7 +33,7 @@ export async function connect(address: Address, visit: Visit): Promise<BrokerCon
   }
   visit.signal.throwIfAborted()
   const network = visit.network ?? createNodeNetwork()
-  // A name often has an IPv6 address at which nothing listens. Clients try the others too.
+  // Try all IP addresses, as clients do: a name often has an IPv6 address at which nothing listens.
   const attempts = ips.map(async ip => ({
     ip,
     connection: closedAtEnd(await network.connect({ host: ip, port, timeoutMs: visit.stepMs }), visit),

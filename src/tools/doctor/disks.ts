@@ -69,7 +69,7 @@ export function* setAsideFindings(nodeId: number, response: DescribeLogDirsRespo
   for (const { directory, kind, bytes, partitionCount, partitions } of SET_ASIDE_TAG.read(response) ?? []) {
     const more = partitionCount - partitions.length
     const what = `${partitions.join(', ')}${more > 0 ? ` and ${more} more` : ''} (${bytes} bytes)`
-    // The command is not among `commands`, because those get the address of the cluster and run anywhere.
+    // This command must run on the broker's machine, so it goes into the text and not into `commands`.
     const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
     const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`
     yield kind === 'loss'

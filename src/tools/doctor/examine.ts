@@ -35,7 +35,7 @@ import { examineTiering } from './tiering.js'
 /** One step may take this share of the time, so that time remains to find out why it failed. */
 const STEP_SHARE = 1 / 6
 const BROKERS_AT_ONCE = 64
-/** The checks that ask about each partition are left to their own commands in a larger cluster. */
+/** Above this many partitions, the checks of balance and transactions are skipped. */
 const PARTITIONS_MAX = 10_000
 
 /** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
@@ -131,7 +131,7 @@ class Examination {
     const results = await Promise.all(addresses.map(address => connect(address, this.#visit)))
     const links = results.filter(result => 'peer' in result)
     const [first] = links
-    // One working address is enough for a client.
+    // A failed address is only a warning if another one works, because a client needs just one.
     const severity = first === undefined ? 'error' : 'warning'
     for (const result of results) if ('problem' in result) this.findings.push({ ...result, severity })
     if (first === undefined) return listed(addresses.map(addressText))
@@ -203,7 +203,7 @@ class Examination {
     const { peer } = await this.#link()
     const software = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
     const { apiKeys } = await peer.send(ApiVersions, 0, software)
-    // Features are in version 3.
+    // ApiVersions reports features from version 3 on.
     const version = Math.min(apiKeys.find(({ apiKey }) => apiKey === ApiVersions.key)?.maxVersion ?? 0, 3)
     const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
     const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
@@ -280,7 +280,7 @@ class Examination {
     throw new CheckSkipped(`more than ${PARTITIONS_MAX} partitions; run ${command}`)
   }
 
-  /** Runs a check with the client of the commands. It connects to the IP addresses that have worked so far. */
+  /** Runs a check with a full `Client`, which connects to the IP addresses that have worked so far. */
   async #withClient(check: (client: Client) => Promise<readonly Finding[]>): Promise<void> {
     const { security, clientId = CLIENT_ID, network = createNodeNetwork(), stepMs, signal } = this.#visit
     const links = [this.#bootstrap!, ...this.#brokers.flatMap(({ link }) => link ?? [])]
@@ -293,7 +293,7 @@ class Examination {
     try {
       this.findings.push(...(await check(client)))
     } catch (error) {
-      // A missing permission or API is no fault, and the other checks report brokers that fail.
+      // Skip the check after a missing permission or API. Failed brokers are reported by other checks.
       throw error instanceof Failure ? new CheckSkipped(error.message) : error
     } finally {
       signal.removeEventListener('abort', close)
@@ -305,7 +305,7 @@ class Examination {
     return this.#options.values().next().value ?? new Map()
   }
 
-  /** A request without a response closes its connection, so a later check may need a new one. */
+  /** Returns the bootstrap connection, and reconnects if a timeout has closed it. */
   async #link(): Promise<BrokerConnection> {
     const link = this.#bootstrap!.peer.isClosed ? await connect(this.#bootstrap!, this.#visit) : this.#bootstrap!
     if ('problem' in link) throw new Error(link.problem.replace(/\.$/, ''))

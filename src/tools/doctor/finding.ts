@@ -1,4 +1,4 @@
-/** Scripts rely on these names. docs/operate/doctor.md explains each. */
+/** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
 export const FINDING_IDS = [
   'unknown-host',
   'connection-refused',
@@ -57,12 +57,12 @@ export const FINDING_IDS = [
 
 export interface Finding {
   readonly id: (typeof FINDING_IDS)[number]
-  /** An error makes clients fail now. A warning affects some uses, or the next failure. */
+  /** An error makes clients fail now. A warning affects only some uses, or makes a later failure worse. */
   readonly severity: 'error' | 'warning'
   readonly problem: string
-  /** What to do, and where `settings` belong. */
+  /** Advice for the user. It also says where to apply `settings`. */
   readonly fix: string
-  /** Missing if no option helps, as for a stopped broker. Words in <angle brackets> are for the user to fill in. */
+  /** The options to set, if any help. Words in <angle brackets> are for the user to fill in. */
   readonly settings?: Readonly<Record<string, string>>
   /** Commands that repair the problem, without the options that name the cluster. */
   readonly commands?: readonly string[]
@@ -75,28 +75,28 @@ export interface CheckResult {
   readonly detail: string
 }
 
-/** The result of a check that has a file of its own. */
+/** The summary and the findings of one check. */
 export interface Examined {
   readonly detail: string
   readonly findings: readonly Finding[]
 }
 
 export interface DoctorReport {
-  /** No finding is an error. */
+  /** True if no finding is an error. */
   readonly ok: boolean
   readonly checks: readonly CheckResult[]
-  /** Errors come first. */
+  /** The findings of all checks, with errors before warnings. */
   readonly findings: readonly Finding[]
 }
 
-/** The cluster does not offer the facts of a check, or not to this user. */
+/** Thrown to skip a check, because the cluster lacks the needed API or the user lacks a permission. */
 export class CheckSkipped extends Error {
   override readonly name = 'Skipped'
 }
 
 const NAMES_SHOWN_MAX = 5
 
-/** Those of the items that `listed` names. */
+/** The first few items: as many as a message names. */
 export function firstFew<T>(items: readonly T[]): T[] {
   return items.slice(0, NAMES_SHOWN_MAX)
 }

@@ -50,8 +50,8 @@ function protocolFinding(
   if (reply.kind !== 'kafka' && !isTls) return null
   const own = protocolOf(security.tls !== null, security.mechanism !== null)
   const mechanisms = reply.kind === 'kafka' ? reply.mechanisms : null
-  // A listener that requires a client certificate does not tell a probe whether it also uses SASL. If it does, it
-  // responds to ApiVersions, and closes the connection at the next request without a login.
+  // Our probe cannot detect SASL behind mutual TLS. But a SASL listener answers ApiVersions and then closes the
+  // connection at the first other request without a login, so treat that as a sign of SASL.
   const seemsSasl = security.mechanism !== null || (failure.stage === 'metadata' && CLOSED.test(failure.error.message))
   const needed = protocolOf(isTls, reply.kind === 'kafka' ? mechanisms !== null : seemsSasl)
   if (own === needed) return null

@@ -13,7 +13,7 @@ import { fewestInSync, loweringCommands, stoppedUsesText } from './under-min-isr
 
 export interface PartitionState {
   readonly topic: string
-  /** topic-index */
+  /** The name of the partition, such as 'orders-0'. */
   readonly name: string
   readonly hasLeader: boolean
   /** The replicas, except those that a reassignment is adding. */
@@ -55,7 +55,7 @@ export async function readReplicaOverview(link: BrokerConnection): Promise<Repli
   return { brokers, down: sorted(known), partitions }
 }
 
-/** Empty before Kafka 4.0, which does not list fenced brokers. */
+/** Lists all registered brokers, including fenced ones. The list is empty before Kafka 4.0. */
 async function registeredBrokers({ peer }: BrokerConnection): Promise<number[]> {
   try {
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
@@ -66,10 +66,7 @@ async function registeredBrokers({ peer }: BrokerConnection): Promise<number[]> 
   }
 }
 
-/**
- * The replicas that reassignments are adding. The request needs the active controller. If there is none, the check of
- * the quorum reports that.
- */
+/** Reads the replicas that reassignments are adding. Errors are ignored, because the quorum check reports them. */
 async function addedReplicas({ peer }: BrokerConnection): Promise<Map<string, readonly number[]>> {
   const { topics } = await peer.send(ListPartitionReassignments, 0, {}).catch(() => ({ topics: [] }))
   return new Map(
@@ -155,7 +152,7 @@ function* rackFindings({ brokers, partitions }: ReplicaOverview): Generator<Find
   }
 }
 
-/** Leaders require no more in-sync replicas than the partition has replicas. */
+/** Whether writes with acks=all fail. Leaders cap min.insync.replicas at the replication factor. */
 function isBlocked({ isr, minIsr, replicas }: PartitionState): boolean {
   return isr.length < Math.min(minIsr, replicas.length)
 }
@@ -177,7 +174,7 @@ function sorted(ids: Iterable<number>): number[] {
   return [...new Set(ids)].sort((left, right) => left - right)
 }
 
-/** Examines the partitions that have a leader. The check of the partitions reports the others. */
+/** Reports hanging transactions in the partitions that have a leader. */
 export async function transactionFindings(client: Client): Promise<Finding[]> {
   const led = (await choosePartitions(client, [])).filter(({ leader }) => leader !== null)
   const hanging = await findHanging(client, led)

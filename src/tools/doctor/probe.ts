@@ -45,7 +45,7 @@ export async function probe(target: Resolved, visit: Visit): Promise<Probed> {
   return { isTls, certificate, reply: isTls ? reply : plain }
 }
 
-/** Null if the server ends the handshake first. */
+/** Fetches the server's certificate without verifying it. Returns null if the handshake fails. */
 export async function fetchCertificate(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
   const socket = openTls(target, visit).on('error', () => {})
   try {
@@ -63,7 +63,7 @@ function openTls({ host, ip, port }: Resolved, { signal }: Visit): tls.TLSSocket
   return tls.connect(net.isIP(host) === 0 ? { ...options, servername: host } : options)
 }
 
-/** Every listener responds to a SaslHandshake for an unknown mechanism, and the error shows whether it uses SASL. */
+/** Sends a SaslHandshake for an unknown mechanism. The error in the reply shows if the listener uses SASL. */
 async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
   const header = { version: 1, correlationId: CORRELATION_ID, clientId: CLIENT_ID }
   const replied = new Promise<Reply>(resolve => {
@@ -82,7 +82,7 @@ async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
   return reply
 }
 
-/** Null if more bytes are needed. */
+/** Classifies the bytes received so far. Returns null if more are needed. */
 export function parseReply(bytes: Buffer): Reply | null {
   if (bytes.length < FRAME_SIZE_BYTES) return null
   const other: Reply = { kind: 'other', isHttp: bytes.toString('latin1', 0, 4) === 'HTTP' }

@@ -17,9 +17,9 @@ export interface ExaminedQuorum {
   readonly leaderId: number
   readonly voters: Replicas
   readonly observers: Replicas
-  /** The leader reports its current time as that of its last fetch. */
+  /** The leader's wall time when it responded. */
   readonly leaderTime: Millis
-  /** How far this machine's clock is ahead at least; negative if it is behind. */
+  /** A lower bound of how far this machine's clock is ahead of the leader's. Negative if it is behind. */
   readonly aheadMs: Millis
   /** The nodes that have another history of the metadata. */
   readonly foreignNodes?: readonly number[]
@@ -55,12 +55,12 @@ export async function readQuorum(
   return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
 }
 
-/** Lets the voters try to reach each other. That can take seconds, so it is not part of `readQuorum`. */
+/** Asks the voters to test their connections to each other, which can take seconds. */
 export async function examineLinks({ peer }: BrokerConnection): Promise<Finding[]> {
   try {
     const report = readLinkReport(await peer.send(DescribeQuorum, 1, LINKS_REQUEST))
     if (report.refused.length === 0 && report.links.every(({ problem }) => problem === null)) return []
-    // Nobody reaches a voter that is down, which `voterFindings` reports.
+    // Report only links between running voters, because `voterFindings` reports those that are down.
     const quorum = await watchQuorum(() => peer.send(DescribeQuorum, 1, QUORUM_REQUEST))
     const running = votersOf(quorum).flatMap(({ node, isRunning }) => (isRunning ? node : []))
     return [...linkFindings(report, quorum.leader, running)]
@@ -82,7 +82,7 @@ function noController(reason: string): Finding {
 }
 
 export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum): Generator<Finding> {
-  // The leader takes a node with a voter's id and another directory for an observer.
+  // A voter with a replaced disk appears as an observer with the same node id and another directory id.
   const replaced = voters.filter(voter =>
     observers.some(
       ({ replicaId, replicaDirectoryId, lastFetchTimestamp: fetched = -1 }) =>
@@ -166,7 +166,7 @@ export function* clockFindings({ leaderId, aheadMs }: ExaminedQuorum, broker: Co
   }
 }
 
-/** `foreignNodes` are those that the active controller has turned away in the last hour. */
+/** Reports the nodes that the active controller has recently rejected for having another metadata history. */
 export function* historyFindings(foreignNodes: readonly number[]): Generator<Finding> {
   if (foreignNodes.length === 0) return
   yield {

@@ -20,7 +20,7 @@ interface Probe {
 
 const PAUSE_MS: Millis = 200
 const FAILURES_MAX = 3
-/** With less time than this, a read without a result says nothing about the store. */
+/** A slow read is reported only if the timeout was at least this long. */
 const PATIENCE_MS_MIN: Millis = 3000
 const ONE_BATCH = { isCommitted: false, waitMs: 0, partitionBytes: 1 }
 /** These errors have nothing to do with the store. */
@@ -69,14 +69,14 @@ export async function remoteReadFindings(client: Client, partitions: readonly Ti
   return findings
 }
 
-/** Resolves with an error code if the read fails repeatedly. */
+/** Fetches the oldest remote batch. Resolves with 'fine', 'slow', or the error code of repeated failures. */
 async function read(client: Client, { broker, partition }: Probe): Promise<'fine' | 'slow' | number> {
   const position = { ...partition, topicId: '', leader: broker, offset: partition.offsets!.start }
   const failures: number[] = []
   const isOver = await poll(client.timeoutMs, PAUSE_MS, async () => {
     const { errorCode, records } = (await fetchFromLeader(client, [position], ONE_BATCH))[0]!
     if (records.length > 0 || UNRELATED.includes(errorCode)) return true
-    // The records may have expired meanwhile.
+    // If the log start has moved, the records have just expired, which is not a failure of the store.
     const [start] = await listFromLeader(client, [partition], EARLIEST)
     if (start!.offset !== position.offset) return true
     if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.REPLICA_NOT_AVAILABLE) failures.push(errorCode)

@@ -18,7 +18,7 @@ const ENABLE = 'remote.log.storage.system.enable'
 const METADATA_REPLICAS = 3
 const METADATA_OPTIONS = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 
-/** `brokers`: the options by node id, of those brokers whose options the user may read. */
+/** Checks tiered storage. `brokers` has the readable options of the brokers, by node id. */
 export async function examineTiering(client: Client, brokers: ReadonlyMap<number, ConfigMap>): Promise<Examined> {
   const without = [...brokers].filter(([, options]) => options.get(ENABLE) !== 'true').map(([id]) => id)
   if (brokers.size > 0 && without.length === brokers.size) return { detail: 'off', findings: [] }

@@ -4,7 +4,7 @@ import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../controller/in
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { firstFew } from './finding.js'
 
-/** What stops while an internal topic refuses writes. */
+/** The feature that depends on writes to each internal topic. */
 const USES = new Map([
   [GROUP_TOPIC, 'consumer groups'],
   [TRANSACTION_TOPIC, 'transactions'],
@@ -18,15 +18,15 @@ interface Blocked {
   readonly isr: readonly number[]
 }
 
-/** A sentence that begins with a space; empty if no internal topic is blocked. */
+/** A sentence to append that names the features stopped by blocked internal topics, or '' if there are none. */
 export function stoppedUsesText(blocked: readonly Blocked[]): string {
   const uses = [...USES].filter(([name]) => blocked.some(({ topic }) => topic === name)).map(([, use]) => use)
   return uses.length === 0 ? '' : ` That stops ${uses.join(', ')}.`
 }
 
 /**
- * The commands that let all internal topics, and the first few others, accept writes again. They name each topic,
- * because some topics override the option of the cluster, and a change of that option clears the ELRs of all topics.
+ * Builds commands that lower min.insync.replicas for all blocked internal topics and a few others. They change each
+ * topic, because topics may override the cluster's default, and changing that default clears all ELRs.
  */
 export function loweringCommands(blocked: readonly Blocked[]): string[] {
   const topics = [...groupBy(blocked, ({ topic }) => topic)]

@@ -10,15 +10,15 @@ import { type Finding, firstFew, listed } from './finding.js'
 export interface TieredPartition extends Partition {
   readonly tiering: TopicTiering
   readonly log: LeaderLog | null
-  /** Null if the leader does not tell one of them. See `Tiers`. */
+  /** The boundaries of the tiers (see `Tiers`), or null if the leader does not report all of them. */
   readonly offsets: Readonly<Record<'start' | 'localStart' | 'uploadedEnd' | 'end', number>> | null
 }
 
 const MIB = 1048576
 const MINUTE_MS: Millis = 60_000
-/** An upload is late after this time, or after a minute if twice the backlog would fill the disk. */
+/** An upload is late after this time. The limit is one minute if the backlog exceeds the free disk space. */
 const WAITING_MS_MAX: Millis = 15 * MINUTE_MS
-/** Without the state of the uploads, a backlog is late if it is above both of these limits. */
+/** For brokers that report no upload lag: a backlog is late if it exceeds both of these limits. */
 const WAITING_SEGMENTS_MAX = 4
 const WAITING_BYTES_MAX = 1024 * MIB
 
@@ -43,7 +43,7 @@ export function* uploadFindings(partitions: readonly TieredPartition[]): Generat
   }
 }
 
-/** The partitions have the same leader and log directory. */
+/** Reports late uploads among partitions that share a leader and a log directory. */
 function* backlogFindings(partitions: readonly TieredPartition[]): Generator<Finding> {
   const { leader, log } = partitions[0]!
   const { path, usableBytes } = log!.directory
@@ -75,7 +75,7 @@ function isLate(partition: TieredPartition, limitMs: Millis): boolean {
   return !tiering.hasCopyLag && waitingBytes(partition) > bytesMax
 }
 
-/** Kafka's brokers do not tell this, so it is estimated from the share of the local offsets that is not uploaded. */
+/** The bytes that wait for upload. For Kafka's brokers, they are estimated from the offsets. */
 function waitingBytes({ log, offsets }: TieredPartition): number {
   if (log!.tier !== null) return log!.tier.copyLagBytes
   if (offsets === null || offsets.end <= offsets.uploadedEnd) return 0
@@ -83,7 +83,7 @@ function waitingBytes({ log, offsets }: TieredPartition): number {
 }
 
 export function* localRetentionFindings(partitions: readonly TieredPartition[]): Generator<Finding> {
-  // Brokers allow no local retention of its own while copying is disabled.
+  // Skip topics whose copying is disabled, because brokers allow them no separate local retention.
   const copied = partitions.filter(({ tiering }) => !tiering.isCopyDisabled)
   const causes = {
     'is not below the total retention': copied.filter(({ tiering }) => !savesSpace(tiering)),
@@ -109,7 +109,7 @@ function exceedsDisk({ tiering: { local, total }, log }: TieredPartition): boole
   return capacity > 0 && local.ms === total.ms && local.bytes !== null && local.bytes >= capacity
 }
 
-/** Brokers refuse a local retention above the total one. */
+/** Suggests a local retention that is below the topic's total retention, as brokers require. */
 function exampleOf(partitions: readonly TieredPartition[], topic: string): string {
   const { ms } = partitions.find(one => one.topic === topic)!.tiering.total
   return ms === null || ms > 60 * MINUTE_MS ? '1h' : `${Math.floor(ms / 2)}ms`

@@ -25,7 +25,7 @@ export interface CompareOptions {
   readonly keysMax?: number
 }
 
-/** Rejects if the backup is damaged, or if no broker responds. */
+/** Compares a backup with the cluster. Rejects if the backup is damaged, or if no broker responds. */
 export async function compareBackup(
   client: Client,
   store: ObjectStore,
@@ -50,7 +50,7 @@ export async function compareBackup(
     findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${text}`)
   const without = manifest.selection?.without ?? []
   if (without.length > 0) findings.add('unchecked', `The backup was made --without ${without.join(',')}.`)
-  // Rare kinds of changes come first, so that the limit of the lists does not hide them.
+  // Compare records last, so that their many findings do not push the others out of the limited lists.
   const pairs = await compareTopics(context, store)
   await compareSecurity(context, without)
   if (!without.includes('groups')) await compareGroups(context, pairs)

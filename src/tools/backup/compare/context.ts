@@ -5,17 +5,17 @@ import { Failure, Status } from '../../../kafka-client/failure.js'
 import type { BackupManifest } from '../format/manifest.js'
 import type { Findings } from './findings.js'
 
-/** What all parts of one comparison share. */
+/** The state shared by all steps of one comparison. */
 export interface Context {
   readonly client: Client
   readonly manifest: BackupManifest
   readonly findings: Findings
   readonly signal: AbortSignal
-  /** False for a cluster with another id, which is taken to be restored from the backup. */
+  /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
   readonly isSource: boolean
   /**
-   * Whether the cluster is the source, and the backup does not record what it was to save. The versions of Ottla that
-   * wrote such backups left things out silently, so a doubt about those things counts against the backup.
+   * Whether doubtful differences count as errors. That applies when a backup without `selection` is compared with its
+   * source, because the old versions that wrote such backups could omit data silently.
    */
   readonly isSuspect: boolean
   wallTime(): number

@@ -8,11 +8,11 @@ export interface Comparison {
   readonly wrong: readonly string[]
   /** Differences that may have arisen since the backup. */
   readonly changed: readonly string[]
-  /** What was not compared, or cannot be decided. */
+  /** Messages about data that was not compared, or whose comparison is inconclusive. */
   readonly unchecked: readonly string[]
   /** False if a part of the cluster could not be read. `unchecked` names it. */
   readonly isComplete: boolean
-  /** The number of records that both have at the same offsets. */
+  /** The number of records that are equal in the backup and the cluster. */
   readonly records: number
 }
 
@@ -29,8 +29,8 @@ export class Findings {
   }
 
   /**
-   * Notes that the cluster has not told something. `isNeeded` is false if the backup has nothing to compare it with.
-   * Throws any error that is not from the cluster.
+   * Records that `subject` could not be read from the cluster, which makes the comparison incomplete if `isNeeded` is
+   * set. Rethrows any error that is not a Failure.
    */
   unreadable(subject: string, error: unknown, isNeeded = true): void {
     if (!(error instanceof Failure)) throw error
@@ -60,7 +60,7 @@ export class OffsetTally {
     this.#last = Math.max(this.#last, offset)
   }
 
-  /** Such as "3 keys (offsets 5 to 9)". */
+  /** Formats the count and range, such as "3 keys (offsets 5 to 9)". */
   text(noun: string): string {
     return `${this.count} ${noun}${this.count === 1 ? '' : 's'} (${offsetsText(this.#first, this.#last + 1)})`
   }

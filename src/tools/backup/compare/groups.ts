@@ -44,7 +44,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
         saved?.partitions.map((log, partition) => [nameOf({ topic: saved.name, partition }), log] as const) ?? [],
     ),
   )
-  // The start offset of a share group may stay behind records that it has acknowledged. Its lag does not count them.
+  // A share group without lag counts as being at the end, even if its start offset is still behind.
   const nextOffset = (one: Committed) =>
     one.lag === 0 ? Math.max(one.offset, logs.get(nameOf(one))?.endOffset ?? 0) : one.offset
   const byName = (offsets: readonly Committed[] = []) => new Map(offsets.map(one => [nameOf(one), nextOffset(one)]))
@@ -61,7 +61,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
   }
 }
 
-/** A group may have options without existing. Brokers before Kafka 4.1 cannot list such groups. */
+/** Lists the groups that have options, even if they do not exist. The list is empty before Kafka 4.1. */
 async function configuredGroups({ client, findings }: Context): Promise<string[]> {
   const { resourceType } = RESOURCES.group
   try {
@@ -74,7 +74,7 @@ async function configuredGroups({ client, findings }: Context): Promise<string[]
   }
 }
 
-/** A restored group must find each record that it has not processed. */
+/** Checks that the backup has all records that the group would read next after a restore. */
 function checkContinuation({ findings, isSuspect }: Context, id: string, { name, log, saved, live }: Position): void {
   if (saved !== undefined && saved > log.endOffset) {
     findings.add('wrong', `Group '${id}' has offset ${saved} in ${name}, but the saved log ends at ${log.endOffset}.`)
@@ -84,7 +84,7 @@ function checkContinuation({ findings, isSuspect }: Context, id: string, { name,
   const next = saved ?? (isPurged ? 0 : log.startOffset)
   if (next >= log.startOffset) return
   const fact = `Group '${id}' would continue with ${offsetsText(next, log.startOffset)} of ${name}, which the backup lacks`
-  // A group that has not moved has missed these records in the cluster, too.
+  // If the group's offset has not advanced, the cluster lacks these records too, and the backup is not at fault.
   const hasMoved = live !== undefined && live > next
   if ((isPurged && saved !== undefined) || (hasMoved && isSuspect)) findings.add('wrong', `${fact}.`)
   else if (hasMoved) findings.add('unchecked', `${fact}. The cluster may have deleted them before the group read them.`)

@@ -48,9 +48,9 @@ export class LiveLog {
     return null
   }
 
-  /** The next entry, which stays unread. Null at the end of the log. */
+  /** Returns the next entry without consuming it, or null at the end of the log. */
   async peekEntry(): Promise<LogEntry | null> {
-    // Brokers send the first batch whatever the limit is.
+    // A limit of one byte fetches exactly one batch.
     this.fetchBytes = 1
     for await (const [first] of this.read(this.end)) {
       if (first === undefined) continue
@@ -69,7 +69,7 @@ export class LiveLog {
     }
   }
 
-  /** Frees the response, except for so many of its unread bytes. */
+  /** Frees the buffered fetch response, except for its first `bytes` unread bytes. */
   keepAtMost(bytes: number): void {
     if (this.#fetched.buffer.byteLength > bytes) this.#fetched = new Uint8Array(this.#fetched.subarray(0, bytes))
   }
@@ -82,7 +82,7 @@ export class LiveLog {
   }
 
   async #decode(batch: Uint8Array, start: number): Promise<LogEntry[]> {
-    // After a gap of compaction, the same batch is the next one for each saved batch in the gap.
+    // Skip decoding a batch that lies wholly ahead, as happens repeatedly in a gap left by compaction.
     return baseOffsetAt(batch, 0) >= this.offset ? [] : readEntries(batch, start, this.offset)
   }
 
@@ -115,7 +115,7 @@ export class LiveLog {
     this.end = Math.max(this.end, highWatermark)
     this.#fetched = records
     for (const at of batchPositions(records)) if (lastOffsetAt(records, at) >= offset) return
-    // Compaction may leave no batch before the end. In other topics, an empty response means a slow tiered store.
+    // An empty response means the end of a compacted log. In other logs it means slow tiered storage, so retry.
     if (this.#isCompacted && isRepeated && highWatermark > offset) this.offset = highWatermark
     else throw refusal({ errorCode: ErrorCode.REQUEST_TIMED_OUT }, `offset ${offset}`)
   }

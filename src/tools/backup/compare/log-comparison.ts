@@ -7,16 +7,16 @@ import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
 import { isSameBytes, isSameEntry, type LogEntry, readEntries } from './log-entries.js'
 import { type KeyBudget, type RecordSide, TableDifference } from './table-difference.js'
 
-/** Allows for clocks that differ, and for records that were written but not yet replicated. */
+/** The tolerance when comparing timestamps, for clock skew and replication delay. */
 const CLOCK_MARGIN_MS = 300_000
 const SCANS_MAX = 10
 
 export interface LogParts {
   readonly live: LiveLog
-  /** Undefined if the backup lacks the partition. */
+  /** The partition in the backup, or undefined if the backup lacks it. */
   readonly saved: SavedPartition | undefined
   readonly isCompacted: boolean
-  /** For how long a tombstone is certain to stay. */
+  /** The minimum time for which the topic keeps a tombstone (delete.retention.ms). */
   readonly tombstoneMs: number
   readonly budget: KeyBudget
 }
@@ -48,7 +48,7 @@ export class LogComparison {
     this.#table = new TableDifference(parts.budget)
   }
 
-  /** Takes the next saved batches. Afterwards it holds at most `readAheadBytes` of the live log. */
+  /** Compares the next saved batches with the live log, of which at most `readAheadBytes` stay buffered. */
   async compare(batches: Buffer, readAheadBytes: number): Promise<void> {
     for (const at of batch.batchPositions(batches)) {
       if (this.#divergence !== null) break
@@ -93,7 +93,7 @@ export class LogComparison {
     this.#live.keepAtMost(0)
   }
 
-  /** Whether the records of a batch need no look if the cluster has the same bytes. */
+  /** Whether a batch can be compared by its bytes alone, without decoding its records. */
   #isPlain(saved: Buffer, limit: number): boolean {
     if (!this.#table.isEmpty || batch.magic(saved, 0) < batch.CURRENT_MAGIC || batch.isControl(saved, 0)) return false
     return batch.baseOffset(saved, 0) >= Math.max(this.#start, this.#live.offset) && batch.lastOffset(saved, 0) < limit
@@ -106,13 +106,13 @@ export class LogComparison {
     this.#live.offset = limit
   }
 
-  /** The cluster no longer has any of the records so far, so their differences have ended. */
+  /** Forgets the differences found so far, because the cluster has deleted all records up to here. */
   #skipDeleted(): void {
     this.#table.clear()
     this.#openProducers.clear()
   }
 
-  /** Compares all offsets before `limit`. `saved` are the remaining saved entries among them. */
+  /** Compares the `saved` entries with the live log, offset by offset, up to `limit`. */
   async #merge(saved: readonly LogEntry[], limit: number): Promise<void> {
     let next = 0
     const takeSavedBefore = (offset: number) => {
@@ -134,7 +134,7 @@ export class LogComparison {
     takeSavedBefore(limit)
   }
 
-  /** A backup may abort a transaction that was committed while it ran, but none that was committed before. */
+  /** Turns a live COMMIT marker into ABORT if the backup lists it as late, unless it clearly predates the backup. */
   #asAtBackup(live: LogEntry): LogEntry {
     const isLate = live.marker === 'COMMIT' && this.#lateCommits.has(live.record.offset) && !this.#isOld(live)
     return isLate ? { ...live, marker: 'ABORT' } : live
@@ -193,7 +193,7 @@ export class LogComparison {
     const { gaps, isSettled } = await this.#readLaterWrites()
     const extra = table.tally('extra', this.#live.start)
     if (extra.count === 0) return
-    // A key also vanishes if a later tombstone has expired. Each such tombstone leaves an offset without a record.
+    // Expired tombstones could explain the missing keys, if the log has at least one offset gap for each key.
     const ageMs = this.#context.wallTime() - this.#context.manifest.timeMs
     const mayBeDeleted = gaps >= extra.count && ageMs + CLOCK_MARGIN_MS >= this.#parts.tombstoneMs
     const fact = `the backup has values for ${extra.text('key')} that the cluster lacks`

@@ -5,11 +5,11 @@ import { describeBatch, readRecords, type StoredRecord } from '#protocol/records
 /** A record or a transaction marker. Compaction may rewrite its batch, but changes none of these fields. */
 export interface LogEntry {
   readonly record: StoredRecord
-  /** Null outside of transactions. */
+  /** The producer of a transactional entry, or null outside of transactions. */
   readonly producerId: number | null
   /** The type of a control record, such as COMMIT. Null for data. */
   readonly marker: string | null
-  /** Whether a broker has set the timestamp. A producer may set any. */
+  /** Whether a broker has set the timestamp. Timestamps of producers cannot be trusted. */
   readonly hasBrokerTime: boolean
 }
 

@@ -8,21 +8,21 @@ import type { Context } from './context.js'
 type Values = Readonly<Record<string, string>>
 
 export interface LiveOptions {
-  /** Those that are set for the topic or group itself. */
+  /** The options that are set on the topic or group itself, and not inherited. */
   readonly own: Values
   readonly all: Values
 }
 
 export const RESOURCES = { topic: { resourceType: 2, source: 1 }, group: { resourceType: 32, source: 8 } } as const
 const RESOURCES_PER_REQUEST = 500
-/** Brokers before Kafka 4.0 have no options of groups, and call the request invalid. */
+/** The errors that mean "no options". Kafka before 4.0 answers INVALID_REQUEST for groups. */
 const ABSENT: readonly number[] = [
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.GROUP_ID_NOT_FOUND,
   ErrorCode.INVALID_REQUEST,
 ]
 
-/** A refusal leaves the comparison incomplete only if the options of that name are `isNeeded`. */
+/** Reads the options of topics or groups. A refusal makes the comparison incomplete if `isNeeded(name)`. */
 export async function readLiveOptions(
   { client, findings }: Context,
   kind: keyof typeof RESOURCES,

@@ -10,7 +10,7 @@ import { LiveLog } from './live-log.js'
 import { LogComparison } from './log-comparison.js'
 import type { TopicPair } from './topics.js'
 
-/** Divided among the partitions. Without it, each small chunk of a chain of backups would need its own fetch. */
+/** The read-ahead of all partitions together. It saves a fetch for each small chunk of the backup. */
 const READ_AHEAD_BYTES = 64 * 1024 * 1024
 
 export async function compareRecords(
@@ -40,7 +40,7 @@ export async function compareRecords(
   }
   const finish = (name: string) => attempt(name, log => log.finish().then(() => log.release()))
   for await (const _ of ahead(logs.keys(), finish)) context.onProgress()
-  // Fetch requests name topics, so they may have read a new topic of the same name.
+  // Check the topic ids again, because fetches go by name and may have read a re-created topic.
   const remaining = await currentTopics(context, pairs)
   for (const { live } of pairs) {
     if (!remaining.has(live.name)) findings.add('changed', `Topic '${live.name}' was deleted during the comparison.`)

@@ -13,7 +13,7 @@ import { OffsetTally } from './findings.js'
 import type { LogEntry } from './log-entries.js'
 
 export type RecordSide = 'backup' | 'cluster' | 'both'
-/** A `later` transaction is not committed in the backup, but the cluster may have committed it afterwards. */
+/** How a transaction has ended. 'later' means uncommitted in the backup, but possibly committed since. */
 export type CommitState = 'committed' | 'aborted' | 'later'
 
 /** How many more keys and waiting records all partitions together may remember. */
@@ -39,7 +39,7 @@ const NO_TRANSACTION = { outcome: 'committed' } as const
 const DIGEST_BYTES = 32
 
 export class TableDifference {
-  /** The budget has run out, so nothing is known about the keys. */
+  /** Whether the key budget has run out, which makes the comparison of this partition inconclusive. */
   hasOverflowed = false
   readonly #budget: KeyBudget
   readonly #keys = new Map<string, { readonly kind: Kind; readonly offset: number; readonly isSaved: boolean }>()
@@ -53,12 +53,12 @@ export class TableDifference {
     this.#budget = budget
   }
 
-  /** If so, records that both sides have need not be added. */
+  /** Whether no difference is being tracked. Callers may then skip records that both sides have. */
   get isEmpty(): boolean {
     return this.#charged === 0
   }
 
-  /** Takes the records before the end of the backup, in the order of their offsets. */
+  /** Adds a record from before the backup's end offset. Call it in offset order. */
   add({ record: { key, offset, value }, producerId }: LogEntry, side: RecordSide): void {
     if (key === null || this.hasOverflowed || (side === 'both' && this.isEmpty)) return
     const transaction =
@@ -82,13 +82,13 @@ export class TableDifference {
     for (const producerId of this.#transactions.keys()) this.endTransaction(producerId, 'later')
   }
 
-  /** Takes a record after the end of the backup. It explains why the cluster has dropped the saved value of its key. */
+  /** Adds a live record from after the backup's end, which explains why the key's saved value was compacted. */
   addLater({ record: { key }, marker }: LogEntry): void {
     if (key !== null && marker === null) this.#supersede(identify(key))
     this.#charge()
   }
 
-  /** The last records of the keys that differ in this way, from offset `start` on. */
+  /** Counts the keys with this kind of difference whose last record is at or after `start`. */
   tally(kind: Kind, start = 0): OffsetTally {
     const tally = new OffsetTally()
     for (const one of this.#keys.values()) if (one.kind === kind && one.offset >= start) tally.add(one.offset)

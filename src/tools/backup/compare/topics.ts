@@ -15,12 +15,12 @@ const EARLIER_BACKUPS_MAX = 20
 
 export interface TopicPair {
   readonly live: Topic
-  /** Undefined if the backup lacks the topic, or has an earlier one of its name. */
+  /** The topic in the backup. Undefined if the backup lacks it, or if it was re-created since. */
   readonly saved: SavedTopic | undefined
   readonly options: LiveOptions | undefined
 }
 
-/** Resolves with the topics whose records are to be compared. */
+/** Compares the topics and their settings. Resolves with the pairs whose records are to be compared. */
 export async function compareTopics(context: Context, store: ObjectStore): Promise<TopicPair[]> {
   const { client, manifest, findings, isSource } = context
   const unpaired = new Map(manifest.topics.map(topic => [topic.name, topic]))
@@ -86,7 +86,7 @@ function compareSettings({ findings }: Context, saved: SavedTopic, { live, optio
   }
 }
 
-/** For the id of each topic, a backup that proves that it existed before the compared one. */
+/** Maps each topic id in the earlier backups to the id of a backup that has it. */
 async function earlierTopics({ manifest, signal }: Context, store: ObjectStore): Promise<Map<string | null, string>> {
   const backups = new Map<string | null, string>()
   let count = 0

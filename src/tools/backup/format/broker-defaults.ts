@@ -31,7 +31,7 @@ const WITHOUT_OWN_OPTION = [
   'registry.topic',
 ]
 
-/** The defaults of all options of topics and groups in each of their units, and the rules that only brokers have. */
+/** The broker options that a backup saves: the defaults for topics and groups, and some broker-only rules. */
 export function brokerDefaultNames(): Set<string> {
   const options = [...Object.values(optionsOf('topic')), ...Object.values(optionsOf('group'))]
   return new Set([...options.flatMap(({ synonyms }) => synonyms.flatMap(brokerSynonyms)), ...WITHOUT_OWN_OPTION])

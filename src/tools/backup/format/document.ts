@@ -4,7 +4,7 @@ import { gunzip, gzip } from 'node:zlib'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 
-/** The limit for the text of a document. */
+/** The largest uncompressed size of a manifest, an index page or a receipt. */
 export const DOCUMENT_BYTES_MAX = 256 * 1024 * 1024
 
 export async function encodeDocument(value: unknown): Promise<Buffer> {

@@ -12,37 +12,37 @@ import { count, listOf, number, recordOf, type TypeGuard, text } from './shape.j
 export interface IndexReference {
   readonly key: string
   readonly crc: number
-  /** 0 for a page that a backup wrote about its own objects. Pages of one level are combined into one of the next. */
+  /** The page's level in the tree. New pages have level 0, and combining pages gives the next level. */
   readonly level: number
   /** The number of chunks in the page and below it. */
   readonly chunks: number
 }
 
 export interface IndexPage {
-  /** Their objects come before those of this page. */
+  /** The child pages. Their objects are older than this page's own `objects`. */
   readonly children: readonly IndexReference[]
   readonly objects: readonly DataObject[]
 }
 
-/** A data object consists of nothing but chunks. */
+/** An object in the store that holds records, as a sequence of chunks. */
 export interface DataObject {
   readonly key: string
   readonly size: number
-  /** In the order of their positions. */
+  /** The chunks, sorted by their position in the object. */
   readonly chunks: readonly SavedChunk[]
 }
 
 /** Whole batches of one partition, as the source has sent them. */
 export interface SavedChunk {
   readonly log: string
-  /** The `endOffset` of the log's previous chunk. Compaction may have removed the records at this offset. */
+  /** The offset at which the previous chunk ended. After compaction, the first record may have a later one. */
   readonly baseOffset: number
   /** The offset after the last batch. */
   readonly endOffset: number
   readonly maxTimestamp: number
   readonly position: number
   readonly size: number
-  /** CRC-32C of all bytes. The checksum of a batch does not cover its offset and its leader epoch. */
+  /** The CRC-32C of the whole chunk, because a batch's own checksum omits its offset and leader epoch. */
   readonly crc: number
 }
 
@@ -80,7 +80,7 @@ export async function readPage(store: ObjectStore, page: IndexReference, signal?
   const bytes = await store.get(key, DOCUMENT_BYTES_MAX, signal)
   if (checksumOf(bytes) !== page.crc) throw damaged(store, key, 'its checksum is wrong')
   const value = await decodeDocument(store, key, bytes)
-  // Levels that decrease rule out cycles.
+  // Children must have a lower level than their parent, which rules out cycles.
   if (!PAGE(value) || value.children.some(({ level }) => level >= page.level)) {
     throw damaged(store, key, 'it is not an index page')
   }
@@ -104,7 +104,7 @@ export async function* walkIndex(
   }
 }
 
-/** Leaves out the chunks of other logs, and those before the start offsets. Null if none remains. */
+/** Keeps the object's chunks that reach beyond their log's entry in `startOffsets`. Null if none remains. */
 export function neededPart(object: DataObject, startOffsets: ReadonlyMap<string, number>): DataObject | null {
   const chunks = object.chunks.filter(({ log, endOffset }) => endOffset > (startOffsets.get(log) ?? Infinity))
   return chunks.length === 0 ? null : { ...object, chunks }

@@ -28,7 +28,7 @@ const OTHER_KEYS = [
   /^running\/(\d{1,10}-[0-9a-f]{12})\.lease$/,
 ]
 
-/** What the key of a manifest tells. */
+/** The id and time of a backup, as parsed from the key of its manifest. */
 export interface BackupName {
   readonly key: string
   readonly id: string
@@ -39,7 +39,7 @@ export function sequenceOf(id: string): number {
   return Number.parseInt(id, 10)
 }
 
-/** The random part of an id. A run and its manifests have the same. */
+/** The random part of an id, which a run shares with the manifests that it publishes. */
 export function runTokenOf(id: string): string {
   return id.split('-')[1]!
 }
@@ -55,7 +55,7 @@ export function manifestKey(id: string, timeMs: number): string {
   return `${MANIFESTS}${digits.slice(0, 7)}/${digits.slice(7)}-${time}-${runTokenOf(id)}.json.gz`
 }
 
-/** Null for the key of anything else. */
+/** Parses the key of a manifest. Returns null for any other key. */
 export function parseManifestKey(key: string): BackupName | null {
   const [, high, low, year, month, dayAndHour, minute, second, random] = MANIFEST_KEY.exec(key) ?? []
   const timeMs = dateOf(`${year}-${month}-${dayAndHour}:${minute}:${second}`).getTime()
@@ -79,7 +79,7 @@ export function leaseKey(id: string): string {
   return `${RUNNING}${id}.lease`
 }
 
-/** The id of the backup that wrote an object. Null for the files of others. */
+/** The id of the backup run that wrote an object, or null if the key does not belong to a backup. */
 export function writerOf(key: string): string | null {
   for (const pattern of OTHER_KEYS) {
     const id = pattern.exec(key)?.[1]

@@ -2,7 +2,7 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { SavedChunk } from './index-pages.js'
 import { DATA, writerOf } from './keys.js'
 
-/** Lists what backups have written below the prefixes, and leaves out the files of others. */
+/** Lists the objects of backups below the prefixes, and skips unrelated files. */
 export async function listOwn<T extends { readonly key: string }>(
   prefixes: readonly string[],
   list: (prefix: string) => AsyncIterable<readonly T[]>,
@@ -20,7 +20,7 @@ export async function listDataSizes(store: ObjectStore, signal: AbortSignal): Pr
   return new Map(objects.map(({ key, size }) => [key, size]))
 }
 
-/** The least size of an object that has the chunk. */
+/** The byte position at which a chunk ends in its object. */
 export function chunkEnd({ position, size }: SavedChunk): number {
   return position + size
 }

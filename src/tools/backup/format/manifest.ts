@@ -31,74 +31,74 @@ export interface BackupManifest {
   readonly timeMs: number
   readonly completedMs: number
   /**
-   * Of the source. A restored cluster should get another id, because its logs differ from those that the next
-   * incremental backup would continue.
+   * The id of the source cluster. A restored cluster should get another id, so that no incremental backup mistakes its
+   * logs for those of the source.
    */
   readonly clusterId: string
-  /** The flags of the backup. Manifests without this field may have been made with any. */
+  /** The flags that limited what was saved. Absent in old manifests, whose flags are unknown. */
   readonly selection?: SavedSelection
   /** The selected topics that the user may not read. The next backup asks for them again. */
   readonly refusedTopics?: readonly string[]
-  /** The sequence of the last `--full` among this backup and those that it continues, or 0. */
+  /** The sequence number of the latest `--full` backup on which this one builds (maybe itself), or 0. */
   readonly fullSequence?: number
   /** The largest producer id in the saved batches, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
   readonly topics: readonly SavedTopic[]
   /** The groups that have offsets or options. */
   readonly groups: readonly SavedGroup[]
-  /** Absent if the user may not read them, and in backups without `selection`. */
+  /** The options of the brokers. Absent if the user may not read them, and in old manifests. */
   readonly brokerOptions?: SavedBrokerOptions
   /** The options of each client metrics subscription. */
   readonly clientMetrics?: Readonly<Record<string, Readonly<Record<string, string>>>>
-  /** Whether offsets that were committed in transactions match the saved output. Otherwise they may be behind it. */
+  /** Whether transactional offset commits match the saved records exactly. If not, groups may repeat work. */
   readonly hasExactOffsets: boolean
-  /** With the codes of the protocol. */
+  /** The ACLs, with the numeric codes of Kafka's protocol. */
   readonly acls: readonly SavedAcl[]
   readonly quotas: readonly SavedQuota[]
-  /** The protocol cannot read their secrets. */
+  /** The SCRAM users, without their secrets, which the protocol cannot read. */
   readonly scramUsers: readonly { readonly user: string; readonly mechanism: string }[]
-  /** Sentences about what is missing or not proven. */
+  /** Messages about data that is missing from the backup, or not proven to be consistent. */
   readonly problems: readonly string[]
-  /** Sentences about events that took nothing from this backup. */
+  /** Informational messages that do not indicate missing data. */
   readonly notes: readonly string[]
   /** The bytes of batches that this backup has added to the destination. */
   readonly addedBytes: number
   /** The pages that list the data objects, the oldest first. */
   readonly index: readonly IndexReference[]
-  /** The number of chunks in the index from which the next backup removes those that it no longer needs. */
+  /** When the index exceeds this many chunks, the next backup rewrites it without the obsolete ones. */
   readonly indexChunksMax: number
 }
 
 export interface SavedBrokerOptions {
   /** The dynamic defaults of the cluster, without secrets. */
   readonly cluster: Readonly<Record<string, string>>
-  /** The options of `brokerDefaultNames` that one broker has from its file, or as its own dynamic options. */
+  /** The non-default settings of one sample broker, limited to `brokerDefaultNames`. */
   readonly node: Readonly<Record<string, string>>
 }
 
 export interface SavedSelection {
-  /** Names, in which `*` stands for any text. Empty for all. */
+  /** The topics to save, with `*` as a wildcard. An empty list selects all. */
   readonly topics: readonly string[]
   readonly exclude: readonly string[]
-  /** Some of groups, acls, quotas and users. */
+  /** The kinds of data to leave out: 'groups', 'acls', 'quotas' or 'users'. */
   readonly without: readonly string[]
 }
 
 export interface SavedTopic {
   readonly name: string
-  /** As Metadata responses have it. Null if the source has no topic ids. */
+  /** The topic id in the source cluster, or null if that has no topic ids. */
   readonly id: string | null
   readonly replicationFactor: number
   /** The options that are set for the topic itself. */
   readonly options: Readonly<Record<string, string>>
-  /** The values that the topic takes from its brokers. Backups without `selection` have only eight of them. */
+  /** The defaults that the topic inherits from its brokers. Old manifests have only eight of them. */
   readonly inherited: Readonly<Record<string, string>>
-  /** In the order of their numbers. */
+  /** The partitions, indexed by their number. */
   readonly partitions: readonly SavedPartition[]
 }
 
 export interface SavedPartition {
-  /** Names the chunks of this partition in the index. A partition that is copied anew gets another one. */
+  /** The id under which the index lists this partition's chunks. A fresh copy gets a new id. */
   readonly log: string
   /** The log start offset. The first chunk may have batches before it. */
   readonly startOffset: number
@@ -106,25 +106,25 @@ export interface SavedPartition {
   readonly endOffset: number
   /** The partition's leader epoch in the source, or -1. */
   readonly leaderEpoch: number
-  /** Null if no batch was saved. The next backup checks that the source still has it. */
+  /** The last saved batch, or null. The next backup checks that the source still has it. */
   readonly lastBatch: LastBatch | null
   /** The transactions without a marker before `endOffset`. A restore must abort them. */
   readonly openTransactions: readonly OpenTransaction[]
   /** The offsets of COMMIT markers whose transactions ended after the cut. `readBatches` turns them into ABORT. */
   readonly lateCommits: readonly number[]
-  /** The bytes of all chunks that this log has ever got, including those before `startOffset`. */
+  /** The total bytes ever saved for this log, including chunks before `startOffset`. */
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When the log last had all records of the source, or else when its copy began. Ms since 1970. */
+  /** When the copy was last complete, or when it began if it never was, in ms since 1970. */
   readonly timeMs: number
-  /** The partition could not be read up to the cut. Earlier backups may have records that this one lacks. */
+  /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
   readonly isStale?: true
   /** The first copy of this log has not reached the end of the partition yet. */
   readonly isUnfinished?: true
-  /** Of a stale partition: the copy has skipped some or all of these offsets, because they could not be read. */
+  /** The offsets of a stale partition in which the copy has skipped unreadable records. */
   readonly unread?: UnreadRange
-  /** Of a stale partition. */
+  /** For a stale partition: the state from which the next backup continues the copy. */
   readonly progress?: UnfinishedCopy
 }
 
@@ -133,17 +133,17 @@ export interface UnreadRange {
   readonly endOffset: number
 }
 
-/** What a later backup must know to continue a copy that has not reached a cut. `holes.ts` explains the terms. */
+/** The state that a later backup needs to continue an incomplete copy. `holes.ts` explains the terms. */
 export interface UnfinishedCopy {
-  /** The largest producer id in the batches since the last cut, or -1. */
+  /** The largest producer id copied since the partition was last complete, or -1. */
   readonly producerIdMax: number
-  /** The lowest `delete.retention.ms` since the last cut. */
+  /** The lowest `delete.retention.ms` seen since the partition was last complete. */
   readonly tombstoneMs: number
-  /** The longest time from the partition's `timeMs` until the copy met a hole, or -1. */
+  /** How long after the partition's `timeMs` the copy last met a compacted offset, or -1 if it met none. */
   readonly holeAgeMs: number
-  /** Whether records that are not saved yet may have caused holes. */
+  /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
   readonly needsLaterValues: boolean
-  /** Of the checksums and offsets of all batches. Null if the copy has once had all records. */
+  /** A hash of the checksums and offsets of all copied batches. Null once the copy has been complete. */
   readonly digest: number | null
 }
 
@@ -165,7 +165,7 @@ export interface SavedGroup {
   readonly type: string
   /** The options that are set for the group itself. */
   readonly options: Readonly<Record<string, string>>
-  /** Only of saved partitions, and never after their `endOffset`. For a share group, these are its start offsets. */
+  /** The group's offsets in saved partitions, capped at their ends. A share group has its start offsets here. */
   readonly offsets: readonly SavedOffset[]
 }
 
@@ -173,13 +173,10 @@ export interface SavedOffset {
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** -1 if it is not known. */
+  /** The leader epoch that was committed with the offset, or -1. */
   readonly leaderEpoch: number
   readonly metadata: string
-  /**
-   * For a share group: the states of the records from `offset` on that it has received. If this is absent, the group
-   * may have acknowledged any of them.
-   */
+  /** For a share group: the delivery states of the records from `offset` on. Absent if they are not known. */
   readonly deliveries?: readonly StateBatch[]
 }
 
@@ -227,7 +224,7 @@ export const PARTITION = recordOf<SavedPartition>({
   progress: optional(UNFINISHED_COPY),
 })
 
-/** A restore makes a directory of the name, so it must be one that Kafka allows. */
+/** Accepts only legal topic names, because a restore uses the name in the path of a directory. */
 const topicName: TypeGuard<string> = (value): value is string => text(value) && /^(?!\.\.?$)[\w.-]{1,249}$/.test(value)
 
 const TOPIC = recordOf<SavedTopic>({
@@ -301,7 +298,7 @@ export function encodeManifest(manifest: BackupManifest): Promise<Buffer> {
   return encodeDocument({ format: FORMAT, version: FORMAT_VERSION, ...manifest })
 }
 
-/** Rejects with a StoreFailure, or with NewerFormatError. */
+/** Reads and validates a manifest. Rejects with a StoreFailure or a NewerFormatError. */
 export async function readManifest(
   store: ObjectStore,
   name: BackupName,
@@ -321,12 +318,12 @@ export async function readManifest(
   return value
 }
 
-/** The completed backups, the newest first. It reads no manifest, and lists only as far as the caller goes. */
+/** Lists the completed backups lazily, the newest first, without reading their manifests. */
 export async function* listBackups(store: ObjectStore, signal?: AbortSignal): AsyncGenerator<BackupName> {
   for await (const names of listSequences(store, signal)) yield* names
 }
 
-/** The backups of each sequence, the newest first. Their keys sort the other way, by ascending time. */
+/** Lists the backups grouped by sequence number. Both the groups and their members come newest first. */
 export async function* listSequences(store: ObjectStore, signal?: AbortSignal): AsyncGenerator<BackupName[]> {
   let names: BackupName[] = []
   for await (const page of store.list(MANIFESTS, signal)) {
@@ -351,7 +348,7 @@ export async function findBackup(
   return null
 }
 
-/** Limits a position to a log that ends at `endOffset`. New records will get the later offsets. */
+/** Caps a group's offset and delivery states at `endOffset`, so that it skips no new record after a restore. */
 export function limitOffset(saved: SavedOffset, endOffset: number): SavedOffset {
   const deliveries = saved.deliveries
     ?.filter(({ firstOffset }) => firstOffset < endOffset)

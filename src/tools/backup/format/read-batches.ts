@@ -7,7 +7,7 @@ import { damaged } from './document.js'
 import { checksumOf, type DataObject, neededPart, readPage, type SavedChunk, walkIndex } from './index-pages.js'
 import type { BackupManifest, SavedPartition, SavedTopic } from './manifest.js'
 
-/** With objects of 16 MiB, a reader holds 80 MiB. */
+/** How many objects are read ahead. With objects of 16 MiB, a reader holds 80 MiB in all. */
 const OBJECTS_AHEAD = 4
 /** Buffers of this size fit all usual objects. The system provides memory only for the part that is used. */
 const BUFFER_BYTES = 16 * 1024 * 1024
@@ -17,7 +17,7 @@ export interface SavedBatches {
   readonly topic: SavedTopic
   readonly partition: number
   readonly chunk: SavedChunk
-  /** Whole batches of any magic. They are valid until the caller asks for the next ones. */
+  /** Whole batches in any record format. The buffer is reused when the caller asks for the next item. */
   readonly bytes: Buffer
 }
 
@@ -36,7 +36,7 @@ export async function* readBatches(
     ),
   )
   const objects = neededObjects(store, manifest, signal)
-  // Buffers are used again, because filling new memory takes longer than all the rest.
+  // Reuse buffers, because touching fresh memory would take most of the time.
   const spare: Buffer[] = []
   for await (const { object, chunks, buffer } of ahead(objects, async object => {
     const buffer = object.size < SMALL_BYTES ? undefined : (spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES))
@@ -54,7 +54,7 @@ export function startOffsetsOf(topics: readonly SavedTopic[]): Map<string, numbe
   return new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, startOffset }) => [log, startOffset])))
 }
 
-/** The objects with the chunks that the topics need. Rejects if the chunks of a partition do not cover it. */
+/** Yields the objects that hold the topics' records. Rejects if the index has a gap in any partition. */
 export async function* neededObjects(
   store: ObjectStore,
   { id, topics, index }: Pick<BackupManifest, 'id' | 'topics' | 'index'>,
@@ -82,7 +82,7 @@ export async function* neededObjects(
   }
 }
 
-/** The bytes of each of `object.chunks`, after checking them. They are in `buffer` if they fit. */
+/** Reads an object's chunks and verifies their checksums. It uses `buffer` if that is large enough. */
 export async function readChunks(
   store: ObjectStore,
   object: DataObject,
@@ -111,7 +111,7 @@ export async function* ahead<T, R>(
   try {
     for await (const item of items) {
       const result = work(item)
-      // The failure is thrown when its turn comes.
+      // Prevent an unhandled rejection. The error is thrown when this result is awaited below.
       result.catch(() => {})
       started.push(result)
       if (started.length > OBJECTS_AHEAD) yield await started.shift()!

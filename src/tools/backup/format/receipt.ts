@@ -11,25 +11,25 @@ import { count, flag, listOf, mapOf, nullable, recordOf, text } from './shape.js
 export interface Receipt {
   readonly start: RunStart
   readonly object: DataObject
-  /** Whether the run has copied a COMMIT marker of these partitions. */
+  /** Whether the run has copied a COMMIT marker in any partition of this object. */
   readonly hasCommits: boolean
-  /** Those with chunks in the object. */
+  /** The topics that have chunks in the object. */
   readonly topics: readonly TopicProgress[]
 }
 
-/** What a run has started from. All its receipts have the same. */
+/** The starting point of a backup run, which each of its receipts repeats. */
 export interface RunStart {
   readonly clusterId: string
   readonly selection: SavedSelection
-  /** The id of the backup that it continues. Null if it copies everything. */
+  /** The id of the backup on which the run builds, or null if the run copies everything. */
   readonly base: string | null
-  /** The `fullSequence` of the newest backup that covered its selection. Null if there was none. */
+  /** The `fullSequence` of the newest backup that had all of the run's topics, or null without such a backup. */
   readonly fullSequence: number | null
-  /** The interrupted run that it continues. */
+  /** The interrupted run that this run continues, or null. */
   readonly parent: RunPrefix | null
 }
 
-/** The first data objects of a run. */
+/** Refers to the first `objects` data objects of the run `id`. */
 export interface RunPrefix {
   readonly id: string
   readonly objects: number
@@ -41,7 +41,7 @@ export interface TopicProgress extends Pick<SavedTopic, 'name' | 'id' | 'options
 
 export interface LogProgress {
   readonly partition: number
-  /** The log after its last chunk in the object. */
+  /** The state of the partition's copy after its last chunk in this object. */
   readonly after: SavedPartition
 }
 

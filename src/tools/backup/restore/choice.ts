@@ -1,4 +1,4 @@
-/** Chooses the backup that stands for the cluster: the newest one, unless that has only some of the topics. */
+/** Chooses the backup to restore: the newest one, unless that has only some of the topics. */
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
@@ -9,17 +9,17 @@ import { type BackupName, isNamedBy } from '../format/keys.js'
 import { type BackupManifest, readManifest } from '../format/manifest.js'
 import { isSelected, type TopicSelection } from '../source/selection.js'
 
-/** A backup of all topics is chosen unasked only if it is at most this much older, as that of a daily job is. */
+/** A wider backup is preferred to the newest only if it is at most this much older. Beyond that, the user chooses. */
 const OLDER_MS_MAX = 26 * 3_600_000
-/** How far a restore looks back for what a backup has excluded or could not read. */
+/** How many earlier backups are searched for data that the chosen one lacks. */
 const COMPARED_BACKUPS_MAX = 20
 
 export interface BackupChoices {
   /** The id of a backup, or the number before its dash. By default the newest one. */
   readonly backup?: string | undefined
-  /** In ms since 1970. */
+  /** The point in time to restore, in ms since 1970. */
   readonly atMs?: number | undefined
-  /** Names, in which `*` stands for any text. By default all. */
+  /** The topics to restore, with `*` as a wildcard. The default is all. */
   readonly topics?: readonly string[] | undefined
   readonly exclude?: readonly string[] | undefined
 }
@@ -32,7 +32,7 @@ interface Found {
 export interface ChosenBackup extends Found {
   /** The first backup after `atMs`. */
   readonly next: BackupName | null
-  /** Sentences about what it lacks, and about newer backups. */
+  /** Messages about data that the chosen backup lacks, and about newer backups. */
   readonly notes: readonly string[]
 }
 
@@ -68,7 +68,7 @@ export async function chooseBackup(
   return { next, ...(await lookBack({ name, manifest }, entries, { topics, exclude }, allowsAnyAge)) }
 }
 
-/** Looks in the `earlier` backups for what the newest lacks of the `wanted` topics. */
+/** Searches earlier backups for wanted topics that the newest lacks, and chooses a wider backup if there is one. */
 async function lookBack(
   newest: Found,
   earlier: AsyncIterable<ChainEntry>,
@@ -78,7 +78,7 @@ async function lookBack(
   let chosen = newest
   let elsewhere: string | null = null
   let count = 0
-  // The newest backup without `--topics` tells which topics the cluster has. Earlier ones may have deleted topics.
+  // Never go back past a backup of all topics: extra topics in earlier backups were deleted since.
   let hasSeenAll = false
   for await (const { name, manifest } of searchDepth(newest.manifest, wanted) === 0 ? [] : earlier) {
     if (++count > Math.min(searchDepth(chosen.manifest, wanted), hasSeenAll ? COMPARED_BACKUPS_MAX : Infinity)) break
@@ -113,7 +113,7 @@ function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelec
   return isCovered && problems.length === 0 ? 0 : COMPARED_BACKUPS_MAX
 }
 
-/** Whether `older` has topics beyond the `--topics` of `newer`, and its own `--topics` leave out none of those. */
+/** Whether `older` has topics that `newer` did not select, and also selects all wanted topics of `newer`. */
 function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
   const isNamed = (by: BackupManifest, name: string) =>
     isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)

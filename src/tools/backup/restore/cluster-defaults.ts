@@ -1,6 +1,6 @@
 /**
- * The defaults of the new cluster. Dynamic defaults are metadata, so a restore brings them back. The files of the nodes
- * belong to the user, so it only says where they differ from those of the old brokers.
+ * Restores the dynamic defaults of the cluster. A restore never edits the nodes' configuration files, so it only
+ * reports where they differ from those of the old brokers.
  */
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../../config/layers.js'
@@ -20,7 +20,7 @@ export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [
   const wanted = new Map(
     Object.entries(cluster).filter(([name, text]) => names.has(name) && (!isGiven(name) || hasValue(node, name, text))),
   )
-  // Eligible leader replicas need one value for the cluster. Without one, the first controller takes it from its file.
+  // Always restore min.insync.replicas as a cluster-wide default, because eligible leader replicas require one.
   const minIsr = Number(
     isGiven(MIN_ISR) ? node.get(MIN_ISR) : (cluster[MIN_ISR] ?? ofFiles[MIN_ISR] ?? inheritedMinIsr),
   )

@@ -19,7 +19,7 @@ import { Failure } from '../../../kafka-client/failure.js'
 import type { SavedPartition, SavedTopic } from '../format/manifest.js'
 import type { SavedBatches } from '../format/read-batches.js'
 
-/** How many of its last commits before the cut are remembered for a producer in a partition. */
+/** How many recent commits are remembered for each producer and partition. */
 const COMMITS_MAX = 100
 
 /** A committed transaction in one partition. */
@@ -28,7 +28,7 @@ interface Part {
   readonly markerOffset: number
   readonly markerMs: number
   readonly markerEpoch: number
-  /** Its first batch was not appended before this time. */
+  /** A lower bound for the time at which the transaction's first batch was appended. */
   readonly earliestMs: number
 }
 
@@ -39,7 +39,7 @@ interface Track {
   open: { readonly epoch: number; readonly timestamp: number; readonly afterMs: number } | null
   readonly kept: Part[]
   hasForgotten: boolean
-  /** The earliest part that is lost. The later ones need no check of their own. */
+  /** The first transaction whose COMMIT marker lies beyond the cut, or null. */
   lost: Part | null
 }
 
@@ -49,7 +49,7 @@ interface Scan {
   readonly tracks: Map<number, Track>
 }
 
-/** `read` yields all batches of the topics. Returns the topics with earlier ends, and with more `lateCommits`. */
+/** Cuts the topics at `timeMs`, by lowering their ends and adding `lateCommits`. `read` yields all their batches. */
 export async function cutAt(
   timeMs: number,
   topics: readonly SavedTopic[],
@@ -94,7 +94,7 @@ function track(scan: Scan, log: string, bytes: Buffer, at: number): void {
   own.open = null
   scan.lastMarkerMs = timestamp
   if (open === null || readControlMarker(bytes, at)?.type !== 'COMMIT') return
-  // A client may give its records any time, and one after the marker is surely not the time of the append.
+  // Use the first record's timestamp only if it precedes the marker's, because clients may set any time.
   const earliestMs = Math.max(open.afterMs + 1, open.timestamp < timestamp ? open.timestamp : -1)
   const markerOffset = batch.baseOffset(bytes, at)
   const hasOwnEpoch = epoch > open.epoch
@@ -106,7 +106,7 @@ function track(scan: Scan, log: string, bytes: Buffer, at: number): void {
   }
 }
 
-/** The tracks are those of one producer. */
+/** Finds the commits of one producer that must become aborts, because the cut may split their transactions. */
 function partsToAbort(tracks: readonly Track[]): Part[] {
   const aborted: Part[] = []
   const unchecked = tracks.flatMap(({ lost }) => lost ?? [])

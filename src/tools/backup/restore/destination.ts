@@ -55,7 +55,7 @@ function notEmpty(path: string, name: string): Failure {
 }
 
 export class RestoreDirectories {
-  /** The disk for formatting and for the logs. It keeps meta.properties in memory, and takes no further locks. */
+  /** A view of the disk for writing the nodes. It holds meta.properties back until `finish`, and takes no locks. */
   readonly disk: Disk
   readonly #real: Disk
   readonly #directories: readonly string[]
@@ -63,7 +63,6 @@ export class RestoreDirectories {
   readonly #held = new Map<string, Buffer>()
   readonly #locks: Lock[] = []
 
-  /** Changes no file. */
   constructor(disk: Disk, directories: readonly string[], folder: ClusterFolder | null) {
     this.#real = disk
     this.#directories = directories
@@ -95,12 +94,12 @@ export class RestoreDirectories {
     const disk = this.#real
     for (const path of this.#outermost) this.#lock(path)
     this.expectNoData()
-    // A directory that the earlier attempt has completed is known as such only by the marks of the others.
+    // Mark the directories that an interrupted restore had completed as unfinished again, before emptying any.
     for (const path of this.#outermost) {
       const completed = restoringClusterId(disk, path) === null ? readMetaProperties(disk, path) : null
       if (completed !== null) markRestoring(disk, path, completed.clusterId!)
     }
-    // The new marks come afterwards, because the disk may be full.
+    // Empty the directories before writing the new marks, because the disk may be full.
     for (const path of this.#outermost) this.#empty(path)
     for (const path of this.#outermost) markRestoring(disk, path, clusterId)
     for (const path of this.#folder === null ? [] : this.#directories) {
@@ -109,7 +108,7 @@ export class RestoreDirectories {
     }
   }
 
-  /** Call it when all logs are synced. */
+  /** Writes the real meta.properties, which lets the nodes start. All logs must be synced first. */
   finish(clusterId: string): void {
     const disk = this.#real
     for (const [path, content] of this.#held) disk.replaceFile(path, content)
@@ -134,7 +133,7 @@ export class RestoreDirectories {
     this.#locks.push(lock)
   }
 
-  /** `unfinished` has the cluster ids of the unfinished restores among the directories. */
+  /** Throws unless the directory is empty or left over from a restore whose cluster id is in `unfinished`. */
   #expectNoDataIn(path: string, unfinished: readonly string[]): void {
     const isLeftOver = restoringClusterId(this.#real, path) !== null || this.#isUnused(path, unfinished)
     for (const { name, isDirectory } of this.#entriesOf(path)) {
@@ -143,13 +142,13 @@ export class RestoreDirectories {
         : [...RESTORED_FILES, metaPropertiesName, this.#folder?.fileName].includes(name.replace(TEMPORARY, ''))
       if (!isLeftOver || !isRestored) throw notEmpty(path, name)
       if (!isDirectory) continue
-      // The directory of a node in the folder of a cluster has a name like that of a partition.
+      // A node's directory is named like a partition's, so tell them apart by meta.properties.
       if (this.#real.exists(join(path, name, metaPropertiesName))) this.#expectNoDataIn(join(path, name), unfinished)
       else this.#expectOnlyLogsIn(join(path, name))
     }
   }
 
-  /** A user's folder, such as `backup-2025-01-31`, may also have the name of a partition. Its content shows that. */
+  /** Throws unless the folder has only log files. A name such as `backup-2025-01-31` also looks like a partition. */
   #expectOnlyLogsIn(path: string): void {
     for (const { name, isDirectory } of this.#entriesOf(path)) {
       const plain = name.replace(TEMPORARY, '')
@@ -161,7 +160,7 @@ export class RestoreDirectories {
     }
   }
 
-  /** Whether one of these restores has completed the directory, and no node has started with it. */
+  /** Whether an unfinished restore has completed this directory, and no node has started with it since. */
   #isUnused(path: string, unfinished: readonly string[]): boolean {
     const clusterId = readMetaProperties(this.#real, path)?.clusterId ?? ''
     return unfinished.includes(clusterId) && readCleanShutdown(this.#real, path)?.brokerEpoch === RESTORED_BROKER_EPOCH
@@ -182,7 +181,7 @@ export class RestoreDirectories {
     for (const { name, isDirectory } of entries) {
       const entry = join(path, name)
       if (isDirectory) {
-        // The rest of a node's directory must not look like the data of a node if this process is killed.
+        // Remove meta.properties first, so that a half-deleted directory does not look like a node's data.
         if (disk.exists(join(entry, metaPropertiesName))) disk.remove(join(entry, metaPropertiesName))
         disk.removeDirectory(entry)
       } else if (name !== metaPropertiesName) disk.remove(entry)

@@ -1,4 +1,4 @@
-/** The internal topics with the positions of groups, as their coordinators would have written them. */
+/** Builds the internal topics that hold the offsets of groups, as their coordinators would write them. */
 import { buildBatch } from '#protocol/records/build.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { groupBy, sum } from '../../../base/lists.js'
@@ -16,11 +16,11 @@ import type { RestoredPartition, UnplacedTopic } from './plan-types.js'
 
 const INT32_MAX = 2 ** 31 - 1
 const BATCH_BYTES = 64 * 1024
-/** The first epoch of a share group, which is also that of its state. */
+/** The initial group epoch and state epoch of a share group. */
 const SHARE_EPOCH = 1
 /**
- * Restored offsets do not expire until the group commits again. With the time of the backup they could expire at once,
- * and the time of the restore differs from replica to replica.
+ * The expiry time of restored offsets. An expiry based on the backup's time might have passed already, and one based on
+ * the current time would differ between replicas.
  */
 const NEVER = Number.MAX_SAFE_INTEGER
 
@@ -34,7 +34,7 @@ export interface GroupPlace {
 /** A record, and the text whose hash selects its partition. */
 type Routed = readonly [route: string, record: ShardRecord]
 
-/** A topic without records is left out: the brokers create it when they need it. */
+/** Builds `__consumer_offsets` and `__share_group_state`. A topic that would be empty is left out. */
 export function buildGroupTopics(groups: readonly SavedGroup[], place: GroupPlace): UnplacedTopic[] {
   const withOffsets = groups.filter(({ offsets }) => offsets.length > 0)
   const records = {
@@ -48,10 +48,10 @@ export function buildGroupTopics(groups: readonly SavedGroup[], place: GroupPlac
   )
 }
 
-/** The offsets alone make an empty group, which members of any protocol may join. */
+/** Builds a group's offset records. They create an empty group, which members of any protocol may join. */
 function offsetRecords({ id, offsets }: SavedGroup, { topicIds, timeMs }: GroupPlace): ShardRecord[] {
   return offsets.map(({ topic, partition, offset, metadata }) => {
-    // Without a leader epoch, a consumer does not compare its position with the history of the old cluster.
+    // Drop the leader epoch, so that consumers do not validate their position against the old cluster's epochs.
     const value = { offset, leaderEpoch: -1, metadata, commitTimestampMs: timeMs, expireTimestampMs: NEVER }
     return offsetRecord(id, topic, partition, { ...value, topicId: topicIds.get(topic)! })
   })

@@ -19,8 +19,8 @@ import type { Random } from '../../../runtime/ports.js'
 import type { RestoredTopic, RestorePlan } from './plan-types.js'
 
 /**
- * The addresses that go into the ids. The nodes of a cluster may name their controllers differently, so a restore
- * demands equal lists only with tiered storage.
+ * The controller addresses that are hashed into the new ids. The list is empty without tiered storage, so that nodes
+ * may then name their controllers differently.
  */
 export function controllerAddresses(config: BrokerConfig): string[] {
   if (tieringSettingsOf(config) === null) return []
@@ -43,7 +43,7 @@ export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, s
     store = await openStore(settings.location)
     used = plan.topics[(await mapConcurrently(plan.topics, topic => hasObjects(store!, topic, signal))).indexOf(true)]
   } catch (error) {
-    // A restore needs no tiered storage, and may run without its credentials.
+    // Only warn, because a restore may run without the credentials for tiered storage.
     signal?.throwIfAborted()
     notes.push(`tiered storage cannot be checked for an earlier restore with this label: ${(error as Error).message}`)
   } finally {
@@ -62,7 +62,7 @@ async function hasObjects(store: ObjectStore, { name, id }: RestoredTopic, signa
   return false
 }
 
-/** Numbers and uuids that are the same wherever the seed is the same. */
+/** A deterministic source of numbers and UUIDs: the same seed gives the same values on every machine. */
 export function seededRandom(seed: string): Random {
   let count = 0
   const next = (): Buffer => createHash('sha256').update(`${count++} ${seed}`).digest()

@@ -7,7 +7,7 @@ import type { RestoredPartition, RestorePlan } from './plan-types.js'
 
 /** The most bytes of one append, unless a single batch is larger. A segment ends only between two appends. */
 const APPEND_BYTES_MAX = 1024 * 1024
-/** The index of a segment has offsets of 31 bits, relative to its first one. */
+/** The most offsets in one append, because a segment's index stores relative offsets in 31 bits. */
 const APPEND_OFFSETS_MAX = 2 ** 30
 /** After this many bytes, a sync begins in the background, so that the device works while the next bytes are read. */
 const SYNC_BYTES = 16 * 1024 * 1024
@@ -46,7 +46,7 @@ export class RestoredLogWriter {
   readonly #timeMs: number
   readonly #producerId: number
   #lastTimestamp: number = NO_TIMESTAMP
-  /** Empty until their first offset is known. */
+  /** The logs of the local replicas. They are created when the first offset is known. */
   #logs: readonly PartitionLog[] = []
   #unsyncedBytes = 0
 
@@ -79,7 +79,7 @@ export class RestoredLogWriter {
     this.#abortOpenTransactions()
     for (const log of this.#logs) log.advanceStart(startOffset)
     await Promise.all(this.#logs.map(log => log.close()))
-    // The directory keeps its closed logs for the checkpoint files, which need no producers.
+    // Free the producer state, because the directory keeps closed logs in memory until it writes its checkpoints.
     for (const log of this.#logs) log.state.forgetProducers()
   }
 
@@ -87,12 +87,12 @@ export class RestoredLogWriter {
     return this.#logs[0]!
   }
 
-  /** The first batch may begin before the start offset, or after it in a compacted topic. */
+  /** Creates the logs on first use. They begin at the first batch or the start offset, whichever is lower. */
   #begin(firstOffset: number): void {
     if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
   }
 
-  /** Where the batches from `start` on must be split: to begin a new segment, or around a batch without records. */
+  /** Finds where the append from `start` must end: where a segment may roll, or at a batch without records. */
   #endOfAppend(batches: Buffer, start: number): number {
     const { segmentBytes, segmentMs } = this.#first.config
     const bytesMax = Math.min(APPEND_BYTES_MAX, segmentBytes / 4)
@@ -102,7 +102,7 @@ export class RestoredLogWriter {
     while (at < batches.length) {
       const size = batchSizeAt(batches, at, batches.length)
       if (size === 0) throw new Error('its last batch is incomplete')
-      // The log would ignore such a batch, as a follower does.
+      // Fail on a newer leader epoch, because the log would silently ignore the batch.
       if (leaderEpochAt(batches, at) > this.#planned.leaderEpoch) throw new Error('a batch has an unknown leader epoch')
       if (hasNoRecords(batches, at)) return at > start ? at : at + size
       const isBeyond =
@@ -122,8 +122,8 @@ export class RestoredLogWriter {
   }
 
   /**
-   * The last offsets have no record. A marker that ends no transaction keeps the end offset, and takes consumers and
-   * followers there. It has the time of the batch before it, so that retention and lookups by time do not change.
+   * Extends a log whose last offsets have no record to `endOffset`, by appending a harmless ABORT marker. The marker
+   * has the timestamp of the previous batch, so that retention and lookups by time do not change.
    */
   #fillUpTo(endOffset: number): void {
     const marker = buildEndTransactionMarker({
@@ -138,7 +138,7 @@ export class RestoredLogWriter {
     this.#append(marker, 0, marker.length)
   }
 
-  /** No coordinator of the new cluster knows these transactions, so they would hold the last stable offset forever. */
+  /** Aborts open transactions. No new coordinator knows them, so they would block read_committed forever. */
   #abortOpenTransactions(): void {
     if (this.#first.size === 0) return
     const open = this.#first.activeProducers().filter(producer => producer.currentTransactionStartOffset >= 0)

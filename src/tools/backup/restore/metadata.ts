@@ -26,14 +26,14 @@ import type { Random } from '../../../runtime/ports.js'
 import type { BackupManifest, SavedAcl } from '../format/manifest.js'
 import type { Changes, RestoredBroker, RestoredTopic } from './plan-types.js'
 
-/** A broker that registers gets a higher one. */
+/** The epoch of a restored broker. Its first registration gives it a higher epoch. */
 export const RESTORED_BROKER_EPOCH = 0
-/** Producers of the old cluster may still be running, with ids that it gave out after the backup. */
+/** New producer ids skip this many, because running producers may have got ids after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
 /** An id that no producer of the old or the new cluster has. */
 export function unusedProducerId({ producerIdMax }: BackupManifest): number {
-  // Some hosted services draw ids from all 63 bits. Those are far above the ids that this cluster will give out.
+  // Ignore the huge random ids of some hosted services, which this cluster's ids will never reach.
   const highest = producerIdMax < Number.MAX_SAFE_INTEGER / 2 ? producerIdMax : 0
   return highest + PRODUCER_ID_GAP
 }
@@ -56,7 +56,7 @@ export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): Metada
       isr: [],
       removingReplicas: [],
       addingReplicas: [],
-      // A leader that may commit records alone would leave the others eligible although they lack those records.
+      // With min.insync.replicas=1, a leader commits alone, so only one replica may be eligible.
       elr: minInsyncReplicas > 1 ? replicas : replicas.slice(0, 1),
       lastKnownElr: [],
       leader: NO_LEADER,
@@ -80,7 +80,7 @@ export function configRecords(resourceType: number, resourceName: string, option
   )
 }
 
-/** The records for ACLs and quotas. A controller checks them, because another kind of Kafka may have allowed more. */
+/** Builds the records for ACLs and quotas. A temporary controller validates them, and invalid ones are dropped. */
 export function accessRecords(
   { acls, quotas }: Pick<BackupManifest, 'acls' | 'quotas'>,
   { broker, random, changes }: { readonly broker: BrokerConfig; readonly random: Random; readonly changes: Changes },

@@ -5,7 +5,7 @@ import type { Random } from '../../../runtime/ports.js'
 import { registration } from './metadata.js'
 import type { RestoredBroker, RestoredTopic, UnplacedTopic } from './plan-types.js'
 
-/** Places replicas as the controller does for new topics. Their sizes are known, so the planner then evens them out. */
+/** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */
 export function placed(
   topics: readonly UnplacedTopic[],
   brokers: readonly RestoredBroker[],

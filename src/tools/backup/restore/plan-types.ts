@@ -2,14 +2,14 @@ import { entryOf } from '../../../base/lists.js'
 import type { ConfigMap } from '../../../config/layers.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 
-/** What one partition holds after a restore. */
+/** The contents of one partition after a restore. */
 export interface RestoredPartition {
   readonly startOffset: number
   readonly endOffset: number
-  /** No batch has a higher leader epoch. */
+  /** The partition's leader epoch, which is at least that of every batch. */
   readonly leaderEpoch: number
   readonly bytes: number
-  /** Its batches if the restore makes them, as for group offsets. Null if they come from the backup. */
+  /** Batches that the restore generates, as for group offsets. Null if the batches come from the backup. */
   readonly batches: readonly Buffer[] | null
 }
 
@@ -48,11 +48,11 @@ export interface RestorePlan {
   readonly records: readonly MetadataRecord[]
 }
 
-/** The same change of many topics or groups makes one line, which names all of them. */
+/** Collects the adjustments that a restore makes. Equal ones are reported in one line with all their names. */
 export class Changes {
   readonly #names = new Map<string, Map<string, string[]>>()
 
-  /** `kind` is a noun in the singular. */
+  /** Records an adjustment. `kind` is a singular noun such as 'topic'. */
   add(kind: string, name: string, change: string): void {
     const ofKind = entryOf(this.#names, kind, () => new Map<string, string[]>())
     entryOf(ofKind, change, () => []).push(name)

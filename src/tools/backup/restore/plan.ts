@@ -27,13 +27,13 @@ import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '
 export interface PlanChoices {
   /** All brokers of the new cluster. */
   readonly brokers: readonly RestoredBroker[]
-  /** Tells this restore from all others. The ids and the placement follow from it and from the plan. */
+  /** A name that is unique to this restore. It seeds the new ids and the placement of replicas. */
   readonly label: string
-  /** Changes the topic ids, but neither the cluster id nor the placement, which a dry run shows. */
+  /** An extra seed for the topic ids only, so that the cluster id and the placement still match a dry run. */
   readonly salt?: string
-  /** By default it is a hash of the plan, so that nodes with different plans refuse each other. */
+  /** The new cluster id. The default is a hash of the plan, so nodes with different plans refuse each other. */
   readonly clusterId?: string | undefined
-  /** By default each topic keeps its own, if there are enough brokers. */
+  /** The replication factor for all topics. By default each keeps its own, capped at the number of brokers. */
   readonly replicationFactor?: number | undefined
   readonly keepsOldRecords: boolean
   /** Arguments of `--add-scram`. */
@@ -41,8 +41,8 @@ export interface PlanChoices {
 }
 
 /**
- * `node` has the options of the new nodes. All topics get new ids: tiered storage reads and deletes objects by topic
- * id, so the new cluster leaves those of the old one alone, even in the same bucket.
+ * Plans the restored cluster, whose nodes have the options `node`. All topics get new ids, so that the new cluster
+ * never touches the tiered objects of the old one, even in the same bucket.
  */
 export function planRestore(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
   const { manifest, timeMs } = source
@@ -53,7 +53,7 @@ export function planRestore(source: Source, node: BrokerConfig, choices: PlanCho
     )
   }
   const [broker, notes] = restoreDefaults(manifest, node)
-  // A draft with fixed ids shows all that the choices and options decide. The real ids follow from its hash.
+  // Plan once with a fixed seed, and hash that draft to get the seed for the real ids.
   const draft = planContents(source, broker, choices, seededRandom(''))
   const seed = hashAll([
     [manifest.id, timeMs, choices.label, choices.clusterId, controllerAddresses(node)],
@@ -140,7 +140,7 @@ function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly Met
   const notes: string[] = []
   if (lockedOut.length > 0) {
     const { user, mechanism } = lockedOut[0]!
-    // The example is pasted into a shell, and the flag has no escapes.
+    // Show the user name only if it is safe to paste into a shell.
     const name = /^[\w.@-]+$/.test(user) ? user : 'NAME'
     notes.push(
       `a backup has no SCRAM secrets, so these users cannot log in: ${unique(lockedOut.map(one => one.user)).join(', ')}. ` +

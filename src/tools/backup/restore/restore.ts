@@ -24,7 +24,7 @@ export interface RestoreOptions extends SourceChoices, PlanChoices {
   readonly disk: Disk
   /** The nodes whose directories are written. The plan uses the options of the first. */
   readonly nodes: readonly LocalNode[]
-  /** Other machines restore further nodes with this label, so it is not random and may have been used before. */
+  /** Whether the user has chosen the label for a restore on several machines. It is then checked for reuse. */
   readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined
@@ -32,7 +32,7 @@ export interface RestoreOptions extends SourceChoices, PlanChoices {
 
 export class Restore {
   readonly plan: RestorePlan
-  /** Sentences about all that differs from the old cluster. */
+  /** Messages about everything that differs from the old cluster. */
   readonly notes: string[]
   /** The options of the first node, with the dynamic defaults of the plan. */
   readonly #broker: BrokerConfig
@@ -40,7 +40,7 @@ export class Restore {
   readonly #source: Source
   readonly #destination: RestoreDirectories
 
-  /** Checks all that it can without the records. Changes no file. */
+  /** Chooses the backup, plans the restore and checks the directories, without changing any file. */
   static async prepare(options: RestoreOptions): Promise<Restore> {
     const { store, disk, nodes, folder = null, signal } = options
     const directories = unique(nodes.flatMap(({ config: { node } }) => [...node.logDirs, node.metadataLogDir]))
@@ -64,12 +64,12 @@ export class Restore {
     checkNodes(plan, options.nodes, options.disk)
   }
 
-  /** It has only what is restored. */
+  /** The backup's manifest, reduced to the topics and offsets that are restored. */
   get manifest(): BackupManifest {
     return this.#source.manifest
   }
 
-  /** The size of the batches that these nodes hold, counting each replica or each partition. */
+  /** The bytes that these nodes will hold. With 'partitions', several replicas of a partition count once. */
   bytesOf(nodeIds: readonly number[], counting: 'replicas' | 'partitions'): number {
     const ofTopics = this.plan.topics.map(({ partitions, replicas }) =>
       partitions.map(({ bytes }, index) => {
@@ -91,7 +91,7 @@ export class Restore {
     return expiring.map(({ name }) => name)
   }
 
-  /** `onBytes` is called with the size of the batches that were just read. */
+  /** Writes the nodes' directories. It reports progress by calling `onBytes` with the size of each chunk. */
   run(onBytes: (bytes: number) => void = () => {}): Promise<void> {
     return writeNodes(this.plan, this.#options.nodes, this.#destination, isWanted => this.#read(isWanted, onBytes))
   }
@@ -102,7 +102,7 @@ export class Restore {
   ): AsyncGenerator<SavedBatches> {
     const { store, signal } = this.#options
     const { manifest, oldestMs } = this.#source
-    // The reader needs no chunk of a partition that starts after its last batch.
+    // Give unwanted partitions a start offset beyond their end, so that `readBatches` skips them.
     const topics = manifest.topics.map(topic => ({
       ...topic,
       partitions: topic.partitions.map((saved, index) =>

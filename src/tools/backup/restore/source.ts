@@ -14,18 +14,18 @@ import { cutAt } from './cut.js'
 export type SourceChoices = BackupChoices
 
 export interface Source {
-  /** It has only what is restored. */
+  /** The backup's manifest, reduced to the topics and offsets that are restored. */
   readonly manifest: BackupManifest
   /** The time that the restored cluster shows, ms since 1970. */
   readonly timeMs: number
-  /** By log. */
+  /** The bytes to restore, by log id. */
   readonly bytes: ReadonlyMap<string, number>
-  /** By topic: it has records with this timestamp or an older one. */
+  /** The oldest batch timestamp seen so far in each topic. The topic may have older records. */
   readonly oldestMs: Map<string, number>
   readonly notes: readonly string[]
 }
 
-/** Reads the manifest and the index. Only a cut reads the records, too. */
+/** Reads the manifest and the index of the chosen backup. To cut it at an earlier time, it also reads records. */
 export async function readSource(
   store: ObjectStore,
   choices: SourceChoices,
@@ -41,7 +41,7 @@ export async function readSource(
   let topics = selected(whole.topics, choices, schemaTopic)
   const timeMs = Math.min(choices.atMs ?? Infinity, whole.timeMs)
   if (timeMs < whole.timeMs) {
-    // A record may have an older timestamp than its schema, so the schemas stay.
+    // Never cut the schemas, because a record may have an older timestamp than its schema.
     const others = topics.filter(({ name }) => name !== schemaTopic)
     const cut = await cutAt(timeMs, others, readBatches(store, { ...whole, topics: others }, signal))
     topics = [...cut, ...topics.filter(({ name }) => name === schemaTopic)]
@@ -88,7 +88,7 @@ function selected(all: readonly SavedTopic[], choices: SourceChoices, schemaTopi
   return all.filter(({ name }) => isSelected({ topics, exclude }, name))
 }
 
-/** Keeps the offsets of the restored partitions, and none beyond their ends. */
+/** Drops the groups' offsets in partitions that are not restored, and caps the others at the log ends. */
 function groupsWithin(groups: readonly SavedGroup[], topics: readonly SavedTopic[]): SavedGroup[] {
   const partitionsOf = new Map(topics.map(({ name, partitions }) => [name, partitions]))
   return groups.map(group => ({

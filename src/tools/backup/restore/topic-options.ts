@@ -15,7 +15,7 @@ const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replicatio
 const TIERED = 'remote.storage.enable'
 const TIERED_REMEDY = 'restore with the options remote.log.storage.system.enable=true and remote.log.storage.url=URL'
 const ONLY_FOR_TIERED = /^(local\.retention|remote\.copy\.lag)\./
-/** With other values for these, a restored topic would delete, compact or refuse other records. */
+/** Inherited options that always keep their old value, because they decide which records a topic keeps. */
 const ALWAYS_KEPT = [
   'cleanup.policy',
   'retention.ms',
@@ -37,7 +37,7 @@ export function adaptTopicOptions(topic: SavedTopic, choices: TopicChoices, chan
   const { broker, replicationFactor } = choices
   const note = (change: string): void => changes.add('topic', topic.name, change)
   const inherited = keptDefaults(topic, broker, note)
-  // If options contradict each other, the earlier ones stay.
+  // The topic's own options come first, because `accepted` keeps the earlier of two conflicting options.
   const wanted = new Map([...Object.entries(topic.options), ...inherited])
   for (const name of THROTTLES) {
     if (wanted.delete(name)) note(`${name} is left out, because it names replicas of the old cluster`)
@@ -57,7 +57,7 @@ export function adaptTopicOptions(topic: SavedTopic, choices: TopicChoices, chan
   }
   if (!choices.keepsOldRecords || !cleanupPolicy.delete) return options
   for (const [name, limit] of Object.entries({ 'retention.ms': retentionMs, 'retention.bytes': retentionBytes })) {
-    // The limit is set also if there is none, because the nodes may start with other defaults.
+    // Set -1 even if there is no limit now, because the nodes may start with other defaults.
     options.set(name, '-1')
     if (limit >= 0 && limit !== Infinity) note(`${name} is -1 instead of ${limit}, to keep old records`)
   }
@@ -75,8 +75,8 @@ export function adaptSubscriptionOptions(name: string, options: Readonly<Record<
 }
 
 /**
- * The old defaults that become options of the topic, because the new nodes have others. The new default applies if
- * nobody had chosen the old one, or if it demands more replicas.
+ * Chooses the old broker defaults that become options of the topic, because the new defaults differ. Apart from
+ * ALWAYS_KEPT, it skips Kafka's built-in defaults, and a min.insync.replicas below the new one.
  */
 function keptDefaults({ options, inherited }: SavedTopic, broker: BrokerConfig, note: (change: string) => void) {
   return Object.entries(inherited).filter(([name, value]) => {
@@ -97,7 +97,7 @@ function differsFromDefault(broker: BrokerConfig, name: string, text: string): b
   return !parsed?.ok || String(parsed.value) !== String(topicDefaults(broker).get(name as TopicOptionName)?.value)
 }
 
-/** As many options as the cluster accepts. Some are valid only together with others, so they get several attempts. */
+/** Keeps the valid options and reports the rest. It makes several passes, as some options depend on others. */
 function accepted(
   wanted: ReadonlyMap<string, string>,
   problemOf: (options: ReadonlyMap<string, string>) => string | null,

@@ -30,8 +30,8 @@ import { RESTORED_BROKER_EPOCH } from './metadata.js'
 import type { RestorePlan } from './plan-types.js'
 
 /**
- * The metadata is a snapshot far after the start of the log, unlike the first records of a new cluster. So a voter
- * that began with an empty directory cannot win an election against a restored one, even if it has run for a while.
+ * The position of the restored metadata snapshot. Its offset and epoch are so high that a voter that began with an
+ * empty directory cannot win an election against a restored one.
  */
 const SNAPSHOT_ID = { endOffset: 100_000_000, epoch: 10_000 }
 
@@ -61,9 +61,9 @@ export async function writeNodes(
     const dataDirectories = new Map(nodes.map(node => [node.config.node.nodeId, openNode(plan, node, disk, opened)]))
     const { config } = nodes[0]!.config.withDynamic(plan.defaults, EMPTY_CONFIG)
     await writeLogs(createWriters(plan, config, dataDirectories), read)
-    // All replicas are equal, so all of their records are committed.
+    // Set each high watermark to the log end, because all replicas have the same records.
     await allFinished(opened.map(directory => directory.close(RESTORED_BROKER_EPOCH, log => log.logEndOffset)))
-    // A directory that has failed closes without an error.
+    // Check for failed directories here, because closing them throws no error.
     for (const { offline } of opened) if (offline !== null) throw offline
     destination.finish(plan.clusterId)
   } finally {
@@ -72,7 +72,7 @@ export async function writeNodes(
   }
 }
 
-/** A controller that joins a dynamic quorum fetches the metadata from its leader. */
+/** Whether the node gets the metadata snapshot. Controllers that join a quorum later fetch it instead. */
 function hasMetadata({ config, quorum }: LocalNode): boolean {
   return config.node.roles.controller && quorum.kind !== 'noInitialControllers'
 }
@@ -86,7 +86,7 @@ function formatPorts({ timeMs }: RestorePlan, disk: Disk): FormatPorts {
   return { disk, wallTime: () => timeMs, uuid: createNodeRandom().uuid }
 }
 
-/** Formats the directories of a node and adds them to `opened`. Returns those for partitions. */
+/** Formats and opens a node's directories, and adds them to `opened`. Returns those that can hold partitions. */
 function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDirectory[]): LogDirectory[] {
   const { logDirs, metadataLogDir, roles } = node.config.node
   const options = formatOptions(plan, node)
@@ -100,19 +100,19 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
       const { log } = directory.openMetadataLog({ ...names, config: defaultLogConfig, nowMs: plan.timeMs })
       expectNewLog(log)
       log.truncateFullyAndStartAt(SNAPSHOT_ID.endOffset)
-      // A restore is a founding: no node that has other metadata may take it for the continuation of its own.
+      // Start a new metadata history, so that no node mistakes this log for a continuation of its own.
       const founding = { ...SNAPSHOT_ID, startOffset: 0, timeMs: plan.timeMs, isFromStart: false, lost: null }
       writeHistoryFile(log.io.disk, log.directoryPath, { spans: [founding], followsRecovery: false })
     }
     if (!roles.broker || !logDirs.includes(path)) continue
-    // Only a loaded directory gets checkpoints and the mark of a clean shutdown, and only a broker removes that mark.
+    // Load a broker's data directories, so that closing them writes checkpoints and the clean-shutdown file.
     runToEnd(directory.load(() => defaultLogConfig, plan.timeMs))
     data.push(directory)
   }
   return data
 }
 
-/** A writer for each local partition. A replica gets the directory of its node with the fewest bytes so far. */
+/** Creates a writer for each local partition. Each replica goes into the emptiest directory of its node. */
 function createWriters(plan: RestorePlan, broker: BrokerConfig, ofNodes: ReadonlyMap<number, readonly LogDirectory[]>) {
   const partitions = plan.topics.flatMap(topic => {
     const config = configForRestoring(topicConfigOf(broker, topic.options))
@@ -125,7 +125,7 @@ function createWriters(plan: RestorePlan, broker: BrokerConfig, ofNodes: Readonl
       nodeId => sortedBy(ofNodes.get(nodeId) ?? [], one => used.get(one) ?? 0)[0] ?? [],
     )
     if (directories.length === 0) continue
-    // The added byte spreads empty partitions.
+    // Count one extra byte, so that empty partitions are spread over the directories too.
     for (const directory of directories) used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
     const options = { topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs }
     const create = (startOffset: number) => directories.map(directory => directory.create({ ...options, startOffset }))

@@ -10,7 +10,7 @@ import type { Partitions } from './partitions.js'
 import type { BackupReport } from './report.js'
 import { isSelected, matches, type TopicSelection } from './selection.js'
 
-/** Reports the topics that a user would expect, but that are not among `saved`. Returns those that are refused. */
+/** Reports expected topics that are missing from `saved`. Returns those that the user may not read. */
 export async function reportAbsentTopics(
   { client, visibleNames, forbidden }: Partitions,
   selection: TopicSelection,
@@ -36,7 +36,7 @@ export async function reportAbsentTopics(
   return refused
 }
 
-/** A list of all topics silently leaves out those that the user may not describe, so this looks for them. */
+/** Finds the topics that the user may not describe, which a listing of all topics silently omits. */
 async function findHidden(
   client: Client,
   visible: ReadonlySet<string>,

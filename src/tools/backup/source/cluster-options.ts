@@ -1,6 +1,6 @@
 /**
- * The options of brokers, groups and client metrics subscriptions. Many users of hosted clusters lack DescribeConfigs
- * on the cluster, so a refusal of that permission is a note. The saved topics have their inherited values anyway.
+ * Reads the options of brokers, groups and client metrics subscriptions. Users of hosted clusters often lack
+ * DescribeConfigs on the cluster, so that refusal is only a note and does not fail the backup.
  */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
@@ -14,14 +14,14 @@ import type { BackupManifest, SavedBrokerOptions, SavedGroup } from '../format/m
 import { readOptions } from './options.js'
 import type { BackupReport } from './report.js'
 
-/** The progress of the balancer is stored as an option, but nobody has chosen it. */
+/** This option holds the internal state of the balancer, so it is not saved. */
 const BALANCER_STATE = 'auto.balance.state'
 
 interface Listing {
-  /** The groups that have options, whether they exist or not. Null if the cluster does not tell. */
+  /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */
   readonly groups: readonly string[] | null
   readonly subscriptions: readonly string[]
-  /** The cluster does not know ListConfigResources, so it is older than the options of groups. */
+  /** Whether the cluster lacks ListConfigResources. Such a cluster has no group options either. */
   readonly isOld: boolean
 }
 
@@ -55,7 +55,7 @@ async function listResources(client: Client, report: BackupReport): Promise<List
     )
     const named = (type: number) =>
       configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
-    // Version 0 lists only subscriptions. The brokers show that the response has a later version.
+    // Version 0 lists only subscriptions, so trust the list of groups only if brokers are listed too.
     return {
       groups: named(BROKER).length > 0 ? named(GROUP) : null,
       subscriptions: named(CLIENT_METRICS),
@@ -100,8 +100,8 @@ function reportUnread(subject: string, error: unknown, report: BackupReport): vo
 }
 
 /**
- * Options belong to the name of a group. They may be set before it exists, and a restored group counts as classic until
- * a member joins. So neither the type nor the offsets show whether a group has options.
+ * Adds their options to the groups, and adds the groups that have only options. Any group name may have options, even
+ * if the group does not exist yet or has the type classic.
  */
 async function addGroupOptions(
   client: Client,

@@ -6,14 +6,14 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import type { IdleCoordinatorSample } from '../cut.js'
 
-/** What the transaction coordinators tell during one series of samples. */
+/** Asks the transaction coordinators for the states of producers, between samples of the high watermarks. */
 export class Coordinators {
   readonly idleSamples: IdleCoordinatorSample[] = []
   readonly #client: Client
-  /** The coordinators are asked only if there is doubt about some producers. */
+  /** The producers whose transactions may be split. If there are none, no request is sent. */
   #doubtful: readonly number[]
   readonly #committing = new Set<number>()
-  /** Whether each round of requests has met a coordinator that was unreachable or loading. */
+  /** True until one round of requests has reached all coordinators. */
   #isSomeAway = true
 
   constructor(client: Client, doubtful: readonly number[]) {
@@ -30,7 +30,7 @@ export class Coordinators {
     if (this.#doubtful.length === 0) return
     const client = this.#client
     const { brokers } = await client.metadata([])
-    // The first finds the producers of hanging transactions, and the second those that have started since.
+    // Ask for the doubtful producers in any state, and for all open transactions.
     const requests = [
       { stateFilters: [], producerIdFilters: this.#doubtful },
       { stateFilters: OPEN_STATES, producerIdFilters: [] },

@@ -15,15 +15,15 @@ import { OFFSETS_TOPIC } from './selection.js'
 import { skipUnreadable } from './unreadable.js'
 
 const MIB = 1024 * 1024
-/** The total size of fetch responses, divided among the leaders: 1 to 4 MiB each. Each has two responses in memory. */
+/** The total size of fetch responses, divided among the leaders: 1 to 4 MiB each, with two in memory at once. */
 const RESPONSES_BYTES = 32 * MIB
 const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
 const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
-/** How often a partition is copied anew because a second reading has differed from the first. */
+/** The most restarts of a partition's copy because a second reading has differed from the first. */
 const MISMATCHES_MAX = 3
-/** Each unreadable range of a partition costs a timeout. */
+/** The most unreadable ranges to skip in a partition. Each one costs a timeout. */
 const SKIPS_MAX = 4
 /** Kafka Streams deletes the records of these topics as soon as it has processed them. */
 const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
@@ -43,7 +43,7 @@ export interface CopierParts {
 export class Copier {
   readonly #parts: CopierParts
   readonly #chunks: HeldChunks
-  /** The number of fetches in a row that brought nothing, although the partition was the first in the request. */
+  /** Counts each partition's consecutive empty fetches, when it was first in the request. */
   readonly #emptyFetches = new WeakMap<LogCopy, number>()
   readonly #mismatches = new Map<LogCopy, number>()
   readonly #volatileTopics = new Set<string>()
@@ -65,7 +65,7 @@ export class Copier {
     this.#volatileTopics.add(topic)
   }
 
-  /** Also hands the chunks of earlier urgent copies to the writer. */
+  /** Copies the partitions up to their targets, and then writes the chunks that `copyUrgently` has buffered. */
   async copy(logs: readonly LogCopy[]): Promise<void> {
     const { partitions } = this.#parts
     for (let pending = logs, skips = 0; pending.length > 0; skips++) {
@@ -77,12 +77,12 @@ export class Copier {
     await this.#chunks.flush()
   }
 
-  /** Copies without waiting for the store, as far as the memory allows. */
+  /** Copies the partitions into memory. It waits for the store only if the buffer is full. */
   copyUrgently(logs: readonly LogCopy[]): Promise<void> {
     return this.#copy(logs, (log, taken) => this.#chunks.hold(log, taken))
   }
 
-  /** Copies the volatile partitions up to their ends, so that a cut right after it needs only their newest records. */
+  /** Copies the partitions with short-lived records ahead of a snapshot, which then has little left to fetch. */
   async catchUp(): Promise<void> {
     const logs = this.volatileLogs
     for (let count = 0; count < CATCH_UPS_MAX; count++) {
@@ -94,7 +94,7 @@ export class Copier {
     }
   }
 
-  /** Follows the log start offsets, and resolves with the time of the new cut. */
+  /** Updates the log start offsets and begins a snapshot attempt. Resolves with the attempt's time. */
   async beginCut(logs: readonly LogCopy[]): Promise<number> {
     for (const [log, start] of await this.#parts.partitions.offsets(logs, EARLIEST)) this.#startAt(log, start)
     const timeMs = this.#parts.wallTime()
@@ -102,7 +102,7 @@ export class Copier {
     return timeMs
   }
 
-  /** Reads the high watermarks. A copy that lacks an earlier sample gets no more, and so misses this cut. */
+  /** Records the high watermarks as sample number `slot`. Partitions that missed an earlier sample are skipped. */
   async sample(logs: readonly LogCopy[], slot: number): Promise<void> {
     for (const [log, end] of await this.#parts.partitions.offsets(logs, LATEST)) {
       if (end < Math.max(log.offset, log.target)) this.#copyAnew(log, 'diverged')
@@ -125,7 +125,7 @@ export class Copier {
     await this.#parts.partitions.atLeaders(pending, (led, fail) => this.#drain(led, fail, store))
   }
 
-  /** Compares the copies with a second reading, which is not stored. Those that differ start anew. See `holes.ts`. */
+  /** Verifies copies that may have missed tombstones by reading them again, and restarts those that differ. */
   async #settleDoubts(logs: readonly LogCopy[]): Promise<void> {
     const readings = new Map<LogCopy, LogCopy>()
     for (const log of logs) {
@@ -150,14 +150,14 @@ export class Copier {
     log.restart()
   }
 
-  /** Reports the records that no backup has. The cut does not need them, unless the copy `isOvertaken`. */
+  /** Moves a copy to the source's log start offset, and reports records that were deleted before they were saved. */
   #startAt(log: LogCopy, offset: number): void {
     if (offset > log.offset && log.offset > 0) this.markVolatile(log)
     if (!log.isFirstCopy) reportUnsaved(this.#parts.report, log, log.offset, offset)
     log.startAt(offset)
   }
 
-  /** The source has lost records, as after an unclean election, or may have. Older backups keep them. */
+  /** Restarts a copy because the source's log may have diverged, as after an unclean election. */
   #copyAnew(log: LogCopy, reason: OtherHistory): void {
     const verb = reason === 'diverged' ? 'no longer has' : 'is copied again, because nothing proves that it still has'
     const hasSaved = log.offset > 0 && log.topic !== OFFSETS_TOPIC
@@ -166,7 +166,7 @@ export class Copier {
     log.restart()
   }
 
-  /** Resolves with whether it has made progress. The next fetch is on its way while a response is being stored. */
+  /** Copies the partitions of one leader, fetching while it stores. Resolves with whether it copied anything. */
   async #drain(led: readonly LogCopy[], fail: Fail, store: Store): Promise<boolean> {
     const { partitions, onProgress } = this.#parts
     const queue = new Set(led)
@@ -184,7 +184,7 @@ export class Copier {
           if (log.isDone || !partitions.isUsable(log)) queue.delete(log)
         } catch (reason) {
           queue.delete(log)
-          // Without leader epochs, an error is the only sign of another leader.
+          // If the broker reports no leader epochs, any error may mean a new leader, so verify the log again.
           log.needsCheck ||= log.leaderEpoch < 0
           fail(log, reason instanceof InvalidRecordError ? new Failure(`${log.name}: ${reason.message}`) : reason)
         }
@@ -199,8 +199,8 @@ export class Copier {
   }
 
   /**
-   * Brokers fill a response in the order of the request, and only the first partition may exceed the limits or, with
-   * Kafka, be read from tiered storage. A partition stays the first until it is done, which also suits read-ahead.
+   * Sends the next fetch, or returns null if the queue is empty. A partition stays first in the request until it is
+   * done, because only the first may exceed the size limits or, with Kafka, be read from tiered storage.
    */
   #fetch(queue: ReadonlySet<LogCopy>) {
     const asked: LogCopy[] = []
@@ -235,11 +235,11 @@ export class Copier {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
-    // An empty response may also mean that tiered storage is slow, but a compacted topic cannot be tiered.
+    // Empty responses prove the end only for a compacted topic. In others, tiered storage may just be slow.
     const policy = this.#parts.partitions.topicOf(log)
     const isCompacted = { ...policy?.inherited, ...policy?.options }['cleanup.policy']?.includes('compact')
     const isAtEnd = isCompacted && records.length === 0 && highWatermark >= log.target
-    // The target itself is lost, as after an unclean election.
+    // The log now ends before the target, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
     if (!isAtEnd && !isLost) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
     this.#emptyFetches.delete(log)
@@ -260,7 +260,7 @@ export class Copier {
     const end = (await partitions.offsets([log], LATEST)).get(log)
     if (end === undefined) return
     if (end < log.target || log.leaderEpoch !== leaderEpoch) return this.#copyAnew(log, 'diverged')
-    // The log has this offset, so tiered storage does not find its segment.
+    // The offset is within the log's range, so its segment must be missing from tiered storage.
     throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
   }
 }
@@ -271,7 +271,7 @@ export function reportUnsaved(report: BackupReport, id: TopicPartition, savedEnd
   report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)
 }
 
-/** An empty copy that aims at the offsets which `log` has. */
+/** Creates an empty copy with the same offset range as `log`, for reading that range a second time. */
 function newReading(log: LogCopy): LogCopy {
   const { leader, leaderEpoch, isCompacted } = log
   const reading = Object.assign(new LogCopy(log, null), { leader, leaderEpoch, isCompacted })

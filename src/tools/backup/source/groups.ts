@@ -1,4 +1,4 @@
-/** The groups of a cluster with their offsets, as their coordinators tell them. */
+/** Reads the groups of a cluster and their offsets from the coordinators. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
@@ -18,9 +18,9 @@ import { addShareProgress } from './share-progress.js'
 const GROUPS_PER_REQUEST = 200
 
 export interface FoundGroups {
-  /** Without their options. */
+  /** The groups with their offsets. Their options are added later. */
   readonly groups: readonly SavedGroup[]
-  /** False if coordinators were not available. */
+  /** Whether all coordinators have answered. */
   readonly isComplete: boolean
 }
 
@@ -35,7 +35,7 @@ async function askCoordinators(client: Client, report: BackupReport): Promise<Fo
     await client.retrying(async () => {
       const before = await findCoordinators(client)
       await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
-      // No broker may have listed the groups of a coordinator that has moved meanwhile.
+      // Retry if a coordinator has moved meanwhile, because its groups may be missing from all lists.
       const { leaders } = await findCoordinators(client)
       if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
       if (String(leaders) !== String(before.leaders)) throw refusal({ errorCode: ErrorCode.NOT_COORDINATOR }, 'groups')

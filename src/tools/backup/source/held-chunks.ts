@@ -6,7 +6,7 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024
 
 /** Keeps chunks in memory, so that urgent fetches do not wait for the store. The chunks of a log keep their order. */
 export class HeldChunks {
-  /** Whether a chunk has had to wait for the store since the last `flush`. */
+  /** Whether the buffer has been full since the last `flush`. */
   hasOverflowed = false
   readonly #writer: ObjectWriter
   readonly #held = new Map<LogCopy, CopiedBatches[]>()

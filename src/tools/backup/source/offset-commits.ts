@@ -11,15 +11,15 @@ import type { LogCopy } from '../log-copy.js'
 
 interface Commit extends TopicPartition {
   readonly group: string
-  /** Null for a deletion. */
+  /** The committed offset, or null if the record deletes it. */
   readonly value: SavedOffset | null
   readonly part: TransactionPart | null
 }
 
 /**
- * The end of `__consumer_offsets`. OffsetFetch does not tell which transaction has committed an offset, so its result
- * cannot match a cut. The backup therefore notes the last stable offsets of that topic, asks the coordinators, and then
- * applies the commits from those offsets on, as far as the cut keeps them. The topic itself is not saved.
+ * Replays the tail of `__consumer_offsets`, so that the saved offsets match the saved transactions. OffsetFetch alone
+ * does not show which transaction has committed an offset. So the backup notes the topic's last stable offsets, calls
+ * OffsetFetch, and then applies the later commits of the transactions that it keeps.
  */
 export class OffsetCommits {
   /** False after a record that this version cannot read. */
@@ -55,7 +55,7 @@ export class OffsetCommits {
 
   #add(key: Uint8Array, bytes: Uint8Array | null, part: TransactionPart | null): void {
     const keyReader = readerOf(key)
-    // Types 0 and 1 are offsets, and have the same fields.
+    // Only key types 0 and 1 are offset commits, and both have the same fields.
     if (keyReader.int16() > OffsetCommitKey.key) return
     const { group, topic, partition } = messageCodec(OffsetCommitKey, 0).read(keyReader)
     if (backupNameOf(group) !== null) return

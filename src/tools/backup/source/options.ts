@@ -18,7 +18,7 @@ const GONE: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode
 
 export type SavedOptions = Pick<SavedTopic, 'options' | 'inherited'>
 
-/** `refusals` has a sentence for each name whose options cannot be read. */
+/** Reads the options of the named resources. `refusals` has an error message for each that cannot be read. */
 export async function readOptions(client: Client, kind: keyof typeof KINDS, names: readonly string[]) {
   const { resourceType, ownSource } = KINDS[kind]
   const found = new Map<string, SavedOptions>()
@@ -59,17 +59,17 @@ function optionOf({ options, inherited }: SavedOptions, name: string): string | 
   return options[name] ?? inherited[name]
 }
 
-/** A topic whose options are not known may be compacted. */
+/** Whether the topic is compacted. If its options are unknown, assume that it is. */
 export function mayBeCompacted(options: SavedOptions): boolean {
   return optionOf(options, 'cleanup.policy')?.includes('compact') ?? true
 }
 
-/** For how long a tombstone is certain to stay. */
+/** The minimum time for which the topic keeps a tombstone, or 0 if that is unknown. */
 export function tombstoneMsOf(options: SavedOptions): number {
   return Number(optionOf(options, 'delete.retention.ms') ?? 0)
 }
 
-/** Tells apart topics whose records become garbage at very different times. */
+/** Classifies a topic by its retention, so that records which expire together share data objects. */
 export function lifetimeOf(options: SavedOptions): string {
   if (mayBeCompacted(options)) return 'compacted'
   const ms = Number(optionOf(options, 'retention.ms'))

@@ -14,7 +14,7 @@ import type { BackupReport } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
-/** A compacted partition is copied anew when it has doubled, and has grown by this much. */
+/** A compacted partition is copied from scratch when its copy exceeds twice its first size plus this. */
 const GROWTH_BYTES_MIN = 256 * 1024
 
 export interface SourceTopic extends SavedOptions {
@@ -34,7 +34,7 @@ export class Partitions {
   readonly unavailable = new Map<LogCopy, string>()
   /** Topics that the user may describe, but not read. */
   readonly forbidden = new Set<string>()
-  /** A sentence for each topic whose options the user may not read. */
+  /** An error message for each topic whose options the user may not read. */
   readonly refusedOptions = new Map<string, string>()
   readonly client: Client
   readonly signal: AbortSignal
@@ -42,9 +42,9 @@ export class Partitions {
   readonly #report: BackupReport
   readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
-  /** All copies of this backup. Stale metadata may hide a partition for a while, and it must not get a second one. */
+  /** Every copy of this run, so that a partition keeps its copy even if stale metadata hides it for a while. */
   readonly #copies = new Map<string, LogCopy>()
-  /** The unavailable partitions that another leader may be able to serve, with their last error codes. */
+  /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
   readonly #timedOut = new Map<LogCopy, number>()
   #topics = new Map<string, SourceTopic>()
   #metadata = new Map<string, TopicMetadata>()
@@ -65,7 +65,7 @@ export class Partitions {
     this.#previous = new Map(previous.map(topic => [topic.name, topic]))
   }
 
-  /** As of the last `discover`, without those that were deleted or forbidden since. */
+  /** The topics found by the last `discover`, except those that were deleted or forbidden since. */
   get topics(): SourceTopic[] {
     return [...this.#topics.values()].filter(({ name }) => this.#exists(name))
   }
@@ -78,7 +78,9 @@ export class Partitions {
     return new Set(this.#metadata.keys())
   }
 
-  /** The selected topics that the backup lacks in whole or in part, although they are `listed` or have an error. */
+  /**
+   * Finds the selected topics that other brokers have `listed` or that have errors, and that we lack in part or whole.
+   */
   findMissing(listed: readonly TopicMetadata[]): string[] {
     const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const missing = [...listed, ...failed].filter(one => {
@@ -122,7 +124,7 @@ export class Partitions {
     return logs
   }
 
-  /** Finds the topics, their partitions and their leaders. Those that are known keep their copies and options. */
+  /** Refreshes the topics, partitions and leaders. Known topics keep their copies and options. */
   async discover(): Promise<void> {
     await this.#readTopics(name => !this.#exists(name))
     for (const log of this.#timedOut.keys()) {
@@ -152,8 +154,8 @@ export class Partitions {
   }
 
   /**
-   * Calls `visit` with the partitions of each leader, until it has failed for none. A partition that fails for good, or
-   * until the timeout, becomes unavailable. The timeout starts again whenever `visit` resolves with true.
+   * Calls `visit` with the partitions of each leader, and retries those that it passes to `fail`. A permanent error or
+   * the timeout makes a partition unavailable. `visit` resolves with true after progress, which restarts the timeout.
    */
   async atLeaders(
     logs: readonly LogCopy[],
@@ -184,7 +186,7 @@ export class Partitions {
     }
   }
 
-  /** ListOffsets. It leaves out the partitions that are no longer usable. */
+  /** Lists the offsets at `timestamp`. Unavailable, forbidden and deleted partitions are left out. */
   async offsets(logs: readonly LogCopy[], timestamp: number, isCommitted = false): Promise<Map<LogCopy, number>> {
     const offsets = new Map<LogCopy, number>()
     await this.atLeaders(logs, async (led, fail) => {
@@ -259,7 +261,7 @@ export class Partitions {
         copy.lifetime = lifetimeOf(current)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
         copy.needsCheck = this.#mark === 'missing'
-        // An interrupted run writes no mark, and its first copies must be continued.
+        // Without a mark, suspect a rollback, except for first copies: interrupted runs never write a mark.
         copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
         return copy
       })
@@ -268,7 +270,7 @@ export class Partitions {
       log.holes.limitTombstones(tombstoneMsOf(current))
       return log
     })
-    // A partition has more replicas while it is moved.
+    // Take the smallest replica count, because a partition has extra replicas while it is reassigned.
     const replicationFactor = metadata.partitions.reduce((least, one) => Math.min(least, one.replicaNodes.length), 1e4)
     return { name, id, replicationFactor, options, inherited, previous, logs }
   }

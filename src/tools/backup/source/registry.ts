@@ -1,6 +1,6 @@
 /**
- * For a schema registry whose topic cannot be read, as with hosted ones. Its schemas are read through its API, and are
- * saved as the topic `_schemas` that a registry would have written. So a restore needs to know only topics.
+ * Saves a schema registry whose topic cannot be read, such as a hosted one. The schemas are read through its API and
+ * saved as a `_schemas` topic, so a restore needs no special case.
  */
 import { buildBatch } from '#protocol/records/build.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
@@ -22,7 +22,7 @@ import type { SavedTopic } from '../format/manifest.js'
 import { newLogId } from '../log-copy.js'
 import type { ObjectWriter } from '../object-writer.js'
 
-/** Rejects with HttpError. `previous` is returned if the registry has not changed. */
+/** Saves the schemas as a topic, or returns `previous` if they are unchanged. Rejects with HttpError. */
 export async function saveRegistry(
   registry: RegistryAccess,
   previous: SavedTopic | undefined,
@@ -36,7 +36,7 @@ export async function saveRegistry(
     }),
   )
   const endOffset = records.length
-  // This is the checksum of all batches, so that it changes with any of them.
+  // Here `crc` covers all batches, so that it detects any change of the registry.
   const lastBatch = endOffset === 0 ? null : { endOffset, leaderEpoch: 0, crc: checksumOf(bytes) }
   if (previous !== undefined && previous.partitions[0]?.lastBatch?.crc === lastBatch?.crc) return previous
   const log = newLogId()
@@ -55,7 +55,7 @@ export async function saveRegistry(
 }
 
 async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
-  // The prefix names all contexts. A registry without contexts takes it literally, or ignores it.
+  // List twice: the prefix :*: selects all contexts, but not every registry supports it.
   const lists = ['', '&subjectPrefix=%3A*%3A'].map(query => getList<string>(registry, `/subjects?deleted=true${query}`))
   const [plain, all] = await Promise.all([lists[0]!, lists[1]!.catch(nullFor(400, 404, 422))])
   const subjects = [...new Set([...plain, ...(all ?? [])].map(String))].sort()
@@ -64,7 +64,7 @@ async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
   const settings = await mapInGroups([null, ...subjects], subject => settingsOf(registry, subject))
   return [
     ...[...contexts].map(context => ({ type: 'CONTEXT', context, exists: true }) as const),
-    // A schema has a higher id than those it refers to.
+    // Sort by id, so that each schema comes after those that it refers to.
     ...versions.sort((a, b) => a.id - b.id).map(({ record }) => record),
     ...settings.flat(),
   ]
@@ -88,7 +88,7 @@ async function settingsOf(registry: RegistryAccess, subject: string | null): Pro
   return config === null ? [] : [recordOf({ keytype: 'CONFIG', subject, magic: 0 }, { ...config, subject })]
 }
 
-/** The API and the topic use the same fields, so the reader of the topic checks them. */
+/** Converts an API response to a record of `_schemas`, which has the same fields. Throws if it is invalid. */
 function recordOf(key: object, value: object): RegistryRecord {
   const record = decodeRecord(JSON.stringify(key), JSON.stringify(value), 0)
   if (record === null || record.type === 'UNREADABLE') throw unexpected()

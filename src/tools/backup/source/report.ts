@@ -1,6 +1,6 @@
 const SENTENCES_MAX = 100
 
-/** What a backup tells its user, and stores in its manifest. */
+/** Collects the problems and notes that a backup prints and stores in its manifest. */
 export class BackupReport {
   readonly #problems = new Set<string>()
   readonly #notes = new Set<string>()
@@ -13,7 +13,7 @@ export class BackupReport {
     return limited(this.#notes)
   }
 
-  /** Something is missing from the backup, or is not proven. */
+  /** Reports data that is missing from the backup, or not proven to be consistent. */
   problem(sentence: string): void {
     this.#problems.add(sentence)
   }

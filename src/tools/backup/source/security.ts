@@ -29,7 +29,7 @@ export async function readSecurity(
   const quotas = await read('quotas', 'quotas', () => allQuotas(client))
   const users = await read('users', 'names of SCRAM users', () => credentials(client))
   if (users.length > 0) report.note('The protocol cannot read SCRAM passwords. Set them again after a restore.')
-  // JSON has no infinity, and a quota without a limit is the same as none.
+  // Drop infinite quotas, which JSON cannot store and which limit nothing.
   const finite = quotas.map(({ entity, values }) => {
     return { entity, values: Object.fromEntries(Object.entries(values).filter(([, value]) => Number.isFinite(value))) }
   })

@@ -2,7 +2,7 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
 
-/** Their records are the state of one cluster, and would damage another. Not all of them are marked as internal. */
+/** Topics that are never saved, because they hold the state of one cluster and would damage another. */
 const STATE_TOPICS = [
   OFFSETS_TOPIC,
   '__transaction_state',
@@ -11,14 +11,14 @@ const STATE_TOPICS = [
   '__cluster_metadata',
 ]
 
-/** Names of topics, in which `*` stands for any text. */
+/** The topics to include and exclude, with `*` as a wildcard. */
 export interface TopicSelection {
-  /** Empty for all. */
+  /** The topics to include. An empty list includes all. */
   readonly topics: readonly string[]
   readonly exclude: readonly string[]
 }
 
-/** The records of any topic may need the schemas, so those are left out only if they are excluded by their name. */
+/** Whether a topic is selected. `_schemas` always is, unless it is excluded by its exact name. */
 export function isSelected({ topics, exclude }: TopicSelection, name: string): boolean {
   if (STATE_TOPICS.includes(name)) return false
   if (name === SCHEMAS_TOPIC) return !exclude.includes(name)

@@ -30,12 +30,12 @@ import { mayRedeliver, type SavedGroup, type SavedOffset } from '../format/manif
 import type { Partitions } from './partitions.js'
 import type { BackupReport } from './report.js'
 
-/** Coordinators prune their topic every few minutes. Reading more records than this would delay the cut too much. */
+/** The most records to read from `__share_group_state`. More would delay the snapshot too much. */
 const STATE_RECORDS_MAX = 500_000
-/** A lag is unknown while its partition has no leader, and always before Kafka 4.2. */
+/** How often to ask for a missing lag. Brokers omit it for a leaderless partition, and before Kafka 4.2. */
 const LAG_READINGS_MAX = 3
 
-/** Gives the offsets of share groups their `deliveries`, where the cluster tells them. */
+/** Adds the delivery states to the offsets of share groups, as far as they can be read. */
 export async function addShareProgress(
   partitions: Partitions,
   groups: readonly SavedGroup[],
@@ -83,7 +83,7 @@ async function applyStoredStates(client: Client, groups: readonly SavedGroup[], 
   }))
 }
 
-/** Replays the partitions of `__share_group_state` that have these keys. A state that is not certain is left out. */
+/** Reads the states with these keys by replaying `__share_group_state`. Uncertain states are left out. */
 async function readStates(client: Client, keys: ReadonlySet<string>, partitionCount: number, signal: AbortSignal) {
   const states = new Map<string, ShareSnapshot>()
   const numbers = unique([...keys].map(key => partitionOf(key, partitionCount)))
@@ -93,7 +93,7 @@ async function readStates(client: Client, keys: ReadonlySet<string>, partitionCo
   )
   if (sum(ranges.map(({ start, end }) => end - start)) > STATE_RECORDS_MAX) return states
   const cursors = ranges.map(({ start, ...range }) => ({ ...range, offset: start }))
-  // The consumer warns if records were pruned before it read them. Those may have reset a group to an earlier offset.
+  // A warning means that records were deleted before we read them, so the replayed states may be wrong.
   let wasPruned = false
   const options = {
     isCommitted: false,
@@ -121,7 +121,10 @@ async function readStates(client: Client, keys: ReadonlySet<string>, partitionCo
   return states
 }
 
-/** The broker computes a lag from an end offset that it does not tell, so this reads the ends before and after. */
+/**
+ * Uses the lag to detect share groups that have finished all of their records, or none. The broker does not report the
+ * end offset behind its lag, so the ends are read before and after.
+ */
 async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Promise<readonly SavedGroup[]> {
   let groups = all
   for (let count = 0, lacksLag = true; lacksLag && count < LAG_READINGS_MAX; count++) {
@@ -152,7 +155,7 @@ async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Pr
   return groups
 }
 
-/** The start offsets and lags of a group that needs them, by partition. */
+/** Reads a share group's start offsets and lags by partition, unless its delivery states are already known. */
 async function readPositions(client: Client, group: SavedGroup) {
   const reading = mayRedeliver(group) ? groupOffsets(client, group.id, 'share').read() : Promise.resolve([])
   const positions = await reading.catch(error => {

@@ -29,8 +29,8 @@ import { TopicWitnesses } from './topic-witnesses.js'
 import { restartRepaired } from './unreadable.js'
 
 /**
- * The samples of each attempt at a cut. Fast producers need many samples in quick succession. A marker that is delayed
- * needs time, so the last attempts pause after each second sample.
+ * How many high-watermark samples each successive attempt takes. Fast producers need many samples in quick succession.
+ * Delayed markers need time, so the last attempts pause before every second sample.
  */
 const SERIES = [
   { samples: 2, pauseMs: 0 },
@@ -39,10 +39,10 @@ const SERIES = [
   { samples: 96, pauseMs: 10 },
   { samples: 192, pauseMs: 10 },
 ] as const
-/** A series ends early after so long, because samples of large or distant clusters are slow. */
+/** The time limit for the samples of one attempt, which are slow in large or distant clusters. */
 const SERIES_MS_MAX = 10_000
 const ATTEMPTS_MAX = 12
-/** A hanging transaction holds back the last stable offset of `__consumer_offsets` without limit. */
+/** The most records to replay from `__consumer_offsets`. A hanging transaction can make its tail very long. */
 const COMMITS_MAX = 500_000
 const SAMPLES_PER_COORDINATOR_CHECK = 4
 
@@ -57,11 +57,11 @@ export interface SourceSnapshot extends FoundGroups {
 
 interface Attempt {
   readonly snapshot: SourceSnapshot
-  /** What the backup reports if this attempt is its last. */
+  /** The problems and notes to report if this attempt becomes the backup. */
   readonly report: BackupReport
-  /** False if the copies do not match the samples, so that transactions may be split. */
+  /** Whether every partition was sampled and copied fully. Otherwise transactions may be split. */
   readonly isValid: boolean
-  /** Whether the copies lack something that the source had at the moment of the attempt. */
+  /** Whether the source has removed data during the attempt, before it was copied. */
   readonly isOvertaken: boolean
 }
 
@@ -99,7 +99,7 @@ export class SourceSnapshotter {
       }
       if (isLast) throw new Failure(`topics were created, deleted or truncated during each of ${count} attempts`)
       if (wantsMore) level++
-      // The holes that the first attempt meets may be of any age.
+      // New holes after the first attempt show that compaction is fast, so copy those topics first from now on.
       if (count > 1) for (const log of partitions.logs) if (log.holes.areNew) this.#copier.markVolatile(log)
     }
   }
@@ -120,7 +120,7 @@ export class SourceSnapshotter {
     await this.#copier.copyUrgently([...this.#copier.volatileLogs, ...(offsetLogs ?? [])])
     const added = await this.#sampleLatecomers(known, lastSlot)
     await this.#copier.copy([...added, ...known])
-    // Fetch requests name topics, so they may have read a new topic of the same name. This drops the deleted one.
+    // Refresh the topic ids, because fetches go by name and may have read a re-created topic.
     await partitions.refresh([])
 
     const isUsable = (log: LogCopy) => partitions.isUsable(log)
@@ -139,7 +139,7 @@ export class SourceSnapshotter {
     for (const sentence of losses) report.problem(sentence)
     reportCut(cut, coordinators, report)
     const hasExactOffsets = hasAllCommits && cut.isCausal
-    // The one sample of a new partition tells nothing about the order of its transactions.
+    // A new partition has only one sample, so it fits into the snapshot only if it has no transactions.
     const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
     return {
       snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
@@ -153,7 +153,7 @@ export class SourceSnapshotter {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
-    // `offsets.topic.compression.codec` may name it. Without it, the offsets are not exact.
+    // The offsets topic may use zstd. If that cannot be loaded, the saved offsets are marked as inexact.
     await loadCompression('zstd').catch(() => {})
     const stable = await partitions.offsets(logs, LATEST, true)
     let count = 0
@@ -165,7 +165,7 @@ export class SourceSnapshotter {
     return count > COMMITS_MAX ? null : logs
   }
 
-  /** Aims the logs at a series of samples, and resolves with the slot of the last one. */
+  /** Samples the high watermarks repeatedly. Resolves with the number of the last sample. */
   async #sample(logs: readonly LogCopy[], { samples, pauseMs }: Series, coordinators: Coordinators): Promise<number> {
     const { partitions, wallTime } = this.#parts
     const { volatileLogs } = this.#copier
@@ -183,8 +183,8 @@ export class SourceSnapshotter {
   }
 
   /**
-   * Samples the partitions that were created during the attempt, and resolves with them: the groups may have consumed
-   * records whose results are there. A schema is registered before the records that use it, so its topic comes last.
+   * Samples and returns the partitions created during the attempt, which may hold the output of consumed records.
+   * `_schemas` is sampled last, so that the backup has the schema of every saved record.
    */
   async #sampleLatecomers(known: readonly LogCopy[], lastSlot: number): Promise<LogCopy[]> {
     const added = await this.#parts.partitions.rediscover(known)
@@ -198,7 +198,7 @@ export class SourceSnapshotter {
   }
 }
 
-/** A sentence for each thing that the source had at the moment of an attempt, and that the copies may lack. */
+/** Describes the data that the source has removed or hidden during an attempt, in messages for the user. */
 function describeLosses(
   logs: readonly LogCopy[],
   deleted: readonly LogCopy[],

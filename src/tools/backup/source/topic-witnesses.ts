@@ -3,10 +3,10 @@ import { allFinished } from '../../../base/concurrency.js'
 import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 
-/** At least one of them is not the broker that the client usually asks. */
+/** How many brokers are asked. With two, at least one differs from the client's usual broker. */
 const WITNESSES = 2
 
-/** A broker that is cut off from the controller still answers, but lacks the newer topics. Other brokers have them. */
+/** Lists the topics on several brokers, because one that is cut off from the controller lacks new topics. */
 export class TopicWitnesses {
   readonly #client: Client
   readonly #unreachable = new Set<number>()
@@ -15,7 +15,7 @@ export class TopicWitnesses {
     this.#client = client
   }
 
-  /** The topics that some brokers list, with repetitions. */
+  /** Returns the concatenated topic lists of the brokers, including duplicates. */
   async listTopics(): Promise<ClusterMetadata['topics']> {
     const { brokers } = await this.#client.metadata([])
     if (brokers.length < 2) return []

@@ -1,7 +1,7 @@
 /**
- * One segment that cannot be read, such as a lost object of tiered storage, would keep all later records of a partition
- * out of all backups. So a first copy goes on after it. Each later backup tries the segment again, and copies the
- * partition anew when it can be read.
+ * Skips unreadable segments, such as lost objects of tiered storage, during the first copy of a partition. Otherwise no
+ * backup would get the records after them. Each later backup tries the segment again, and copies the partition from
+ * scratch when it can be read.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
@@ -11,20 +11,20 @@ import type { LogCopy } from '../log-copy.js'
 import type { Partitions } from './partitions.js'
 
 const WAIT_MS = 500
-/** One fetch may lose its connection, or stay empty because tiered storage is slow. */
+/** An offset counts as unreadable after this many empty or failed fetches. */
 const FETCHES_MAX = 3
 
-/** Makes an unavailable copy usable again, if it can go on at a later offset. */
+/** Searches for the next readable offset of an unavailable partition, and resumes its copy there. */
 export async function skipUnreadable(partitions: Partitions, log: LogCopy): Promise<void> {
-  // The skipped records could have a tombstone or a marker that the saved ones need.
+  // Never skip in a compacted log or an open transaction, where a tombstone or a marker could be lost.
   const isSafe = !log.isCompacted && log.parts.every(({ marker }) => marker !== null)
   if (!isSafe || !log.isFirstCopy || log.fetchOffset < log.offset) return
-  // Each fetch from a broker that hangs would take a timeout.
+  // Do not search on an unreachable broker, where each fetch would take a whole timeout.
   if (partitions.isUnreachable(log)) return
   let bad = log.offset
   let good = log.target - 1
   if (good <= bad || !(await isReadable(partitions, log, good)) || (await isReadable(partitions, log, bad))) return
-  // The steps grow from the front, so that the readable records before another bad segment are found.
+  // Search forwards in doubling steps. Plain bisection could skip good records between two bad segments.
   for (let step = 1; good - bad > 1; step *= 2) {
     const offset = bad + Math.min(step, Math.floor((good - bad) / 2))
     if (await isReadable(partitions, log, offset)) good = offset
