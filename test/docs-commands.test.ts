@@ -21,10 +21,7 @@ function renderFlags(command: Command): string {
   const options = command.options.filter(option => !option.hidden)
   const sets = Object.entries(FLAG_SETS).filter(([, set]) => set.every(flag => options.some(one => one.long === flag)))
   const own = options.filter(option => !sets.some(([, set]) => set.includes(option.long!)))
-  return [
-    ...own.map(({ flags }) => `\`${flags.replace(', ', '/')}\``),
-    ...sets.map(([name]) => `*${name}*`),
-  ].join(', ')
+  return [...own.map(({ flags }) => `\`${flags.replace(', ', '/')}\``), ...sets.map(([name]) => `*${name}*`)].join(', ')
 }
 
 function renderRows(command: Command, prefix = ''): string[] {
