@@ -31,12 +31,17 @@ import type { Turn } from '../runtime/turn.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { type ControlledShutdownParts, waitForControlledShutdown } from './controlled-shutdown.js'
 import { TopicRequests } from './controller/topic-requests.js'
-import { CoordinatorLeadership, coordinatorLocator, type Groups, openGroups } from './coordinators/coordinators.js'
+import {
+  CoordinatorLeadership,
+  coordinatorLocator,
+  type Groups,
+  openGroups,
+  topicLookup,
+} from './coordinators/coordinators.js'
 import { endOffsetsOf } from './coordinators/end-offsets.js'
-import { ShareDelivery } from './coordinators/share-delivery.js'
-import { ShareState } from './coordinators/share-state.js'
+import { ShareDelivery, ShareState } from './coordinators/share-state.js'
 import { Transactions } from './coordinators/transactions.js'
-import type { NodeDirectories } from './directories/directories.js'
+import { directoryIds, type NodeDirectories, previousBrokerEpoch } from './directories/directories.js'
 import { DirectoryLoader } from './directories/directory-loader.js'
 import type { DynamicConfig } from './dynamic-config.js'
 import type { NodeIdentity } from './network/identity.js'
@@ -44,7 +49,6 @@ import type { OwnRequests } from './network/own-requests.js'
 import type { BrokerPorts } from './ports.js'
 import { RegisteredGate } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
-import { directoryIds, previousBrokerEpoch, topicLookup } from './support.js'
 import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering/tiering-switch.js'
 

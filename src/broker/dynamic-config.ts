@@ -5,6 +5,7 @@ import { changeWarnings } from '../config/warnings.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
+import type { MetadataRecord } from '../metadata/record.js'
 import type { PartitionConfig } from '../replication/partition/partition-config.js'
 import { ThrottledReplicas } from '../replication/replication-quota.js'
 import type { Logger } from '../runtime/ports.js'
@@ -73,4 +74,16 @@ function partitionConfig(topic: TopicConfig): TopicConfig & PartitionConfig {
   })
   cache.set(topic, config)
   return config
+}
+
+/** Applies this node's dynamic options from stored metadata records to `config`. Returns null if there are none. */
+export function withStoredOptions(config: BrokerConfig, records: Iterable<MetadataRecord>): BrokerConfig | null {
+  const own = new Map<string, string>()
+  for (const { type, value: record } of records) {
+    if (type !== 'ConfigRecord' || record.resourceType !== ResourceType.BROKER) continue
+    if (record.resourceName !== String(config.node.nodeId)) continue
+    if (record.value === null) own.delete(record.name)
+    else own.set(record.name, record.value)
+  }
+  return own.size === 0 ? null : config.withDynamic(new Map(), own).config
 }

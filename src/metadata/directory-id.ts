@@ -23,3 +23,21 @@ export function isOnlineDirectory(id: string, registered: readonly string[]): bo
   // Registrations before metadata.version 3.7-IV2 contain no directories.
   return registered.length === 0 || registered.includes(id)
 }
+
+/**
+ * Sorts ids as Kafka does: each half is compared as a signed number, so the order differs from that of the bytes or the
+ * text.
+ */
+export function sortedUuids(uuids: readonly string[]): string[] {
+  return uuids
+    .map(uuid => ({ uuid, key: orderOf(uuid) }))
+    .sort((a, b) => Buffer.compare(a.key, b.key))
+    .map(({ uuid }) => uuid)
+}
+
+/** Bytes that sort like the id. */
+function orderOf(uuid: string): Buffer {
+  const bytes = Buffer.from(uuid, 'base64url')
+  for (const half of [0, 8]) bytes[half]! ^= 0x80
+  return bytes
+}

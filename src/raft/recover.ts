@@ -1,6 +1,8 @@
 /** Loads the metadata log folder when a node starts. */
+
 import * as batch from '#protocol/records/batch.js'
-import { type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
+import type { MetadataRecord } from '../metadata/record.js'
+import { metadataRecordsOf, type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
 import type { QuorumChange } from '../metadata/voters.js'
 import type { Logger } from '../runtime/ports.js'
 import { committedSpans, type History } from './history/history.js'
@@ -12,7 +14,7 @@ import type { RaftStart } from './machine/log-queries.js'
 import { quorumChangesOf } from './network/wire-calls.js'
 import { SnapshotStore } from './snapshots/snapshot-store.js'
 
-const readBytes = 1024 * 1024
+const READ_BYTES = 1024 * 1024
 
 export interface Recovered {
   readonly snapshots: SnapshotStore
@@ -109,7 +111,7 @@ function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: Quorum
   const afterSnapshot = Math.max(log.logStartOffset, newest?.id.endOffset ?? 0)
   let offset = reader.needsWholeLog ? log.logStartOffset : afterSnapshot
   while (offset < log.logEndOffset) {
-    const found = log.read(offset, readBytes, log.logEndOffset, true)
+    const found = log.read(offset, READ_BYTES, log.logEndOffset, true)
     if (found === null) break
     const before = offset
     for (const position of batch.batchPositions(found.buffer)) {
@@ -123,4 +125,24 @@ function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: Quorum
   if (reader.needsWholeLog)
     writeHistoryFile(log.io.disk, log.directoryPath, { ...history, spans: committedSpans(history) })
   return { changes, history }
+}
+
+/** Yields the records of the newest snapshot and the log after it, committed or not. Do not await while iterating. */
+export function* storedRecords(log: RaftLog, snapshots: SnapshotStore): Iterable<MetadataRecord> {
+  const { latest } = snapshots
+  let next = log.logStartOffset
+  // Skip the snapshot at offset 0. Its bootstrap records count only once they are in the log.
+  if (latest !== null && latest.endOffset > 0) {
+    for (const records of snapshots.open(latest).batches()) yield* records
+    next = latest.endOffset
+  }
+  while (next < log.logEndOffset) {
+    const from = next
+    const buffer = log.read(from, READ_BYTES, log.logEndOffset, true)?.buffer ?? Buffer.alloc(0)
+    for (const position of batch.batchPositions(buffer)) {
+      if (!batch.isControl(buffer, position)) yield* metadataRecordsOf(buffer, position)
+      next = batch.lastOffset(buffer, position) + 1
+    }
+    if (next === from) throw new Error(`${log.directoryPath}: cannot read offset ${from}`)
+  }
 }

@@ -1,7 +1,6 @@
 import { OperationError, toStartError } from '../base/errors.js'
-import type { Broker } from '../broker/create-broker.js'
+import { type Broker, readyLine } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
-import { readyLine } from '../broker/ready-line.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { now } from '../runtime/node/real-time.js'

@@ -1,5 +1,5 @@
 import { ConfigError, toStartError } from '../base/errors.js'
-import { readyLine } from '../broker/ready-line.js'
+import { readyLine } from '../broker/create-broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { embeddedProfile } from '../config/profiles.js'
 import { singleNodeOptions } from '../config/single-node.js'

@@ -73,3 +73,8 @@ function directCommand(apiKey: number, request: unknown): Command<unknown> | nul
       return null
   }
 }
+
+/** Stands for the controller on a node without the role `controller`. */
+export const noController: ControllerRequests = {
+  run: () => Promise.reject(new ApiError(ErrorCode.NOT_CONTROLLER)),
+}

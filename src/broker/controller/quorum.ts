@@ -1,5 +1,8 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
+import { imageToRecords } from '../../metadata/image-to-records.js'
+import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotImage } from '../../metadata/metadata-log.js'
+import type { MetadataPublisher } from '../../metadata/publisher.js'
 import { type RaftEndpoint, replicaKey, voterSet } from '../../metadata/voters.js'
 import { RaftDriver } from '../../raft/driver.js'
 import { metadataLogConfig } from '../../raft/log/raft-log.js'
@@ -107,5 +110,22 @@ function raftConfigOf(
     electWhenLeaderRefuses: config.get('dead.process.detection.enable'),
     quickElections: true,
     shutdownMsMax: config.get('controller.quorum.request.timeout.ms'),
+  }
+}
+
+/** The published metadata as a snapshot; null before the first record, and inside a metadata transaction. */
+export function snapshotOf(publisher: MetadataPublisher): SnapshotImage | null {
+  const { image } = publisher
+  if (publisher.inTransaction || image.offset < 0) return null
+  return { offset: image.offset, epoch: image.epoch, records: imageToRecords(image) }
+}
+
+/** Upgrades kraft.version through the quorum leader. */
+export function upgradeKRaftVersion(quorum: RaftDriver): (level: number, validateOnly: boolean) => Promise<void> {
+  return async (kraftVersion, validateOnly) => {
+    const { epoch } = quorum.leader
+    const { response } = await quorum.ask({ api: 'upgradeKRaftVersion', epoch, kraftVersion, validateOnly })
+    if (response.api !== 'upgradeKRaftVersion') throw new Error(`unexpected response of the quorum: ${response.api}`)
+    if (response.error !== ErrorCode.NONE) throw new ApiError(response.error, response.message ?? undefined)
   }
 }

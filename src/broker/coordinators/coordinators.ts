@@ -11,6 +11,7 @@ import {
 import type { ShardLog } from '../../coordinator/shard-log.js'
 import type { StateBudget } from '../../coordinator/state-budget.js'
 import type { CoordinatorLocator } from '../../handlers/find-coordinator.js'
+import type { TopicLookup } from '../../handlers/support/topic-lookup.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Partition } from '../../replication/partition/partition.js'
@@ -153,5 +154,14 @@ export function coordinatorLocator(image: () => MetadataImage, topicMaker: Topic
       const endpoint = broker?.fenced === false ? broker.endpoints.find(({ name }) => name === listenerName) : undefined
       return endpoint === undefined ? null : { nodeId: leader, host: endpoint.host, port: endpoint.port }
     },
+  }
+}
+
+/** Finds topics by name or id for the handlers of group APIs. */
+export function topicLookup(image: () => MetadataImage): TopicLookup {
+  return {
+    topicIdOf: name => image().topics.byName(name)?.id,
+    topicNameOf: topicId => image().topics.byId(topicId)?.name,
+    hasPartition: (name, partition) => image().topics.partition(name, partition) !== undefined,
   }
 }

@@ -16,6 +16,7 @@ import type { Clock } from '../../runtime/ports.js'
 import { destinationOf, hasDeadLetterTopic } from '../../share-delivery/dead-letter/dead-letter-topics.js'
 import { DeadLetterWriter } from '../../share-delivery/dead-letter/dead-letter-writer.js'
 import type { DeadLetters } from '../../share-delivery/dead-letter/dead-letters.js'
+import { ShareLeader, type ShareLeaderOptions } from '../../share-delivery/share-leader.js'
 import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
 import { shardLogOf } from './partition-shard-log.js'
 
@@ -174,4 +175,25 @@ async function batchAt(partition: Partition, offset: number): Promise<Uint8Array
   if (offset < log.logStartOffset || offset >= log.logEndOffset) return null
   if (offset < log.localStartOffset) return partition.remote.batchAt(partition, offset)
   return (await readRecordsUnblocked(log, offset, 1, log.logEndOffset))?.buffer ?? null
+}
+
+/** Delivers records to share groups. Creates its ShareLeader at the first request. */
+export class ShareDelivery {
+  readonly #options: () => ShareLeaderOptions
+  #leader: ShareLeader | null = null
+
+  constructor(options: () => ShareLeaderOptions) {
+    this.#options = options
+  }
+
+  readonly leader = (): ShareLeader => (this.#leader ??= new ShareLeader(this.#options()))
+
+  /** See ShareLeader.hasStartOffset. */
+  hasStartOffset(key: ShareKey): boolean {
+    return this.#leader?.hasStartOffset(key) ?? false
+  }
+
+  close(): void {
+    this.#leader?.close()
+  }
 }

@@ -209,3 +209,33 @@ function expectUsableIds(directories: readonly LogDirectory[]): void {
     if (id !== null) pathOf.set(id, path)
   }
 }
+
+/** The `directory.id` of each directory, except of those that could not be opened. */
+export function directoryIds(directories: readonly LogDirectory[]): string[] {
+  return directories.flatMap(({ metaProperties }) => metaProperties?.directoryId ?? [])
+}
+
+/** The broker epoch of the last clean shutdown; -1 if it was not clean or the directories disagree. */
+export function previousBrokerEpoch(directories: readonly LogDirectory[]): number {
+  const epochs = new Set(directories.map(directory => (directory.wasCleanShutdown ? directory.lastBrokerEpoch : -1)))
+  const [epoch] = epochs
+  return epochs.size === 1 && epoch !== undefined ? epoch : -1
+}
+
+/** Suggests how to repair a failed log directory, based on the error code of the operating system. */
+export function remedyOf(error: Error): string {
+  switch ((error.cause as NodeJS.ErrnoException | undefined)?.code) {
+    case 'ENOSPC':
+    case 'EDQUOT':
+      return 'Free space on the disk'
+    case 'EMFILE':
+    case 'ENFILE':
+      return 'Raise the limit of open files (ulimit -n)'
+    case 'EACCES':
+    case 'EPERM':
+    case 'EROFS':
+      return 'Allow this process to write there'
+    default:
+      return 'Repair the disk'
+  }
+}

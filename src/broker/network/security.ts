@@ -11,8 +11,8 @@ import type { ListenerMechanisms } from '../../security/sasl/mechanism.js'
 import type { NodeSasl, NodeSaslParts } from '../../security/sasl/node-sasl.js'
 import type { NodeTls } from '../../security/tls/node-tls.js'
 import type { ListenerSecurity, ListenerTls } from '../../server/gate.js'
+import { withStoredOptions } from '../dynamic-config.js'
 import type { BrokerPorts } from '../ports.js'
-import { withStoredOptions } from '../stored-options.js'
 import { listenersProblem, prefixProblem } from './listener-changes.js'
 
 /** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code on demand. */

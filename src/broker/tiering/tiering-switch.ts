@@ -1,6 +1,8 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
 import { tieringSettingsOf } from '../../config/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
 import type { openTiering, Tiering, TieringParts } from './start-tiering.js'
 
 let open: typeof openTiering | null = null
@@ -40,4 +42,10 @@ export class TieringSwitch implements MetadataSubscriber {
     this.#isClosed = true
     this.#tiering?.close()
   }
+}
+
+/** Opens the object store that is configured for tiered storage. Implements the port `openObjectStore`. */
+export async function openConfiguredStore(config: BrokerConfig): Promise<ObjectStore> {
+  const { openStore } = await import('../../object-store/open-store.js')
+  return openStore(tieringSettingsOf(config)!.location)
 }

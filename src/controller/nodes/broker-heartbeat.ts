@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
+import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { decodeLogEnds } from '../../metadata/registration/log-ends-tag.js'
-import { sortedUuids } from '../../metadata/uuid-order.js'
 import type { Command, ControllerContext } from '../command.js'
 import { distrustDamaged, electByLogEnds } from '../recovery/reported-logs.js'
 import {

@@ -1,8 +1,7 @@
 import type { Change } from '../delta.js'
+import { sortedUuids } from '../directory-id.js'
 import type { BrokerRegistration, ClusterImage, ControllerRegistration } from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
-import { noteBefore } from '../step-changes.js'
-import { sortedUuids } from '../uuid-order.js'
 
 /** Registrations of brokers and controllers, built by replaying records. */
 export class ClusterState implements ClusterImage {
@@ -145,4 +144,9 @@ function changesSince<Entry>(
   const changes = new Map<number, Change<Entry>>()
   for (const [id, entry] of before) changes.set(id, { before: entry, after: now.get(id) ?? null })
   return changes
+}
+
+/** Saves an entry's old value in `before` at its first change in a step. Saves null for a new entry. */
+function noteBefore<Key, Entry>(before: Map<Key, Entry | null>, table: ReadonlyMap<Key, Entry>, key: Key): void {
+  if (!before.has(key)) before.set(key, table.get(key) ?? null)
 }

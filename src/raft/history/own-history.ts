@@ -1,14 +1,17 @@
 import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
+import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { CommittedBatch } from '../../metadata/metadata-log.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
 import {
   boundedSpans,
   committedSpans,
+  contradict,
   type EpochSpan,
   extend,
   type History,
+  missedRecoveries,
   type NodeHistory,
   spanOfBatch,
   spansBelow,
@@ -77,4 +80,19 @@ export class OwnHistory {
     this.#current = { ...this.#current, spans: [...closed, ...open], committedOffset, followsRecovery: false }
     writeHistoryFile(this.#disk, this.#folder, { spans: committedSpans(this.#current), followsRecovery: false })
   }
+}
+
+/**
+ * Returns why the log must be set aside before a snapshot from the leader replaces it. Returns null if the log has no
+ * committed records or shares the leader's history. `leader` is null if the leader sends no history.
+ */
+export function causeToKeepLog(own: History, leader: History | null): Omit<SetAsideCause, 'timeMs'> | null {
+  const committed = committedSpans(own)
+  if (committed.length === 0) return null
+  if (leader !== null && missedRecoveries(own, leader).length > 0) {
+    const kind = contradict(committed, leader.spans) ? 'loss' : 'precaution'
+    return { kind, reason: 'the metadata of recover-quorum replaced it' }
+  }
+  if (leader?.spans.some(({ epoch }) => committed.some(span => span.epoch === epoch))) return null
+  return { kind: 'precaution', reason: 'a snapshot of an unknown history replaced it' }
 }

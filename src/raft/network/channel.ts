@@ -29,12 +29,3 @@ export class CallFailedError extends Error {
 export function failureOf(error: unknown): CallFailure {
   return error instanceof CallFailedError ? error.failure : 'disconnected'
 }
-
-/** The channel of a node that is the only voter. */
-export const noChannel: RaftChannel = {
-  to: nodeId => ({
-    send: () =>
-      Promise.reject(new CallFailedError('disconnected', `this node is the only voter and cannot call node ${nodeId}`)),
-  }),
-  close: () => {},
-}

@@ -7,7 +7,7 @@ import { replicaKey } from '#src/metadata/voters.js'
 import { committedSpans } from '#src/raft/history/history.js'
 import { writeHistoryFile } from '#src/raft/history/history-files.js'
 import { foreignNodesFields, readForeignNodes } from '#src/raft/history/history-tag.js'
-import { noChannel, type RaftChannel } from '#src/raft/network/channel.js'
+import type { RaftChannel } from '#src/raft/network/channel.js'
 import { runJobNow } from '#storage/file-job.js'
 import { listEntries } from '#storage/set-aside/entry.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -17,6 +17,7 @@ import {
   directoryPath,
   endpoint,
   type NodeOptions,
+  noChannel,
   partitionPath,
   type RaftNode,
   snapshotsOf,

@@ -16,7 +16,7 @@ import { replicaKey, type VoterSet } from '#src/metadata/voters.js'
 import { RaftDriver } from '#src/raft/driver.js'
 import { metadataLogConfig } from '#src/raft/log/raft-log.js'
 import type { RaftConfig } from '#src/raft/machine/raft-config.js'
-import { CallFailedError, noChannel, type RaftChannel } from '#src/raft/network/channel.js'
+import { CallFailedError, type RaftChannel } from '#src/raft/network/channel.js'
 import * as wire from '#src/raft/network/wire-requests.js'
 import type { SnapshotLimits } from '#src/raft/snapshots/snapshotter.js'
 import type { Logger } from '#src/runtime/ports.js'
@@ -341,4 +341,13 @@ export function answer(node: RaftNode, api: string, version: number, request: an
     default:
       return Promise.reject(new Error(api))
   }
+}
+
+/** The channel of a node that is the only voter. */
+export const noChannel: RaftChannel = {
+  to: nodeId => ({
+    send: () =>
+      Promise.reject(new CallFailedError('disconnected', `this node is the only voter and cannot call node ${nodeId}`)),
+  }),
+  close: () => {},
 }
