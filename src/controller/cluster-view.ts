@@ -1,7 +1,6 @@
 import { topicConfigOf } from '../config/topic-config.js'
 import { DirectoryId, isOnlineDirectory } from '../metadata/directory-id.js'
-import type { ClusterImage, MetadataImage, PartitionImage } from '../metadata/image.js'
-import { ResourceType } from '../metadata/image.js'
+import { type ClusterImage, type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { ControllerContext } from './command.js'
 
@@ -66,4 +65,8 @@ export function effectiveMinIsr({ config, image }: ControllerContext, topicName:
 /** Whether the topic accepts the loss of records to stay available. */
 export function allowsUncleanElection({ config, image }: ControllerContext, topicName: string): boolean {
   return topicConfigOf(config, image.configs.of(ResourceType.TOPIC, topicName)).uncleanLeaderElectionEnable
+}
+
+export function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+  return addingReplicas.length > 0 || removingReplicas.length > 0
 }

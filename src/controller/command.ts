@@ -1,4 +1,4 @@
-import { type ApiError, ErrorCode, errorName } from '#protocol/errors.js'
+import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
@@ -67,3 +67,8 @@ export function itemErrorOf(error: ApiError): ItemError {
 /** Kafka's limits: records that one user request may write, and partitions that it may create. */
 export const USER_RECORDS_MAX = 10_000
 export const USER_PARTITIONS_MAX = 10_000
+
+/** The error for a request that would write too many records, or too large a batch. */
+export function batchTooLargeError(): ApiError {
+  return new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
+}

@@ -19,7 +19,7 @@ import type { MetadataState } from '../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { type Parkable, ParkingPlace } from '../runtime/parked.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
-import type { Command } from './command.js'
+import { batchTooLargeError, type Command } from './command.js'
 import { Controller, type ControllerParts } from './controller.js'
 import { notableIn } from './notable-records.js'
 
@@ -352,8 +352,6 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
 function refusal(error: unknown): ApiError {
   if (error instanceof ApiError) return error
   if (error instanceof NotLeaderError) return new ApiError(ErrorCode.NOT_CONTROLLER)
-  if (error instanceof RecordBatchTooLargeError) {
-    return new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-  }
+  if (error instanceof RecordBatchTooLargeError) return batchTooLargeError()
   return new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
 }

@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '#protocol/schema.js'
+import { compareUuids } from '../base/java-order.js'
 
 /** Ids of log directories (KIP-858). The first hundred are reserved, and three of them have a meaning. */
 export const DirectoryId = {
@@ -24,20 +25,7 @@ export function isOnlineDirectory(id: string, registered: readonly string[]): bo
   return registered.length === 0 || registered.includes(id)
 }
 
-/**
- * Sorts ids as Kafka does: each half is compared as a signed number, so the order differs from that of the bytes or the
- * text.
- */
+/** Sorts ids as Kafka does: by their two halves as signed numbers, not by their bytes or their text. */
 export function sortedUuids(uuids: readonly string[]): string[] {
-  return uuids
-    .map(uuid => ({ uuid, key: orderOf(uuid) }))
-    .sort((a, b) => Buffer.compare(a.key, b.key))
-    .map(({ uuid }) => uuid)
-}
-
-/** Bytes that sort like the id. */
-function orderOf(uuid: string): Buffer {
-  const bytes = Buffer.from(uuid, 'base64url')
-  for (const half of [0, 8]) bytes[half]! ^= 0x80
-  return bytes
+  return uuids.toSorted(compareUuids)
 }

@@ -1,5 +1,11 @@
-import type { AclEntry, BrokerRegistration, MetadataImage, PartitionImage, TopicImage } from './image.js'
-import { ResourceType } from './image.js'
+import {
+  type AclEntry,
+  type BrokerRegistration,
+  type MetadataImage,
+  type PartitionImage,
+  ResourceType,
+  type TopicImage,
+} from './image.js'
 import {
   METADATA_VERSION,
   metadataAllows,
@@ -136,7 +142,7 @@ function configRecords({ configs }: MetadataImage): MetadataRecord[] {
   for (const resourceType of Object.values(ResourceType)) {
     for (const resourceName of configs.resourceNames(resourceType)) {
       for (const [name, value] of configs.of(resourceType, resourceName)) {
-        records.push({ type: 'ConfigRecord', version: 0, value: { resourceType, resourceName, name, value } })
+        records.push(configRecord(resourceType, resourceName, name, value))
       }
     }
   }
@@ -185,4 +191,8 @@ function delegationTokenRecords({ delegationTokens, features }: MetadataImage): 
     version: 0,
     value: { ...token, renewers: [...token.renewers] },
   }))
+}
+
+export function configRecord(type: number, resourceName: string, name: string, value: string | null): MetadataRecord {
+  return { type: 'ConfigRecord', version: 0, value: { resourceType: type, resourceName, name, value } }
 }

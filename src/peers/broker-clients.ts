@@ -119,15 +119,9 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
       if (known.connected?.isClosed !== true && isSame(known.place, place)) return known
       this.#drop(known, new PeerError(`the connection to broker ${nodeId} was closed`))
     }
-    const { network, clock, clientId, connectTimeoutMs, requestTimeoutMs } = this.#parts
+    const { network, clock } = this.#parts
     const { host, port } = place
-    const connecting = VersionedPeer.connect(network, clock, {
-      host,
-      port,
-      clientId,
-      connectTimeoutMs,
-      requestTimeoutMs,
-    })
+    const connecting = VersionedPeer.connect(network, clock, { ...this.#parts, host, port })
     const link = new Link(place, connecting, clock.now())
     this.#links.set(nodeId, link)
     this.#closeWhenIdle(link)

@@ -15,7 +15,7 @@ import { subjectOf } from '../../metadata/acl/acl-index.js'
 import type { AclEntry, AclsImage } from '../../metadata/image.js'
 import { firstLevelOf, metadataAllows, metadataVersionName } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { type Command, type ItemError, itemError, USER_RECORDS_MAX } from '../command.js'
+import { batchTooLargeError, type Command, type ItemError, itemError, USER_RECORDS_MAX } from '../command.js'
 
 type NewAcl = Omit<AclEntry, 'id'>
 
@@ -40,9 +40,7 @@ export function createAcls({ creations }: CreateAclsRequest): Command<CreateAcls
       }
       const problem = aclProblem(acl) ?? hostProblem(host, image.features.metadataVersion)
       if (problem === null && !exists(image.acls, acl)) created.set(JSON.stringify(acl), acl)
-      if (created.size > USER_RECORDS_MAX) {
-        throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-      }
+      if (created.size > USER_RECORDS_MAX) throw batchTooLargeError()
       return problem ?? itemError(ErrorCode.NONE, '')
     })
     const records = [...created.values()].map(

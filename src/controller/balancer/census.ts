@@ -1,7 +1,8 @@
 import { isPause, type Steps } from '../../base/slices.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { throttledPartitions } from '../../planner/throttles.js'
-import { isReassigning, keyOf } from './state.js'
+import { isReassigning } from '../cluster-view.js'
+import { keyOf } from './state.js'
 
 /** A cheap summary of the replicas in the metadata. The balancer uses it to decide whether it needs a plan. */
 export interface Census {

@@ -1,11 +1,11 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import { copiesOf } from '../../planner/schedule.js'
 import type { Millis } from '../../runtime/ports.js'
-import { hasOnlineReplica, isCordoned } from '../cluster-view.js'
+import { hasOnlineReplica, isCordoned, isReassigning } from '../cluster-view.js'
 import type { Redirect } from './effects.js'
 import type { NodeWatch } from './node-watch.js'
 import type { BalanceSettings } from './settings.js'
-import { isReassigning, keyOf, type OwnMove } from './state.js'
+import { keyOf, type OwnMove } from './state.js'
 import { isAbove, placesOf, type Reports } from './survey.js'
 
 /** A move between directories is given up if the broker has not begun to copy after this many requests. */

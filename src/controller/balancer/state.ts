@@ -67,10 +67,6 @@ export function keyOf({ topic, partition }: Pick<Move, 'topic' | 'partition'>): 
   return `${topic}-${partition}`
 }
 
-export function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
-  return addingReplicas.length > 0 || removingReplicas.length > 0
-}
-
 /** The replicas that a partition has when its reassignment has ended. */
 export function targetOf({ replicas, removingReplicas }: PartitionImage): readonly number[] {
   return removingReplicas.length === 0 ? replicas : replicas.filter(id => !removingReplicas.includes(id))

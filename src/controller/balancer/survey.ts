@@ -6,8 +6,8 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
-import { isActiveBroker, isCordoned } from '../cluster-view.js'
-import { isReassigning, keyOf, targetOf } from './state.js'
+import { isActiveBroker, isCordoned, isReassigning } from '../cluster-view.js'
+import { keyOf, targetOf } from './state.js'
 
 export type DirectoryReport = DescribeLogDirsResponse['results'][number]
 /** The reported log directories of each node. Nodes that did not respond are omitted. */

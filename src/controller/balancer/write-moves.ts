@@ -2,17 +2,19 @@ import { groupBy, sum, unique } from '../../base/lists.js'
 import { applyIncremental, type ConfigOperation } from '../../config/alter.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { type MetadataImage, NO_LEADER, ResourceType, type TopicImage } from '../../metadata/image.js'
+import { configRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { HEADROOM_PERCENT, type Move } from '../../planner/goal.js'
 import { expectIsrKept, expectSafeMove } from '../../planner/invariants.js'
 import type { DirectoryLayout, NodeLayout } from '../../planner/layout.js'
 import { copiesOf, kindOfMove, schedule } from '../../planner/schedule.js'
 import { listChanges, rateChanges } from '../../planner/throttles.js'
+import { isReassigning } from '../cluster-view.js'
 import type { ControllerContext, Outcome } from '../command.js'
 import type { PartitionTarget } from '../partitions/partition-change.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 import type { BalanceSettings } from './settings.js'
-import { isReassigning, type OwnMove, type Reason, STATE_OPTION, stateText, storedStateText } from './state.js'
+import { type OwnMove, type Reason, STATE_OPTION, stateText, storedStateText } from './state.js'
 import { draftOf, isAbove, minIsrOf, nodesOf, type Survey } from './survey.js'
 
 /** No further move starts once the stored state has this size, because an option value has at most 32,767 bytes. */
@@ -193,8 +195,4 @@ function optionRecords(
     for (const { name, value } of altered.changes) values.set(name, value)
   }
   return Array.from(values, ([name, value]) => configRecord(type, resource, name, value))
-}
-
-function configRecord(resourceType: number, resourceName: string, name: string, value: string | null): MetadataRecord {
-  return { type: 'ConfigRecord', version: 0, value: { resourceType, resourceName, name, value } }
 }

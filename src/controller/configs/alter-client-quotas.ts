@@ -5,7 +5,14 @@ import { inHashOrder } from '../../config/java-text.js'
 import type { ClientQuotasImage, QuotaEntityPart } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { quotaEntityKey } from '../../metadata/state/client-quotas-state.js'
-import { type Command, type ItemError, itemErrorOf, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
+import {
+  batchTooLargeError,
+  type Command,
+  type ItemError,
+  itemErrorOf,
+  NO_ERROR,
+  USER_RECORDS_MAX,
+} from '../command.js'
 
 type Entity = readonly QuotaEntityPart[]
 type Operations = AlterClientQuotasRequest['entries'][number]['ops']
@@ -56,9 +63,7 @@ export function alterClientQuotas(
         results.set(key, { entity, ...itemErrorOf(error) })
       }
     }
-    if (records.length > USER_RECORDS_MAX) {
-      throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-    }
+    if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     const entries = inEntityOrder([...results.values()])
     return { records: request.validateOnly ? [] : records, response: { entries } }
   }

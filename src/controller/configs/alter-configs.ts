@@ -14,11 +14,13 @@ import {
 } from '../../config/alter.js'
 import type { OptionScope } from '../../config/option.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
+import { configRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions } from '../../security/acl/authorizer.js'
 import { configDenial } from '../../security/acl/config-resources.js'
 import { isCordoned, isElrEnabled } from '../cluster-view.js'
 import {
+  batchTooLargeError,
   type Command,
   type ControllerContext,
   type ItemError,
@@ -109,9 +111,7 @@ function alter<Entry extends NamedValue>(
       return { ...error, resourceType, resourceName }
     })
     if (isElrEnabled(context.image)) for (const record of clearElrRecords(records)) records.push(record)
-    if (records.length > USER_RECORDS_MAX) {
-      throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-    }
+    if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return { records: validateOnly ? [] : records, response: { throttleTimeMs: 0, responses } }
   }
 }
@@ -165,7 +165,7 @@ function alterOne<Entry extends NamedValue>(
     throw error
   }
   for (const { name, value } of altered.changes) {
-    records.push({ type: 'ConfigRecord', version: 0, value: { resourceType, resourceName, name, value } })
+    records.push(configRecord(resourceType, resourceName, name, value))
   }
   return NO_ERROR
 }

@@ -1,8 +1,8 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '#protocol/messages/update-features.js'
 import { inHashOrder } from '../../config/java-text.js'
-import type { SupportedFeature } from '../../metadata/image.js'
-import { ResourceType } from '../../metadata/image.js'
+import { ResourceType, type SupportedFeature } from '../../metadata/image.js'
+import { configRecord } from '../../metadata/image-to-records.js'
 import { losesMetadata, METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { featureSupport, KRAFT_VERSION } from '../../metadata/supported-features.js'
@@ -144,11 +144,8 @@ function rangeProblem(features: readonly SupportedFeature[], name: string, level
  */
 function minIsrRecords({ image, config }: ControllerContext): readonly MetadataRecord[] {
   const { configs } = image
-  const record = (resourceName: string, value: string | null): MetadataRecord => ({
-    type: 'ConfigRecord',
-    version: 0,
-    value: { resourceType: ResourceType.BROKER, resourceName, name: minIsrOption, value },
-  })
+  const record = (broker: string, value: string | null) =>
+    configRecord(ResourceType.BROKER, broker, minIsrOption, value)
   const records: MetadataRecord[] = []
   if (!configs.of(ResourceType.BROKER, '').has(minIsrOption)) {
     records.push(record('', String(config.get(minIsrOption))))

@@ -4,6 +4,7 @@ import type {
   ControllerRegistrationResponse,
 } from '#protocol/messages/controller-registration.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
+import { copyEndpoint, copyFeature } from '../../metadata/state/cluster-state.js'
 import type { Command } from '../command.js'
 
 /** Registers the endpoints and supported features of a controller. */
@@ -23,17 +24,8 @@ export function registerController(request: ControllerRegistrationRequest): Comm
             controllerId,
             incarnationId,
             zkMigrationReady,
-            endPoints: request.listeners.map(({ name, host, port, securityProtocol }) => ({
-              name,
-              host,
-              port,
-              securityProtocol,
-            })),
-            features: request.features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-              name,
-              minSupportedVersion,
-              maxSupportedVersion,
-            })),
+            endPoints: request.listeners.map(copyEndpoint),
+            features: request.features.map(copyFeature),
           },
         },
       ],

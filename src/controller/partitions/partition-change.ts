@@ -1,3 +1,4 @@
+import { hashMapOrder } from '../../base/java-order.js'
 import { NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import { metadataAllows, partitionRecordVersion } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
@@ -158,21 +159,11 @@ function completeReassignment(draft: Draft): void {
 function targetElr({ partition, minIsr, uncleanShutdownReplicas = [] }: PartitionChangeInput, draft: Draft): number[] {
   if (draft.isr.length >= minIsr) return []
   const candidates = new Set([...partition.elr, ...partition.isr])
-  return inBucketOrder([...candidates]).filter(
+  // Kafka's records list the ids in the iteration order of a Java HashSet.
+  return hashMapOrder([...candidates], id => id).filter(
     replica =>
       draft.replicas.includes(replica) && !draft.isr.includes(replica) && !uncleanShutdownReplicas.includes(replica),
   )
-}
-
-/** Sorts broker ids as Kafka's records list them, in the iteration order of a Java HashSet. */
-function inBucketOrder(ids: number[]): number[] {
-  let buckets = 16
-  while (ids.length > buckets * 0.75) buckets *= 2
-  return ids.sort((a, b) => bucketOf(a, buckets) - bucketOf(b, buckets))
-}
-
-function bucketOf(id: number, buckets: number): number {
-  return (id ^ (id >>> 16)) & (buckets - 1)
 }
 
 function elect(input: PartitionChangeInput, draft: Draft, change: Change): void {

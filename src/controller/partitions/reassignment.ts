@@ -10,8 +10,9 @@ import type {
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
-import { allowsUncleanElection } from '../cluster-view.js'
+import { allowsUncleanElection, isReassigning } from '../cluster-view.js'
 import {
+  batchTooLargeError,
   type Command,
   type ControllerContext,
   type ItemError,
@@ -41,9 +42,7 @@ export function alterPartitionReassignments(
       partitions: partitions.map(({ partitionIndex, replicas }) => {
         const result = alterOne(context, changes, name, partitionIndex, replicas, allowReplicationFactorChange)
         if (result.record !== null) records.push(result.record)
-        if (records.length > USER_RECORDS_MAX) {
-          throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-        }
+        if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
         return { partitionIndex, ...result.error }
       }),
     }))
@@ -98,10 +97,6 @@ function alterOne(
     if (error instanceof ApiError) return { record: null, error: itemErrorOf(error) }
     throw error
   }
-}
-
-function isReassigning(partition: PartitionImage): boolean {
-  return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
 }
 
 function cancel(

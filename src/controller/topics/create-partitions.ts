@@ -7,6 +7,7 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
 import {
+  batchTooLargeError,
   type Command,
   type ControllerContext,
   type ItemError,
@@ -50,9 +51,7 @@ export function createPartitions(
     }))
     for (const name of denied) results.push({ name, ...itemError(ErrorCode.TOPIC_AUTHORIZATION_FAILED) })
     for (const topic of topics) results.push({ name: topic.name, ...addTo(context, topic, records, quota) })
-    if (records.length > USER_RECORDS_MAX) {
-      throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-    }
+    if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return { records: request.validateOnly ? [] : records, response: { throttleTimeMs: quota.throttleMs, results } }
   }
 }

@@ -6,12 +6,20 @@ import { describeCreatedTopic } from '../../config/describe.js'
 import { inHashOrder } from '../../config/java-text.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { type PartitionImage, ResourceType } from '../../metadata/image.js'
-import { partitionRecord } from '../../metadata/image-to-records.js'
+import { configRecord, partitionRecord } from '../../metadata/image-to-records.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
 import { isElrEnabled } from '../cluster-view.js'
-import { type Command, type ControllerContext, itemErrorOf, USER_PARTITIONS_MAX, USER_RECORDS_MAX } from '../command.js'
+import {
+  batchTooLargeError,
+  type Command,
+  type ControllerContext,
+  itemErrorOf,
+  USER_PARTITIONS_MAX,
+  USER_RECORDS_MAX,
+} from '../command.js'
 import { clearElrRecords } from '../configs/alter-configs.js'
 import { topicNameProblem } from '../topic-name.js'
 import { checkRegistryOptions, checkRegistryPartitions } from './registry-guard.js'
@@ -21,9 +29,6 @@ import { TopicCases } from './topic-case.js'
 
 type RequestTopic = CreateTopicsRequest['topics'][number]
 type ResponseTopic = CreateTopicsResponse['topics'][number]
-
-/** Users cannot create this topic: the metadata log exists outside the metadata. */
-const metadataTopic = '__cluster_metadata'
 
 /** Replaces the description of a new topic for a client that may not see it. */
 const UNDESCRIBED = {
@@ -51,7 +56,7 @@ export function createTopics(
     const { valid, refused } = splitRequest(request.topics, permissions)
     checkPartitionCount(context, valid)
     const records: MetadataRecord[] = []
-    const cases = context.identity.ignoresCase === true ? new TopicCases(context.image.topics, metadataTopic) : null
+    const cases = context.identity.ignoresCase === true ? new TopicCases(context.image.topics) : null
     const topics = valid.map(topic => {
       try {
         checkName(context, topic.name, cases)
@@ -65,9 +70,7 @@ export function createTopics(
         throw error
       }
     })
-    if (records.length > USER_RECORDS_MAX) {
-      throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-    }
+    if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return {
       records: request.validateOnly ? [] : records,
       response: { throttleTimeMs: quota.throttleMs, topics: [...topics, ...refused] },
@@ -109,14 +112,14 @@ function splitRequest(
   const refused: ResponseTopic[] = []
   for (const [name, count] of counts) {
     if (count > 1) refused.push(failedTopic(name, ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'))
-    else if (name === metadataTopic) {
-      const message = `Creation of internal topic ${metadataTopic} is prohibited.`
+    else if (name === METADATA_TOPIC) {
+      const message = `Creation of internal topic ${METADATA_TOPIC} is prohibited.`
       refused.push(failedTopic(name, ErrorCode.INVALID_REQUEST, message))
     }
   }
   const mayCreateAll = permissions.allowsQuietly('CREATE', 'CLUSTER')
   const { allowed: valid, denied } = splitAllowed(
-    topics.filter(({ name }) => counts.get(name) === 1 && name !== metadataTopic),
+    topics.filter(({ name }) => counts.get(name) === 1 && name !== METADATA_TOPIC),
     ({ name }) => mayCreateAll || permissions.allows('CREATE', 'TOPIC', name),
   )
   for (const name of inHashOrder(denied.map(topic => topic.name))) {
@@ -137,10 +140,7 @@ function createTopic(context: ControllerContext, topic: RequestTopic, quota: Mut
   const topicId = random.uuid()
   const { metadataVersion } = image.features
   const records: MetadataRecord[] = [{ type: 'TopicRecord', version: 0, value: { name, topicId } }]
-  for (const { name: key, value } of altered.changes) {
-    const record = { resourceType: ResourceType.TOPIC, resourceName: name, name: key, value }
-    records.push({ type: 'ConfigRecord', version: 0, value: record })
-  }
+  for (const { name: key, value } of altered.changes) records.push(configRecord(ResourceType.TOPIC, name, key, value))
   if (isElrEnabled(image)) records.push(...clearElrRecords(records))
   for (const [number, partition] of partitions.entries()) {
     records.push(partitionRecord(topicId, number, partition, metadataVersion))

@@ -4,7 +4,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, DENIALS, type Permissions } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
-import { type Command, itemErrorOf, USER_RECORDS_MAX } from '../command.js'
+import { batchTooLargeError, type Command, itemErrorOf, USER_RECORDS_MAX } from '../command.js'
 import { expectNoRegistry } from './registry-guard.js'
 
 type Response = NonNullable<DeleteTopicsResponse['responses']>[number]
@@ -51,9 +51,7 @@ export function deleteTopics(
         refuse(name, topic.id, ErrorCode.INVALID_REQUEST, message)
       } else doomed.set(topic.id, name)
     }
-    if (doomed.size > USER_RECORDS_MAX) {
-      throw new ApiError(ErrorCode.POLICY_VIOLATION, 'Unable to perform excessively large batch operation.')
-    }
+    if (doomed.size > USER_RECORDS_MAX) throw batchTooLargeError()
     const records: MetadataRecord[] = []
     for (const [topicId, name] of doomed) {
       try {

@@ -1,4 +1,5 @@
 import type { TopicsImage } from '../../metadata/image.js'
+import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { INTERNAL_TOPICS } from '../internal-topics.js'
 
 /**
@@ -10,9 +11,9 @@ export class TopicCases {
   readonly #names = new Map<string, string>()
 
   /** Collects all topic names. Internal topics always count, so that no user's topic can block their creation. */
-  constructor(topics: TopicsImage, metadataTopic: string) {
+  constructor(topics: TopicsImage) {
     for (const { name } of topics.all()) this.add(name)
-    for (const name of [metadataTopic, ...INTERNAL_TOPICS]) this.add(name)
+    for (const name of [METADATA_TOPIC, ...INTERNAL_TOPICS]) this.add(name)
   }
 
   add(name: string): void {

@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import type { AclEntry } from '../image.js'
 import { PatternType, PermissionType, WILDCARD, WILDCARD_PRINCIPAL } from './acl-codes.js'
 import { addressBits, hostText, parseRange, rangeKey } from './acl-hosts.js'
@@ -37,11 +38,11 @@ export class AclIndex {
   add(acl: AclEntry): void {
     const subject = subjectOf(acl.principal, acl.host)
     const key = patternsKey(acl.resourceType, acl.patternType)
-    const patterns = ensured(this.#patterns, key, () => ({ byName: new Map(), lengths: new Map() }))
-    const pattern = ensured(patterns.byName, acl.resourceName, () => new Map<string, AclEntry[]>())
+    const patterns = entryOf(this.#patterns, key, (): Patterns => ({ byName: new Map(), lengths: new Map() }))
+    const pattern = entryOf(patterns.byName, acl.resourceName, () => new Map<string, AclEntry[]>())
     pattern.set(subject, (pattern.get(subject) ?? []).concat(acl))
     if (acl.permissionType === PermissionType.ALLOW) {
-      ensured(this.#grants, grantsKey(acl.resourceType, acl.operation, subject), () => new Set<AclEntry>()).add(acl)
+      entryOf(this.#grants, grantsKey(acl.resourceType, acl.operation, subject), () => new Set<AclEntry>()).add(acl)
     }
     this.#count(acl, patterns, 1)
   }
@@ -136,11 +137,6 @@ function patternsKey(resourceType: number, patternType: number): number {
 
 function grantsKey(resourceType: number, operation: number, subject: string): string {
   return `${resourceType} ${operation} ${subject}`
-}
-
-function ensured<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  if (!map.has(key)) map.set(key, create())
-  return map.get(key)!
 }
 
 function count(counts: Map<number, number>, key: number, change: number): void {

@@ -2,6 +2,8 @@
 
 import { parentOf } from '#storage/directory/durable-directory.js'
 import type { Disk } from '#storage/disk.js'
+import { ResourceType } from '../image.js'
+import { configRecord } from '../image-to-records.js'
 import { METADATA_VERSION, METADATA_VERSION_MAX, METADATA_VERSION_MIN, metadataAllows } from '../metadata-version.js'
 import type { MetadataRecord } from '../record.js'
 import { openSnapshot, snapshotFileName } from '../snapshot-file.js'
@@ -19,8 +21,7 @@ export function bootstrapFeatureRecords(levels: ReadonlyMap<string, number>): Me
 }
 
 export function minIsrDefaultRecord(minInsyncReplicas: number): MetadataRecord {
-  const value = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: String(minInsyncReplicas) }
-  return { type: 'ConfigRecord', version: 0, value }
+  return configRecord(ResourceType.BROKER, '', 'min.insync.replicas', String(minInsyncReplicas))
 }
 
 /**

@@ -13,7 +13,6 @@ import type { MetadataRecordValues } from '../record.js'
 /** Producer id blocks, built by replaying records. */
 export class ProducerIdsState implements ProducerIdsImage {
   nextProducerId = 0
-  #changed = false
 
   replayProducerIds({ nextProducerId }: MetadataRecordValues['ProducerIdsRecord']): void {
     if (nextProducerId < this.nextProducerId) {
@@ -22,13 +21,6 @@ export class ProducerIdsState implements ProducerIdsImage {
       )
     }
     this.nextProducerId = nextProducerId
-    this.#changed = true
-  }
-
-  takeChanged(): boolean {
-    const changed = this.#changed
-    this.#changed = false
-    return changed
   }
 
   copyFrom(other: ProducerIdsImage): void {
@@ -40,7 +32,6 @@ export class ProducerIdsState implements ProducerIdsImage {
 export class AclsState implements AclsImage {
   readonly index = new AclIndex()
   readonly #entries = new Map<string, AclEntry>()
-  #changed = false
 
   get entries(): ReadonlyMap<string, AclEntry> {
     return this.#entries
@@ -50,18 +41,10 @@ export class AclsState implements AclsImage {
     const { id, resourceType, resourceName, patternType, principal, host, operation, permissionType } = record
     const entry = { id, resourceType, resourceName, patternType, principal, host, operation, permissionType }
     this.#set(entry)
-    this.#changed = true
   }
 
   replayRemoveAccessControlEntry({ id }: MetadataRecordValues['RemoveAccessControlEntryRecord']): void {
     if (!this.#delete(id)) throw new Error(`RemoveAccessControlEntryRecord for ${id}, which does not exist`)
-    this.#changed = true
-  }
-
-  takeChanged(): boolean {
-    const changed = this.#changed
-    this.#changed = false
-    return changed
   }
 
   copyFrom(other: AclsImage): void {
@@ -89,7 +72,6 @@ const scramMechanisms = [1, 2]
 /** SCRAM credentials, built by replaying records. */
 export class ScramState implements ScramImage {
   readonly #byMechanism = new Map<number, Map<string, ScramCredential>>()
-  #changed = false
 
   credential(mechanism: number, user: string): ScramCredential | undefined {
     return this.#byMechanism.get(mechanism)?.get(user)
@@ -109,7 +91,6 @@ export class ScramState implements ScramImage {
     const storedKey = Buffer.from(record.storedKey)
     const serverKey = Buffer.from(record.serverKey)
     users.set(name, { salt, storedKey, serverKey, iterations })
-    this.#changed = true
   }
 
   replayRemoveUserScramCredential({ name, mechanism }: MetadataRecordValues['RemoveUserScramCredentialRecord']): void {
@@ -118,13 +99,6 @@ export class ScramState implements ScramImage {
         `RemoveUserScramCredentialRecord for user '${name}', mechanism ${mechanism}, which does not exist`,
       )
     }
-    this.#changed = true
-  }
-
-  takeChanged(): boolean {
-    const changed = this.#changed
-    this.#changed = false
-    return changed
   }
 
   copyFrom(other: ScramImage): void {
@@ -139,7 +113,6 @@ export class ScramState implements ScramImage {
 /** Delegation tokens, built by replaying records. */
 export class DelegationTokensState implements DelegationTokensImage {
   readonly #tokens = new Map<string, DelegationToken>()
-  #changed = false
 
   get tokens(): ReadonlyMap<string, DelegationToken> {
     return this.#tokens
@@ -150,18 +123,10 @@ export class DelegationTokensState implements DelegationTokensImage {
     const renewers = [...record.renewers]
     const token = { tokenId, owner, requester, renewers, issueTimestamp, maxTimestamp, expirationTimestamp }
     this.#tokens.set(tokenId, token)
-    this.#changed = true
   }
 
   replayRemoveDelegationToken({ tokenId }: MetadataRecordValues['RemoveDelegationTokenRecord']): void {
     if (!this.#tokens.delete(tokenId)) throw new Error('RemoveDelegationTokenRecord for a token that does not exist')
-    this.#changed = true
-  }
-
-  takeChanged(): boolean {
-    const changed = this.#changed
-    this.#changed = false
-    return changed
   }
 
   copyFrom(other: DelegationTokensImage): void {

@@ -4,7 +4,6 @@ import type { MetadataRecordValues } from '../record.js'
 /** Client quotas, built by replaying records. */
 export class ClientQuotasState implements ClientQuotasImage {
   readonly #byEntity = new Map<string, ClientQuotaEntry>()
-  #changed = false
 
   all(): IterableIterator<ClientQuotaEntry> {
     return this.#byEntity.values()
@@ -23,13 +22,6 @@ export class ClientQuotasState implements ClientQuotasImage {
     else quotas.set(key, value)
     if (quotas.size === 0) this.#byEntity.delete(entityKey)
     else this.#byEntity.set(entityKey, { entity: before?.entity ?? parts, quotas })
-    this.#changed = true
-  }
-
-  takeChanged(): boolean {
-    const changed = this.#changed
-    this.#changed = false
-    return changed
   }
 
   copyFrom(other: ClientQuotasImage): void {

@@ -1,6 +1,6 @@
 import type { Change } from '../delta.js'
 import { sortedUuids } from '../directory-id.js'
-import type { BrokerRegistration, ClusterImage, ControllerRegistration } from '../image.js'
+import type { BrokerRegistration, ClusterImage, ControllerRegistration, Endpoint, SupportedFeature } from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
 
 /** Registrations of brokers and controllers, built by replaying records. */
@@ -27,17 +27,8 @@ export class ClusterState implements ClusterImage {
       id: record.brokerId,
       epoch: record.brokerEpoch,
       incarnationId: record.incarnationId,
-      endpoints: record.endPoints.map(({ name, host, port, securityProtocol }) => ({
-        name,
-        host,
-        port,
-        securityProtocol,
-      })),
-      features: record.features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-        name,
-        minSupportedVersion,
-        maxSupportedVersion,
-      })),
+      endpoints: record.endPoints.map(copyEndpoint),
+      features: record.features.map(copyFeature),
       rack: record.rack,
       fenced: record.fenced,
       inControlledShutdown: record.inControlledShutdown,
@@ -83,17 +74,8 @@ export class ClusterState implements ClusterImage {
       id: record.controllerId,
       incarnationId: record.incarnationId,
       zkMigrationReady: record.zkMigrationReady,
-      endpoints: record.endPoints.map(({ name, host, port, securityProtocol }) => ({
-        name,
-        host,
-        port,
-        securityProtocol,
-      })),
-      features: record.features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-        name,
-        minSupportedVersion,
-        maxSupportedVersion,
-      })),
+      endpoints: record.endPoints.map(copyEndpoint),
+      features: record.features.map(copyFeature),
     })
   }
 
@@ -149,4 +131,14 @@ function changesSince<Entry>(
 /** Saves an entry's old value in `before` at its first change in a step. Saves null for a new entry. */
 function noteBefore<Key, Entry>(before: Map<Key, Entry | null>, table: ReadonlyMap<Key, Entry>, key: Key): void {
   if (!before.has(key)) before.set(key, table.get(key) ?? null)
+}
+
+/** Copies an endpoint without any unknown tagged fields. */
+export function copyEndpoint({ name, host, port, securityProtocol }: Endpoint): Endpoint {
+  return { name, host, port, securityProtocol }
+}
+
+/** Copies a feature range without any unknown tagged fields. */
+export function copyFeature({ name, minSupportedVersion, maxSupportedVersion }: SupportedFeature): SupportedFeature {
+  return { name, minSupportedVersion, maxSupportedVersion }
 }

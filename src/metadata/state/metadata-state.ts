@@ -31,6 +31,8 @@ export class MetadataState implements MetadataImage {
   readonly acls = new AclsState()
   readonly scram = new ScramState()
   readonly delegationTokens = new DelegationTokensState()
+  /** The types of the records that were applied since the last `takeDelta`. */
+  readonly #appliedTypes = new Set<MetadataRecordType>()
   #offset = -1
   #epoch = -1
   #changeNumber = 0
@@ -88,6 +90,7 @@ export class MetadataState implements MetadataImage {
 
   /** Ends a step and returns the changes since the last call. Changed entries are immutable from now on. */
   takeDelta(): MetadataDelta {
+    const applied = this.#appliedTypes
     const delta = {
       fromSnapshot: false,
       topics: this.topics.takeChanges(),
@@ -95,12 +98,13 @@ export class MetadataState implements MetadataImage {
       controllers: this.cluster.takeControllerChanges(),
       configs: this.configs.takeChanges(),
       features: this.features.takeChanges(),
-      clientQuotasChanged: this.clientQuotas.takeChanged(),
-      producerIdsChanged: this.producerIds.takeChanged(),
-      aclsChanged: this.acls.takeChanged(),
-      scramChanged: this.scram.takeChanged(),
-      delegationTokensChanged: this.delegationTokens.takeChanged(),
+      clientQuotasChanged: applied.has('ClientQuotaRecord'),
+      producerIdsChanged: applied.has('ProducerIdsRecord'),
+      aclsChanged: applied.has('AccessControlEntryRecord') || applied.has('RemoveAccessControlEntryRecord'),
+      scramChanged: applied.has('UserScramCredentialRecord') || applied.has('RemoveUserScramCredentialRecord'),
+      delegationTokensChanged: applied.has('DelegationTokenRecord') || applied.has('RemoveDelegationTokenRecord'),
     }
+    applied.clear()
     if (!isEmptyDelta(delta)) this.#changeNumber++
     return delta
   }
@@ -136,6 +140,7 @@ export class MetadataState implements MetadataImage {
     const replayer = replayers[record.type] as ((state: MetadataState, value: unknown) => void) | undefined
     if (replayer === undefined) throw new Error(`metadata record of unknown type '${record.type}'`)
     replayer(this, record.value)
+    this.#appliedTypes.add(record.type)
   }
 }
 

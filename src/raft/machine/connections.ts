@@ -38,10 +38,6 @@ export class QuorumConnections {
     return call !== undefined && call.deadline > now
   }
 
-  get isAnyUnderWay(): boolean {
-    return this.#underWay.size > 0
-  }
-
   /** Whether the last request to the node failed (until its backoff ends) or timed out. */
   isFailing(nodeId: number, now: Millis): boolean {
     const call = this.#underWay.get(nodeId)

@@ -53,6 +53,10 @@ function refusal(core: RaftCore, leader: Leader, verb: 'adding' | 'removing' | '
   return null
 }
 
+function responder(api: ChangeVoterResult['api']) {
+  return (error: ErrorCode, message: string | null = null): ChangeVoterResult => ({ api, error, message })
+}
+
 function listVoters(voters: VoterSet): string {
   return `[${voters.map(voter => describeReplica(voter.key)).join(', ')}]`
 }
@@ -65,7 +69,7 @@ function listEndpoints(endpoints: readonly RaftEndpoint[]): string {
 
 /** Starts to add a voter. Returns an error, or null if the response follows when the change has ended. */
 export function handleAddVoter(core: RaftCore, ticket: Ticket, call: AddVoterCall): ChangeVoterResult | null {
-  const respond = (error: ErrorCode, message: string | null): ChangeVoterResult => ({ api: 'addVoter', error, message })
+  const respond = responder('addVoter')
 
   const error = core.leaderOnly(core.epoch)
   const leader = core.role
@@ -154,11 +158,7 @@ export function handleNewVoterVersions(core: RaftCore, from: number, response: A
 
 /** Starts to remove a voter. Returns an error, or null if the response follows when the record is committed. */
 export function handleRemoveVoter(core: RaftCore, ticket: Ticket, call: RemoveVoterCall): ChangeVoterResult | null {
-  const respond = (error: ErrorCode, message: string | null): ChangeVoterResult => ({
-    api: 'removeVoter',
-    error,
-    message,
-  })
+  const respond = responder('removeVoter')
 
   const error = core.leaderOnly(core.epoch)
   const leader = core.role
@@ -215,11 +215,7 @@ function asVoter(call: UpdateVoterCall): Voter {
 
 /** Upgrades from static voters (0) to voters stored in the log (1). There is no downgrade. */
 export function handleUpgradeKRaftVersion(core: RaftCore, call: UpgradeKRaftVersionCall): ChangeVoterResult {
-  const respond = (error: ErrorCode, message: string | null = null): ChangeVoterResult => ({
-    api: 'upgradeKRaftVersion',
-    error,
-    message,
-  })
+  const respond = responder('upgradeKRaftVersion')
 
   const error = core.leaderOnly(call.epoch)
   const leader = core.role

@@ -77,14 +77,8 @@ export class PeerChannel implements RaftChannel {
     if (this.#isClosed) return Promise.reject(new PeerError('the node is stopping'))
     const known = this.#connections.get(name)
     if (known !== undefined) return known
-    const { network, clock, clientId, connectTimeoutMs, requestTimeoutMs } = this.#options
-    const connection = VersionedPeer.connect(network, clock, {
-      host,
-      port,
-      clientId,
-      connectTimeoutMs,
-      requestTimeoutMs,
-    })
+    const { network, clock } = this.#options
+    const connection = VersionedPeer.connect(network, clock, { ...this.#options, host, port })
     this.#connections.set(name, connection)
     return connection
   }

@@ -92,6 +92,12 @@ function leaderPartition(hint: LeaderHint) {
   return { partitionIndex: 0, errorCode: hint.error, leaderId: hint.leaderId, leaderEpoch: hint.epoch }
 }
 
+/** The fields that the responses to Vote, BeginQuorumEpoch and EndQuorumEpoch share. */
+function electionResponse<P>(partition: P, hint: LeaderHint, source: RequestSource) {
+  const topics = [{ topicName: METADATA_TOPIC, partitions: [partition] }]
+  return { errorCode: ErrorCode.NONE, topics, nodeEndpoints: nodeEndpoints(hint, source) }
+}
+
 export async function answerVote(ask: Ask, request: VoteRequest, source: RequestSource): Promise<VoteResponse> {
   const error = refused(request, source)
   if (error !== null) return { errorCode: error, topics: [], ...historyFor(request, source) }
@@ -109,12 +115,7 @@ export async function answerVote(ask: Ask, request: VoteRequest, source: Request
     preVote: partition.preVote || abstains,
   })
   const result = { ...leaderPartition(response), voteGranted: response.granted && !abstains }
-  return {
-    errorCode: ErrorCode.NONE,
-    topics: [{ topicName: METADATA_TOPIC, partitions: [result] }],
-    nodeEndpoints: nodeEndpoints(response, source),
-    ...historyFor(request, source),
-  }
+  return { ...electionResponse(result, response, source), ...historyFor(request, source) }
 }
 
 export async function answerBeginQuorumEpoch(
@@ -133,12 +134,7 @@ export async function answerBeginQuorumEpoch(
     epoch: partition.leaderEpoch,
     leaderEndpoints: request.leaderEndpoints,
   })
-  return {
-    errorCode: ErrorCode.NONE,
-    topics: [{ topicName: METADATA_TOPIC, partitions: [leaderPartition(response)] }],
-    nodeEndpoints: nodeEndpoints(response, source),
-    ...historyFor(request, source),
-  }
+  return { ...electionResponse(leaderPartition(response), response, source), ...historyFor(request, source) }
 }
 
 export async function answerEndQuorumEpoch(
@@ -158,12 +154,7 @@ export async function answerEndQuorumEpoch(
     preferredCandidates: candidates.length > 0 ? candidates : partition.preferredSuccessors.map(id => replicaKey(id)),
     leaderEndpoints: request.leaderEndpoints,
   })
-  return {
-    errorCode: ErrorCode.NONE,
-    topics: [{ topicName: METADATA_TOPIC, partitions: [leaderPartition(response)] }],
-    nodeEndpoints: nodeEndpoints(response, source),
-    ...historyFor(request, source),
-  }
+  return { ...electionResponse(leaderPartition(response), response, source), ...historyFor(request, source) }
 }
 
 /** Answers a Fetch of the metadata partition, which must be the only partition in the request. */

@@ -1,6 +1,6 @@
 import { unique } from '#src/base/lists.js'
-import { isReassigning, keyOf, type OwnMove, storedState } from '#src/controller/balancer/state.js'
-import { isActiveBroker } from '#src/controller/cluster-view.js'
+import { keyOf, type OwnMove, storedState } from '#src/controller/balancer/state.js'
+import { isActiveBroker, isReassigning } from '#src/controller/cluster-view.js'
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
 import { claimOf } from '#src/planner/throttles.js'
