@@ -38,7 +38,7 @@ import {
   openGroups,
   topicLookup,
 } from './coordinators/coordinators.js'
-import { endOffsetsOf } from './coordinators/end-offsets.js'
+import { fetchEndOffsets } from './coordinators/end-offsets.js'
 import { ShareDelivery, ShareState } from './coordinators/share-state.js'
 import { Transactions } from './coordinators/transactions.js'
 import { directoryIds, type NodeDirectories, previousBrokerEpoch } from './directories/directories.js'
@@ -144,7 +144,7 @@ export class BrokerRole {
     this.#shareGroups = new ShareGroups({
       groups: this.groups,
       state: this.shareState.client,
-      endOffsets: partitions => endOffsetsOf(partitions, this.#image(), parts.brokers),
+      endOffsets: partitions => fetchEndOffsets(partitions, this.#image(), parts.brokers),
       logger: ports.logger.child({ component: 'groups' }),
     })
     this.#producerIds = this.#makeProducerIds()

@@ -33,15 +33,15 @@ import { type ControlledShutdownParts, waitForOtherBrokers } from './controlled-
 import { ControllerRole } from './controller/controller-role.js'
 import { knownController } from './controller/known-controller.js'
 import { LocalController, noController } from './controller/local-controller.js'
-import { openQuorum, snapshotOf, upgradeKRaftVersion } from './controller/quorum.js'
-import { type NodeDirectories, openDirectories, remedyOf } from './directories/directories.js'
+import { captureSnapshot, openQuorum, upgradeKRaftVersion } from './controller/quorum.js'
+import { type NodeDirectories, openDirectories, suggestRemedy } from './directories/directories.js'
 import { DynamicConfig } from './dynamic-config.js'
 import { AddressOverrides } from './network/address-overrides.js'
 import { advertisedVersions } from './network/advertised-versions.js'
 import type { NodeIdentity } from './network/identity.js'
 import { OwnRequests } from './network/own-requests.js'
 import { NodeSecurity } from './network/security.js'
-import { closedLimitsOf, limitsOf, listen, type NodeServices, openServer } from './network/serving.js'
+import { buildClosedLimits, buildLimits, listen, type NodeServices, openServer } from './network/serving.js'
 import type { NodeParts } from './node-parts.js'
 import type { BrokerPorts } from './ports.js'
 import { expectNoTieredLogs, tieredTopicChecks } from './tiering/tiered-topics.js'
@@ -141,7 +141,7 @@ export class Node {
     const tiering = this.#broker?.openTiering()
     if (tiering != null) await tiering
     await this.#overrides.update(this.#config)
-    this.#server.updateLimits(closedLimitsOf(this.#config, this.#overrides))
+    this.#server.updateLimits(buildClosedLimits(this.#config, this.#overrides))
     await listen(this.#server, this.#config, this.#identity, this.#security)
     this.#quorum.register(this.#publisher)
     if (this.#controller !== null) this.#quorum.register(this.#controller.driver)
@@ -154,10 +154,10 @@ export class Node {
         this.#broker?.controllerChanged()
       },
     })
-    this.#quorum.setSnapshotSource(() => snapshotOf(this.#publisher))
+    this.#quorum.setSnapshotSource(() => captureSnapshot(this.#publisher))
     this.#quorum.start()
     // The quorum needs the controller listeners before the broker is ready.
-    this.#server.updateLimits({ ...limitsOf(this.#config, this.#overrides), closedTo: 'broker' })
+    this.#server.updateLimits({ ...buildLimits(this.#config, this.#overrides), closedTo: 'broker' })
     await this.#broker?.start()
     await zstd
     this.#isOpen = true
@@ -258,7 +258,7 @@ export class Node {
   }
 
   async #updateLimits(): Promise<void> {
-    const limit = (): void => this.#server.updateLimits(limitsOf(this.#options(), this.#overrides))
+    const limit = (): void => this.#server.updateLimits(buildLimits(this.#options(), this.#overrides))
     // Apply the limits now, and again after the slow lookup of the host names in the overrides.
     limit()
     const { byAddress } = this.#overrides
@@ -277,7 +277,7 @@ export class Node {
   #onDirectoryFailure(failed: LogDirectory, error: Error): void {
     const { data, metadata } = this.#directories
     const fail = (what: string): void => {
-      const text = `${what}: ${error.message}. ${remedyOf(error)}, then start this node again.`
+      const text = `${what}: ${error.message}. ${suggestRemedy(error)}, then start this node again.`
       this.#fail(new LogError('KAFKA_STORAGE_ERROR', text, { cause: error }))
     }
     if (failed === metadata) fail('the directory of the metadata log failed')

@@ -34,7 +34,7 @@ export interface ControllerContext {
 }
 
 /** The result of a command: records to append, and the response to send once they are committed. */
-export interface Outcome<Response> {
+export interface CommandResult<Response> {
   readonly records: readonly MetadataRecord[]
   readonly response: Response
   /** Extra log lines, besides those that the driver derives from the records. */
@@ -45,7 +45,7 @@ export interface Outcome<Response> {
  * One operation of the controller. It returns records and changes nothing itself, except sessions and reports. It
  * throws ApiError to refuse the whole request.
  */
-export type Command<Response> = (context: ControllerContext) => Outcome<Response>
+export type Command<Response> = (context: ControllerContext) => CommandResult<Response>
 
 /** The result of one item of a request; NONE and no message for success. */
 export interface ItemError {
@@ -60,7 +60,7 @@ export function itemError(errorCode: ErrorCode, errorMessage: string | null = nu
 }
 
 /** Converts an ApiError to the result of one item. The message is null if it only repeats the error's name. */
-export function itemErrorOf(error: ApiError): ItemError {
+export function toItemError(error: ApiError): ItemError {
   return { errorCode: error.code, errorMessage: error.message === errorName(error.code) ? null : error.message }
 }
 

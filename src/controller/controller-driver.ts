@@ -78,7 +78,7 @@ interface Request extends Parkable {
 }
 
 /** The most records in one append. */
-const appendRecordsMax = 10_000
+const APPEND_RECORDS_MAX = 10_000
 
 /**
  * Runs the controller while this node leads the quorum. A command is evaluated at once. Its records are appended, then
@@ -125,14 +125,14 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
 
   onCommitted(batch: CommittedBatch): void {
     this.#committedOffset = batch.lastOffset
-    this.#excuseHeldTime()
+    this.#extendSessions()
   }
 
   /**
    * Extends the broker sessions by the time that requests waited for a commit, as on a stalled disk. A broker cannot
    * send its next heartbeat while the previous one waits, so that time must not count as silence.
    */
-  #excuseHeldTime(): void {
+  #extendSessions(): void {
     const now = this.#parts.clock.now()
     if (this.#held.size > 0) this.#controller?.stalled(now - this.#heldSince, now)
     this.#heldSince = now
@@ -259,12 +259,12 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     await request.publishing.reached
   }
 
-  /** Appends records, then replays them. Up to `appendRecordsMax` records share one batch. */
+  /** Appends records, then replays them. Up to `APPEND_RECORDS_MAX` records share one batch. */
   #append(controller: Controller, records: readonly MetadataRecord[]): void {
     const { log, clock, logger } = this.#parts
     const notable = notableIn(records, controller.state)
-    for (let at = 0; at < records.length; at += appendRecordsMax) {
-      const part = records.length <= appendRecordsMax ? records : records.slice(at, at + appendRecordsMax)
+    for (let at = 0; at < records.length; at += APPEND_RECORDS_MAX) {
+      const part = records.length <= APPEND_RECORDS_MAX ? records : records.slice(at, at + APPEND_RECORDS_MAX)
       const { lastOffset } = log.append(this.#epoch, part)
       this.#appendedOffset = lastOffset
       const delta = controller.replay(part, lastOffset, this.#epoch, clock.now())

@@ -6,7 +6,7 @@ import type { MetadataState } from '../metadata/state/metadata-state.js'
 import type { Clock, Millis, Random } from '../runtime/ports.js'
 import { tokenSecretOf } from '../security/delegation-token.js'
 import { sweepTokens } from './access/delegation-tokens.js'
-import type { Command, ControllerContext, ControllerIdentity, Outcome } from './command.js'
+import type { Command, CommandResult, ControllerContext, ControllerIdentity } from './command.js'
 import { fenceBroker } from './nodes/broker-changes.js'
 import { BrokerSessions } from './nodes/broker-sessions.js'
 import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
@@ -16,7 +16,7 @@ import { ReplicaReports } from './recovery/replica-reports.js'
  * The session timeout divided by this number is a grace period. If this process stalls for longer, broker sessions are
  * extended, and each broker gets at least the grace period for its next heartbeat.
  */
-const stallsPerSession = 8
+const GRACE_PERIODS_PER_SESSION = 8
 
 export interface ControllerParts {
   readonly identity: ControllerIdentity
@@ -76,7 +76,7 @@ export class Controller {
   }
 
   /** Evaluates a command without changing the state. Append the resulting records, then replay them. */
-  evaluate<Response>(command: Command<Response>, now: Millis, nextOffset: number): Outcome<Response> {
+  evaluate<Response>(command: Command<Response>, now: Millis, nextOffset: number): CommandResult<Response> {
     return command(this.#context(now, nextOffset))
   }
 
@@ -108,7 +108,7 @@ export class Controller {
    */
   stalled(ms: Millis, now: Millis): boolean {
     const sessionTimeoutMs = this.#config.get('broker.session.timeout.ms')
-    const graceMs = sessionTimeoutMs / stallsPerSession
+    const graceMs = sessionTimeoutMs / GRACE_PERIODS_PER_SESSION
     if (ms > graceMs) this.#sessions.prolong(this.#state, ms, now - sessionTimeoutMs + graceMs)
     return ms > graceMs
   }

@@ -15,9 +15,9 @@ export interface Notable {
 }
 
 type Change = MetadataRecordValues['PartitionChangeRecord']
-type Need = 'leaderless' | 'last leader' | 'unclean'
+type PartitionProblem = 'leaderless' | 'last leader' | 'unclean'
 
-const NEEDS: Readonly<Record<Need, string>> = {
+const PROBLEM_MESSAGES: Readonly<Record<PartitionProblem, string>> = {
   leaderless: 'partitions are offline: they have no leader',
   'last leader':
     'elected the last known leader: it lacks records only if its machine crashed or its files were changed',
@@ -34,20 +34,25 @@ export function notableIn(
 ): readonly Notable[] {
   const { topics, cluster } = image
   const notable: Notable[] = []
-  const inNeed: Record<Need, string[]> = { leaderless: [], 'last leader': [], unclean: [] }
+  const byProblem: Record<PartitionProblem, string[]> = { leaderless: [], 'last leader': [], unclean: [] }
   for (const record of records) {
     if (record.type === 'PartitionChangeRecord') {
-      const need = needOf(record.value, topics)
-      if (need !== null) inNeed[need].push(nameOf(record.value, topics))
+      const problem = classifyChange(record.value, topics)
+      if (problem !== null) byProblem[problem].push(nameOf(record.value, topics))
     } else {
       const found = ofBroker(record)
       if (found !== null) notable.push(found)
     }
   }
-  for (const [need, names] of Object.entries(inNeed)) {
+  for (const [problem, names] of Object.entries(byProblem)) {
     if (names.length === 0) continue
-    const level = need === 'leaderless' && stopsOnlyBroker(records, cluster) ? 'debug' : 'warn'
-    notable.push({ level, message: NEEDS[need as Need], partitions: names.length, names: named(names) })
+    const level = problem === 'leaderless' && stopsOnlyBroker(records, cluster) ? 'debug' : 'warn'
+    notable.push({
+      level,
+      message: PROBLEM_MESSAGES[problem as PartitionProblem],
+      partitions: names.length,
+      names: named(names),
+    })
   }
   return notable
 }
@@ -62,7 +67,7 @@ function stopsOnlyBroker(records: readonly MetadataRecord[], { brokers }: Cluste
   )
 }
 
-function needOf(change: Change, topics: TopicsImage): Need | null {
+function classifyChange(change: Change, topics: TopicsImage): PartitionProblem | null {
   const { topicId, partitionId, leader, leaderRecoveryState, directories } = change
   if (leaderRecoveryState !== LeaderRecovery.RECOVERING) return leader === NO_LEADER ? 'leaderless' : null
   // Distinguish the return of the last known leader (KIP-966) from other unclean elections.

@@ -1,20 +1,20 @@
 /** The longest topic name in characters: its folder name also contains a partition number. */
-const nameLengthMax = 249
+const NAME_LENGTH_MAX = 249
 
 /** Messages contain at most this much of a name: a request may contain a long name for many partitions. */
-const shownLengthMax = 300
+const SHOWN_LENGTH_MAX = 300
 
 /** A requested name as error messages show it. */
 export function shownTopicName(name: string): string {
-  return name.length <= shownLengthMax ? name : `${name.slice(0, shownLengthMax)}...`
+  return name.length <= SHOWN_LENGTH_MAX ? name : `${name.slice(0, SHOWN_LENGTH_MAX)}...`
 }
 
 /** Kafka's message for an illegal topic name; null if the name is legal. */
 export function topicNameProblem(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
-  if (name.length > nameLengthMax) {
-    return `Topic name is invalid: the length of '${shownTopicName(name)}' is longer than the max allowed length ${nameLengthMax}`
+  if (name.length > NAME_LENGTH_MAX) {
+    return `Topic name is invalid: the length of '${shownTopicName(name)}' is longer than the max allowed length ${NAME_LENGTH_MAX}`
   }
   if (/^[a-zA-Z0-9._-]+$/.test(name)) return null
   return (

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords, type DeleteRecordsRequest } from '#protocol/messages/delete-records.js'
 import type { MetadataImage } from '../metadata/image.js'
-import { registryBrokerOf } from '../metadata/registration/registry-topics.js'
+import { findRegistryBroker } from '../metadata/registration/registry-topics.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { isInternalTopic } from '../replication/topic-index.js'
@@ -58,7 +58,7 @@ async function deleteFrom(
     if (isInternalTopic(topic) && partitionIndex >= 0 && partitionIndex < partitionCount) {
       return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }
     }
-    if (registryBrokerOf(metadata.image.cluster, topic) !== null) {
+    if (findRegistryBroker(metadata.image.cluster, topic) !== null) {
       return { partitionIndex, lowWatermark: -1, errorCode: ErrorCode.POLICY_VIOLATION }
     }
     const partition = replicas.partitionOf(topic, partitionIndex)

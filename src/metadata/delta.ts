@@ -12,7 +12,7 @@ export interface MetadataDelta {
   /** A snapshot replaced the image. The delta contains all differences from the previous image. */
   readonly fromSnapshot: boolean
   /** The changed topics by id. A topic that was deleted and created again appears twice, with both ids. */
-  readonly topics: ReadonlyMap<string, TopicChange>
+  readonly topics: ReadonlyMap<string, TopicDelta>
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>
   readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>
   /** Resources with a changed dynamic configuration, including deleted topics. */
@@ -33,7 +33,7 @@ export interface Change<Entry> {
   readonly after: Entry | null
 }
 
-export interface TopicChange extends Change<TopicImage> {
+export interface TopicDelta extends Change<TopicImage> {
   readonly id: string
   readonly name: string
   /** New and changed partitions in ascending order; empty for a deleted topic. */
@@ -57,8 +57,8 @@ export interface PublishedMetadata {
   waitFor(offset: number): Promise<void>
 }
 
-/** A partition before and after a TopicChange. */
-export function partitionChange(change: TopicChange, partition: number): Change<PartitionImage> {
+/** A partition before and after a TopicDelta. */
+export function partitionChange(change: TopicDelta, partition: number): Change<PartitionImage> {
   return {
     before: change.before?.partitions[partition] ?? null,
     after: change.after?.partitions[partition] ?? null,

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Change, MetadataDelta, TopicChange } from './delta.js'
+import type { Change, MetadataDelta, TopicDelta } from './delta.js'
 import {
   type ConfigResource,
   type FeaturesImage,
@@ -29,8 +29,8 @@ export function imageDifference(before: MetadataImage, after: MetadataImage): Me
   }
 }
 
-function topicChanges(before: TopicsImage, after: TopicsImage): ReadonlyMap<string, TopicChange> {
-  const changes = new Map<string, TopicChange>()
+function topicChanges(before: TopicsImage, after: TopicsImage): ReadonlyMap<string, TopicDelta> {
+  const changes = new Map<string, TopicDelta>()
   for (const topic of before.all()) {
     if (after.byId(topic.id) !== undefined) continue
     changes.set(topic.id, { id: topic.id, name: topic.name, before: topic, after: null, partitions: [] })

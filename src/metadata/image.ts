@@ -43,7 +43,7 @@ export interface ClusterImage {
   broker(id: number): BrokerRegistration | undefined
 }
 
-export interface Endpoint {
+export interface RegisteredEndpoint {
   /** The listener name in upper case. */
   readonly name: string
   readonly host: string
@@ -64,7 +64,7 @@ export interface BrokerRegistration {
   readonly epoch: number
   /** A new uuid for each process. */
   readonly incarnationId: string
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly RegisteredEndpoint[]
   readonly features: readonly SupportedFeature[]
   readonly rack: string | null
   readonly fenced: boolean
@@ -80,7 +80,7 @@ export interface ControllerRegistration {
   readonly id: number
   readonly incarnationId: string
   readonly zkMigrationReady: boolean
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly RegisteredEndpoint[]
   readonly features: readonly SupportedFeature[]
 }
 

@@ -7,7 +7,7 @@ export interface ProducerIdBlock {
 }
 
 /** The next block is requested when this fraction of the current block is used. */
-const prefetchAt = 0.9
+const PREFETCH_FRACTION = 0.9
 
 /** Hands out unique producer ids from the blocks that the controller allocates. */
 export class ProducerIdBlocks {
@@ -49,7 +49,7 @@ export class ProducerIdBlocks {
     this.#nextBlock = null
     this.#next = producerIdStart
     this.#end = producerIdStart + producerIdLen
-    this.#prefetch = producerIdStart + Math.floor(producerIdLen * prefetchAt)
+    this.#prefetch = producerIdStart + Math.floor(producerIdLen * PREFETCH_FRACTION)
   }
 
   /** Requests a block. Resolves with whether it succeeded. */

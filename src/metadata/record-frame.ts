@@ -10,15 +10,15 @@ import { inRange } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { type MetadataRecord, metadataRecordSchema, metadataRecordSchemaOf } from './record.js'
 
-const frameVersion = 1
+const FRAME_VERSION = 1
 /** Initial buffer size. Most records are smaller, and thousands can be in memory at once. */
-const usualBytes = 128
+const INITIAL_BYTES = 128
 
 /** Encodes a record. Throws RangeError if the version does not exist. */
 export function encodeFrame(record: MetadataRecord): Buffer {
   const schema = metadataRecordSchemaOf(record.type)
-  const writer = new Writer(Buffer.allocUnsafe(usualBytes))
-  writer.unsignedVarint(frameVersion)
+  const writer = new Writer(Buffer.allocUnsafe(INITIAL_BYTES))
+  writer.unsignedVarint(FRAME_VERSION)
   writer.unsignedVarint(schema.key)
   writer.unsignedVarint(record.version)
   messageCodec(schema, record.version).write(writer, record.value)
@@ -32,8 +32,8 @@ export function encodeFrame(record: MetadataRecord): Buffer {
 export function decodeFrame(buffer: Buffer, start = 0, end: number = buffer.length): MetadataRecord {
   const reader = new Reader(buffer, start, end)
   const frame = reader.unsignedVarint()
-  if (frame !== frameVersion) {
-    throw new ProtocolError(`metadata record with unsupported frame version ${frame}; expected ${frameVersion}`)
+  if (frame !== FRAME_VERSION) {
+    throw new ProtocolError(`metadata record with unsupported frame version ${frame}; expected ${FRAME_VERSION}`)
   }
   const key = reader.unsignedVarint()
   const schema = metadataRecordSchema(key)

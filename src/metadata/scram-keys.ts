@@ -16,7 +16,7 @@ export const SCRAM_MECHANISMS: readonly ScramMechanism[] = [
 ]
 
 export const SCRAM_ITERATIONS_MIN = 4096
-export const SCRAM_ITERATIONS_MAX = 16384
+export const SCRAM_ITERATIONS_MAX = 16_384
 
 export interface ScramKeys {
   /** The key with which a client proves that it knows the password. A server never stores it. */

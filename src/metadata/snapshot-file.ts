@@ -26,11 +26,11 @@ import { decodeFrame, encodeFrame } from './record-frame.js'
 import { kraftVersionToRecord, type QuorumChange, type VoterSet, votersFromRecord, votersToRecord } from './voters.js'
 
 /** A data batch is closed at this size. */
-const batchBytesMin = 1024 * 1024
+const BATCH_BYTES_MIN = 1024 * 1024
 /** Maximum batch size to accept. Kafka writes up to 8 MiB of records plus overhead. */
-const batchBytesMax = 64 * 1024 * 1024
+const BATCH_BYTES_MAX = 64 * 1024 * 1024
 /** Size of one read. */
-const readBytes = 1024 * 1024
+const READ_BYTES = 1024 * 1024
 const deletedSuffix = '.deleted'
 const partSuffix = '.part'
 const suffix = '.checkpoint'
@@ -121,7 +121,7 @@ export class SnapshotWriter {
     const frame = encodeFrame(record)
     this.#frames.push(frame)
     this.#frameBytes += frame.length
-    if (this.#frameBytes >= batchBytesMin) this.#flush()
+    if (this.#frameBytes >= BATCH_BYTES_MIN) this.#flush()
   }
 
   /**
@@ -206,7 +206,7 @@ export function openSnapshot(
   fileName = snapshotFileName(id),
 ): OpenedSnapshot {
   const path = `${directory}/${fileName}`
-  return checkedSnapshot(id, path, () => batchesOf(disk, path))
+  return checkedSnapshot(id, path, () => readBatches(disk, path))
 }
 
 /** Like `openSnapshot`, for the content of the file at `path`. */
@@ -232,7 +232,7 @@ function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<B
         if (header === null) throw damaged('it does not begin with a header')
         continue
       }
-      for (const { type, value } of controlRecordsOf(buffer, position)) {
+      for (const { type, value } of decodeControlRecords(buffer, position)) {
         if (type === 'SNAPSHOT_HEADER') header = messageCodec(SnapshotHeaderRecord, 0).read(new Reader(value))
         else if (type === 'KRAFT_VERSION')
           kraftVersion = messageCodec(KRaftVersionRecord, 0).read(new Reader(value)).kRaftVersion
@@ -259,15 +259,15 @@ function checkedSnapshot(id: SnapshotId, path: string, batches: () => Iterable<B
     kraftVersion,
     voters,
     changes: kraftVersion > 0 ? [change] : [],
-    batches: () => recordsOf(batches()),
+    batches: () => decodeBatches(batches()),
   }
 }
 
 /** Reads the time of a snapshot's newest record from its header, in ms since 1970. Null if the header is damaged. */
 export function readSnapshotTimestamp(disk: Disk, path: string): number | null {
   try {
-    for (const { buffer, position } of batchesOf(disk, path)) {
-      for (const { type, value } of controlRecordsOf(buffer, position)) {
+    for (const { buffer, position } of readBatches(disk, path)) {
+      for (const { type, value } of decodeControlRecords(buffer, position)) {
         if (type !== 'SNAPSHOT_HEADER') return null
         return messageCodec(SnapshotHeaderRecord, 0).read(new Reader(value)).lastContainedLogTimestamp
       }
@@ -280,14 +280,14 @@ export function readSnapshotTimestamp(disk: Disk, path: string): number | null {
   return null
 }
 
-function* recordsOf(batches: Iterable<BatchAt>): Generator<readonly MetadataRecord[], void, void> {
+function* decodeBatches(batches: Iterable<BatchAt>): Generator<readonly MetadataRecord[], void, void> {
   for (const { buffer, position } of batches) {
-    if (!batch.isControl(buffer, position)) yield metadataRecordsOf(buffer, position)
+    if (!batch.isControl(buffer, position)) yield decodeMetadataRecords(buffer, position)
   }
 }
 
 /** The metadata records of the data batch at `position`. Their bytes are views of the buffer. */
-export function metadataRecordsOf(buffer: Buffer, position: number): MetadataRecord[] {
+export function decodeMetadataRecords(buffer: Buffer, position: number): MetadataRecord[] {
   const records: MetadataRecord[] = []
   for (const { value, offset } of readRecords(buffer, position)) {
     if (value === null) throw new Error(`the metadata record at offset ${offset} has no value`)
@@ -297,7 +297,7 @@ export function metadataRecordsOf(buffer: Buffer, position: number): MetadataRec
 }
 
 /** The control records of the batch at `position`, without unknown versions. */
-export function controlRecordsOf(
+export function decodeControlRecords(
   buffer: Buffer,
   position: number,
 ): { readonly type: string; readonly value: Buffer; readonly offset: number }[] {
@@ -320,7 +320,7 @@ interface BatchAt {
 }
 
 /** The batches of a file in order. Their buffers are not reused. Throws if a batch is damaged or incomplete. */
-export function* batchesOf(disk: Disk, path: string): Generator<BatchAt, void, void> {
+export function* readBatches(disk: Disk, path: string): Generator<BatchAt, void, void> {
   const file = disk.open(path, { readOnly: true })
   try {
     yield* batchesIn(file)
@@ -331,7 +331,7 @@ export function* batchesOf(disk: Disk, path: string): Generator<BatchAt, void, v
 
 function* batchesIn(file: Pick<File, 'size' | 'read'>): Generator<BatchAt, void, void> {
   let at = 0
-  let wanted = readBytes
+  let wanted = READ_BYTES
   while (at < file.size) {
     const buffer = file.read(at, wanted)
     let position = 0
@@ -344,8 +344,8 @@ function* batchesIn(file: Pick<File, 'size' | 'read'>): Generator<BatchAt, void,
     at += position
     const isCut = position === 0
     if (isCut && at + buffer.length >= file.size) throw new Error(`the file ends within the batch at position ${at}`)
-    wanted = isCut ? Math.max(readBytes, batch.sizeInBytes(buffer, 0)) : readBytes
-    if (wanted > batchBytesMax) throw new Error(`the batch at position ${at} has an invalid size of ${wanted} bytes`)
+    wanted = isCut ? Math.max(READ_BYTES, batch.sizeInBytes(buffer, 0)) : READ_BYTES
+    if (wanted > BATCH_BYTES_MAX) throw new Error(`the batch at position ${at} has an invalid size of ${wanted} bytes`)
     if (isCut && wanted <= buffer.length) throw new Error(`cannot read the batch at position ${at}`)
   }
 }

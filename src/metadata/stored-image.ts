@@ -2,7 +2,13 @@ import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from './image.js'
-import { batchesOf, compareSnapshots, metadataRecordsOf, openSnapshot, parseSnapshotFileName } from './snapshot-file.js'
+import {
+  compareSnapshots,
+  decodeMetadataRecords,
+  openSnapshot,
+  parseSnapshotFileName,
+  readBatches,
+} from './snapshot-file.js'
 import { MetadataState } from './state/metadata-state.js'
 
 /**
@@ -21,10 +27,10 @@ export function readStoredImage(disk: Disk, folder: string): MetadataImage {
       for (const record of records) state.replay(record)
     }
     for (const name of names.filter(name => name.endsWith(logSuffix) && offsetOfName(name) >= 0).sort()) {
-      for (const { buffer, position } of batchesOf(disk, `${folder}/${name}`)) {
+      for (const { buffer, position } of readBatches(disk, `${folder}/${name}`)) {
         if (batch.baseOffset(buffer, position) < start || batch.isControl(buffer, position)) continue
         if (!batch.hasValidCrc(buffer, position)) return state
-        for (const record of metadataRecordsOf(buffer, position)) state.replay(record)
+        for (const record of decodeMetadataRecords(buffer, position)) state.replay(record)
       }
     }
   } catch {

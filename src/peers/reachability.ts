@@ -2,7 +2,7 @@ import { type Address, describeAddress } from '../metadata/voters.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 
 /** An outage is logged only after this time, because a restart or an election interrupts a peer for a moment. */
-const PATIENCE_MS: Millis = 5000
+const WARN_AFTER_MS: Millis = 5000
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
 /** A failure this long after the previous failure starts a new outage, because the peer was not called in between. */
@@ -48,7 +48,7 @@ export class Reachability {
     if (outage.since === null) this.#openCount++
     if (outage.since === null || beganAt - outage.failedAt > PAUSE_MS_MAX) outage.since = beganAt
     outage.failedAt = now
-    if (now - outage.since < PATIENCE_MS || now - outage.warnedAt < REPEAT_MS) return
+    if (now - outage.since < WARN_AFTER_MS || now - outage.warnedAt < REPEAT_MS) return
     outage.warnedAt = now
     outage.isReported = true
     const text = `the ${this.#peer} at ${address} has been unreachable for ${secondsOf(now - outage.since)} s`

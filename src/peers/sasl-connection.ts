@@ -9,7 +9,7 @@ import type { ClientMechanism } from '../security/sasl/mechanism.js'
 
 /** The connection logs in again after this fraction of the session's lifetime. */
 const RENEWAL_SHARE = 0.75
-const LOGIN_RESPONSE_BYTES_MAX = 1048576
+const LOGIN_RESPONSE_BYTES_MAX = 1024 * 1024
 const CLOSED = 'the peer closed the connection during the login'
 
 export interface SaslConnectionParts {

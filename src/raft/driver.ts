@@ -24,7 +24,7 @@ import { AppendBuffer } from './log/append-buffer.js'
 import { CommitFeed } from './log/commit-feed.js'
 import { CommitWaiters } from './log/commit-waiters.js'
 import { DiskWatch } from './log/disk-watch.js'
-import { LogWriter } from './log/log-writer.js'
+import { RaftLogWriter } from './log/log-writer.js'
 import { writeQuorumState } from './log/quorum-state.js'
 import { logQueries, type RaftLog } from './log/raft-log.js'
 import { Raft } from './machine/raft.js'
@@ -39,7 +39,7 @@ import { type Ask, answerDescribeQuorum, type ResultWithBytes } from './network/
 import { recoverMetadata, storedRecords } from './recover.js'
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
 import type { SnapshotStore } from './snapshots/snapshot-store.js'
-import { type SnapshotLimits, Snapshotter } from './snapshots/snapshotter.js'
+import { SnapshotGenerator, type SnapshotLimits } from './snapshots/snapshotter.js'
 
 export interface RaftDriverOptions {
   readonly config: RaftConfig
@@ -72,9 +72,9 @@ export class RaftDriver implements MetadataLog {
   readonly #raft: Raft
   readonly #snapshots: SnapshotStore
   readonly #feed: CommitFeed
-  readonly #writer: LogWriter
+  readonly #writer: RaftLogWriter
   readonly #receiver: SnapshotReceiver
-  readonly #snapshotter: Snapshotter
+  readonly #snapshotter: SnapshotGenerator
   readonly #bytes: ResponseBytes
   readonly #watch: DiskWatch
   readonly #outbox = new Outbox()
@@ -123,10 +123,10 @@ export class RaftDriver implements MetadataLog {
     })
     const limits = { stallMs: config.fetchTimeoutMs / 4, unwrittenBytesMax: options.unwrittenBytesMax }
     this.#watch = new DiskWatch(log, clock, limits, state => this.#post({ type: 'disk', state }))
-    this.#writer = new LogWriter(log, this.#feed, clock, this.#watch, this.#history)
+    this.#writer = new RaftLogWriter(log, this.#feed, clock, this.#watch, this.#history)
     this.#receiver = new SnapshotReceiver(log, snapshots, logger)
     this.#bytes = new ResponseBytes(log, snapshots, logger)
-    this.#snapshotter = new Snapshotter({
+    this.#snapshotter = new SnapshotGenerator({
       clock,
       logger,
       log,

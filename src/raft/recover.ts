@@ -2,16 +2,16 @@
 
 import * as batch from '#protocol/records/batch.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import { metadataRecordsOf, type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
+import { decodeMetadataRecords, type OpenedSnapshot, SnapshotDamagedError } from '../metadata/snapshot-file.js'
 import type { QuorumChange } from '../metadata/voters.js'
 import type { Logger } from '../runtime/ports.js'
-import { committedSpans, type History } from './history/history.js'
+import { committedSpans, type LogHistory } from './history/history.js'
 import { writeHistoryFile } from './history/history-files.js'
 import { HistoryReader } from './history/history-reader.js'
 import { MetadataStartError, readQuorumState } from './log/quorum-state.js'
 import type { RaftLog } from './log/raft-log.js'
 import type { RaftStart } from './machine/log-queries.js'
-import { quorumChangesOf } from './network/wire-calls.js'
+import { decodeQuorumChanges } from './network/wire-calls.js'
 import { SnapshotStore } from './snapshots/snapshot-store.js'
 
 const READ_BYTES = 1024 * 1024
@@ -21,7 +21,7 @@ export interface Recovered {
   /** The newest snapshot, checked; null if there is none besides the one from formatting. */
   readonly newest: OpenedSnapshot | null
   readonly start: RaftStart
-  readonly history: History
+  readonly history: LogHistory
 }
 
 /**
@@ -105,7 +105,7 @@ function lastEpochOf(log: RaftLog, newest: OpenedSnapshot | null): number {
   return newest !== null && newest.id.endOffset === log.logEndOffset ? newest.id.epoch : 0
 }
 
-function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: QuorumChange[]; history: History } {
+function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: QuorumChange[]; history: LogHistory } {
   const changes = [...(newest?.changes ?? [])]
   const reader = new HistoryReader(log.io.disk, log.directoryPath, newest)
   const afterSnapshot = Math.max(log.logStartOffset, newest?.id.endOffset ?? 0)
@@ -116,7 +116,7 @@ function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: Quorum
     const before = offset
     for (const position of batch.batchPositions(found.buffer)) {
       reader.add(found.buffer, position)
-      if (offset >= afterSnapshot) changes.push(...quorumChangesOf(found.buffer, position))
+      if (offset >= afterSnapshot) changes.push(...decodeQuorumChanges(found.buffer, position))
       offset = batch.lastOffset(found.buffer, position) + 1
     }
     if (offset === before) throw new MetadataStartError(`${log.directoryPath}: cannot read the log at offset ${offset}`)
@@ -140,7 +140,7 @@ export function* storedRecords(log: RaftLog, snapshots: SnapshotStore): Iterable
     const from = next
     const buffer = log.read(from, READ_BYTES, log.logEndOffset, true)?.buffer ?? Buffer.alloc(0)
     for (const position of batch.batchPositions(buffer)) {
-      if (!batch.isControl(buffer, position)) yield* metadataRecordsOf(buffer, position)
+      if (!batch.isControl(buffer, position)) yield* decodeMetadataRecords(buffer, position)
       next = batch.lastOffset(buffer, position) + 1
     }
     if (next === from) throw new Error(`${log.directoryPath}: cannot read offset ${from}`)

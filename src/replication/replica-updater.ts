@@ -1,6 +1,6 @@
 import { LogError } from '#storage/log/log-error.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
-import type { MetadataDelta, TopicChange } from '../metadata/delta.js'
+import type { MetadataDelta, TopicDelta } from '../metadata/delta.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
@@ -99,7 +99,7 @@ export class ReplicaUpdater {
     for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
 
-  #removeTopic(change: TopicChange): void {
+  #removeTopic(change: TopicDelta): void {
     const { topics } = this.#parts
     const topic = topics.byId(change.id)
     if (topic === undefined) return
@@ -125,7 +125,7 @@ export class ReplicaUpdater {
     }
   }
 
-  #changeTopic({ name, id, partitions, after }: TopicChange): void {
+  #changeTopic({ name, id, partitions, after }: TopicDelta): void {
     const { topics } = this.#parts
     const count = after!.partitions.length
     const topic = topics.byId(id) ?? topics.add(name, id, count)

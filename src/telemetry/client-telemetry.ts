@@ -15,7 +15,7 @@ import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Logger, Millis, Random } from '../runtime/ports.js'
 import { ClientInstance } from './client-instance.js'
 import { PushedMetrics } from './pushed-metrics.js'
-import { compileSubscription, type Subscription, subscriptionOf, type TelemetryClient } from './subscriptions.js'
+import { compileSubscription, matchSubscriptions, type Subscription, type TelemetryClient } from './subscriptions.js'
 
 /**
  * Beyond this many client instances, the one that has been silent longest is forgotten. That client can go on, because
@@ -67,7 +67,7 @@ export class ClientTelemetry {
   async subscribe(givenId: string, client: TelemetryClient): Promise<GetTelemetrySubscriptionsResponse> {
     const { random, clock, bytesMax } = this.#parts
     const clientInstanceId = givenId === ZERO_UUID ? random.uuid() : givenId
-    const instance = await this.#instanceOf(clientInstanceId, client)
+    const instance = await this.#ensureInstance(clientInstanceId, client)
     const errorCode = instance.ask(clock.now())
     if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode)
     const { id, intervalMs, prefixes } = instance.subscription
@@ -87,7 +87,7 @@ export class ClientTelemetry {
     const { clock, bytesMax, isExported } = this.#parts
     const { clientInstanceId: instanceId } = request
     if (RESERVED_IDS.includes(instanceId)) throw new ApiError(ErrorCode.INVALID_REQUEST)
-    const instance = await this.#instanceOf(instanceId, client)
+    const instance = await this.#ensureInstance(instanceId, client)
     const errorCode = instance.push(request, bytesMax, clock.now())
     if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode)
     if (request.metrics.length === 0) return
@@ -112,7 +112,7 @@ export class ClientTelemetry {
   }
 
   /** Finds a client's state. It is reset on expiry, on a subscription change and when its first connection closes. */
-  async #instanceOf(id: string, client: TelemetryClient): Promise<ClientInstance> {
+  async #ensureInstance(id: string, client: TelemetryClient): Promise<ClientInstance> {
     const subscriptions = await this.#currentSubscriptions()
     const now = this.#parts.clock.now()
     const before = this.#instances.get(id)
@@ -121,7 +121,7 @@ export class ClientTelemetry {
       this.#instances.set(id, { ...before, expiresAt: now + before.instance.lifetimeMs })
       return before.instance
     }
-    const instance = new ClientInstance(subscriptionOf(subscriptions, id, client))
+    const instance = new ClientInstance(matchSubscriptions(subscriptions, id, client))
     this.#forget(id)
     if (this.#instances.size === INSTANCES_MAX) this.#forget(this.#instances.keys().next().value!)
     const known = { instance, subscriptions, expiresAt: now + instance.lifetimeMs, stopWatching: () => {} }

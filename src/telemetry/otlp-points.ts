@@ -31,7 +31,7 @@ export interface Point {
 export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void {
   for (const data = new ProtobufReader(bytes); data.find(DATA.resourceMetrics); ) {
     const head = data.message()
-    const resource = head.find(RESOURCE_METRICS.resource) ? attributesOf(head.message(), RESOURCE.attributes) : []
+    const resource = head.find(RESOURCE_METRICS.resource) ? readAttributes(head.message(), RESOURCE.attributes) : []
     for (const scopes = data.message(); scopes.find(RESOURCE_METRICS.scopeMetrics); ) {
       for (const metrics = scopes.message(); metrics.find(SCOPE_METRICS.metrics); ) {
         const named = metrics.message()
@@ -58,11 +58,18 @@ function readSum(metric: ProtobufReader, name: string, resource: Attribute[], on
       if (point.field === POINT.double) value = point.double()
       if (point.field === POINT.integer) value = Number(point.fixed64())
     }
-    onPoint({ name, isCounter, isDelta, resource, attributes: attributesOf(points.message(), POINT.attributes), value })
+    onPoint({
+      name,
+      isCounter,
+      isDelta,
+      resource,
+      attributes: readAttributes(points.message(), POINT.attributes),
+      value,
+    })
   }
 }
 
-function attributesOf(message: ProtobufReader, field: number): Attribute[] {
+function readAttributes(message: ProtobufReader, field: number): Attribute[] {
   const attributes: Attribute[] = []
   while (message.find(field)) {
     let key = ''

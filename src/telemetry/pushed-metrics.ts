@@ -60,15 +60,15 @@ export class PushedMetrics {
     const values = new Map([...(before?.values ?? [])].filter(([id]) => points.has(id) || before!.summed.has(id)))
     const summed = new Set(before?.summed)
     let bytes = CLIENT_BYTES
-    for (const id of values.keys()) bytes += bytesOf(id)
+    for (const id of values.keys()) bytes += estimateBytes(id)
     this.#forget(push.instanceId)
     for (const [id, { value, isDelta }] of points) {
       if (!values.has(id)) {
-        if (values.size === SERIES_PER_CLIENT_MAX || this.#bytes + bytes + bytesOf(id) > this.#bytesMax) {
+        if (values.size === SERIES_PER_CLIENT_MAX || this.#bytes + bytes + estimateBytes(id) > this.#bytesMax) {
           this.dropped++
           continue
         }
-        bytes += bytesOf(id)
+        bytes += estimateBytes(id)
       }
       const total = isDelta ? value + (values.get(id) ?? 0) : value
       values.set(id, Number.isFinite(total) ? total : value)
@@ -104,7 +104,7 @@ export class PushedMetrics {
   }
 }
 
-function bytesOf(id: string): number {
+function estimateBytes(id: string): number {
   return Math.max(SERIES_BYTES, 64 + 2 * id.length)
 }
 
@@ -116,7 +116,7 @@ function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, 
   readPoints(bytes, point => {
     if (!Number.isFinite(point.value)) return
     if (!prefixes.some(prefix => prefix === ALL_METRICS || point.name.startsWith(prefix))) return
-    const id = ++wanted > SERIES_PER_CLIENT_MAX ? null : seriesIdOf(point)
+    const id = ++wanted > SERIES_PER_CLIENT_MAX ? null : buildSeriesId(point)
     if (id === null) refused++
     else points.set(id, point)
   })
@@ -124,7 +124,7 @@ function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, 
 }
 
 /** Builds the key of a point's series from its name and labels. Null if they are too many or too long. */
-function seriesIdOf({ name, isCounter, resource, attributes }: Point): string | null {
+function buildSeriesId({ name, isCounter, resource, attributes }: Point): string | null {
   if (name.length > TEXT_LENGTH_MAX || resource.length + attributes.length > ATTRIBUTES_MAX) return null
   const labels = new Map<string, string>()
   for (const [key, value] of [...resource, ...attributes]) {

@@ -48,7 +48,7 @@ export async function compileSubscription(name: string, config: ConfigMap, logge
   return { prefixes: optionOf<readonly string[]>('metrics', []), intervalMs, patterns: [...patterns] }
 }
 
-export function subscriptionOf(
+export function matchSubscriptions(
   subscriptions: readonly Subscription[],
   instanceId: string,
   { clientId, clientAddress, connection }: TelemetryClient,

@@ -7,7 +7,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { clusterProfile } from '../config/profiles.js'
 import { brokerConfigFrom } from '../config/start.js'
 import { format, type InitialQuorum } from '../metadata/format/bootstrap.js'
-import { formatOptionsOf } from '../metadata/format/node-format.js'
+import { buildFormatOptions } from '../metadata/format/node-format.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { nodeProviderSources } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
@@ -400,7 +400,7 @@ function formatNode(
   quorum: InitialQuorum,
   { disk, clock, random }: BrokerPorts,
 ): void {
-  const options = formatOptionsOf(config, { clusterId, quorum, ignoreFormatted: true })
+  const options = buildFormatOptions(config, { clusterId, quorum, ignoreFormatted: true })
   let left = options.directories.filter(path => !disk.exists(join(path, 'meta.properties'))).length
   // The metadata directory is formatted last, and gets the id of the node.
   const uuid = (): string => (--left === 0 ? directoryId : random.uuid())

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import type { InitialQuorum } from '#src/metadata/format/bootstrap.js'
 import { format } from '#src/metadata/format/bootstrap.js'
-import { formatOptionsOf } from '#src/metadata/format/node-format.js'
+import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
@@ -163,7 +163,7 @@ export class SimNode {
       wallTime: () => Math.floor(this.clock.wallZero + this.#world.scheduler.now),
       uuid: () => this.#random.uuid(),
     }
-    format(formatOptionsOf(this.config, { clusterId, quorum, ignoreFormatted: true }), ports)
+    format(buildFormatOptions(this.config, { clusterId, quorum, ignoreFormatted: true }), ports)
     this.#readDirectoryIds()
   }
 

@@ -43,7 +43,7 @@ export function openQuorum(
   if (recovery !== null && recovery.truncated !== null)
     logger.warn({ ...recovery }, 'truncated the metadata log to its last valid batch')
   return new RaftDriver({
-    config: raftConfigOf(config, directories.metadata.metaProperties?.directoryId ?? '', localEndpoints),
+    config: buildRaftConfig(config, directories.metadata.metaProperties?.directoryId ?? '', localEndpoints),
     clusterId: directories.clusterId,
     log,
     clock,
@@ -70,7 +70,7 @@ export function openQuorum(
   })
 }
 
-function raftConfigOf(
+function buildRaftConfig(
   config: BrokerConfig,
   directoryId: string,
   localEndpoints: () => readonly RaftEndpoint[],
@@ -114,7 +114,7 @@ function raftConfigOf(
 }
 
 /** The published metadata as a snapshot; null before the first record, and inside a metadata transaction. */
-export function snapshotOf(publisher: MetadataPublisher): SnapshotImage | null {
+export function captureSnapshot(publisher: MetadataPublisher): SnapshotImage | null {
   const { image } = publisher
   if (publisher.inTransaction || image.offset < 0) return null
   return { offset: image.offset, epoch: image.epoch, records: imageToRecords(image) }

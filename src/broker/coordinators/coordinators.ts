@@ -16,7 +16,7 @@ import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { BrokerPorts } from '../ports.js'
-import { shardLogOf } from './partition-shard-log.js'
+import { createShardLog } from './partition-shard-log.js'
 
 /** The maximum number of waiting requests of one coordinator partition. */
 const TICKETS_MAX = 100_000
@@ -130,7 +130,7 @@ export class CoordinatorLeadership implements MetadataSubscriber {
       coordinator.resign(partition.index)
       return
     }
-    const log = this.#led.get(partition) ?? shardLogOf(partition, this.#wallTime)
+    const log = this.#led.get(partition) ?? createShardLog(partition, this.#wallTime)
     this.#led.set(partition, log)
     coordinator.lead(partition.index, log)
   }

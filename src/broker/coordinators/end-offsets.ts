@@ -9,7 +9,7 @@ const LATEST = -1
 const CONSUMER = -1
 
 /** Asks the leaders of partitions for their high watermarks, for the lag of share groups. */
-export async function endOffsetsOf(
+export async function fetchEndOffsets(
   partitions: Assignment,
   image: MetadataImage,
   requests: Pick<OwnRequests, 'call'>,

@@ -11,18 +11,18 @@ import { errorCodeOf } from '../../replication/replication-error.js'
  * The bytes that a coordinator shard may append while the write queue of its directory is full. Producers fill that
  * queue on any slow disk, which must not make heartbeats and offset commits fail.
  */
-const OVERDRAFT_BYTES_MAX = 256 * 1024
+const EXCESS_BYTES_MAX = 256 * 1024
 
 /** Wraps a partition as the log of a coordinator shard. */
-export function shardLogOf(partition: Partition, wallTime: () => number): ShardLog {
-  let overdraftBytes = 0
+export function createShardLog(partition: Partition, wallTime: () => number): ShardLog {
+  let excessBytes = 0
   const isBehind = (): boolean => partition.log.io.isFull && !partition.log.isWritten
   return {
     get directory() {
       return partition.directory.path
     },
     get isFull() {
-      return overdraftBytes >= OVERDRAFT_BYTES_MAX && isBehind()
+      return excessBytes >= EXCESS_BYTES_MAX && isBehind()
     },
     prepare: () => partition.log.prepare(),
     get batchBytesMax() {
@@ -43,7 +43,7 @@ export function shardLogOf(partition: Partition, wallTime: () => number): ShardL
       return found instanceof Promise ? found.then(bytesOf) : bytesOf(found)
     },
     append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {
-      overdraftBytes = isBehind() ? overdraftBytes + batch.length : 0
+      excessBytes = isBehind() ? excessBytes + batch.length : 0
       try {
         const info = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
         return { baseOffset: info.baseOffset, lastOffset: info.lastOffset }

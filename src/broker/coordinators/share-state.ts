@@ -18,7 +18,7 @@ import { DeadLetterWriter } from '../../share-delivery/dead-letter/dead-letter-w
 import type { DeadLetters } from '../../share-delivery/dead-letter/dead-letters.js'
 import { ShareLeader, type ShareLeaderOptions } from '../../share-delivery/share-leader.js'
 import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
-import { shardLogOf } from './partition-shard-log.js'
+import { createShardLog } from './partition-shard-log.js'
 
 export interface ShareStateParts extends BrokerConnectionParts {
   readonly budget: StateBudget
@@ -68,7 +68,7 @@ export class ShareState implements MetadataSubscriber {
       this.#coordinator?.resign(index)
       return
     }
-    const log = this.#led.get(index)?.log ?? shardLogOf(partition, () => this.#dataClock.wallTime())
+    const log = this.#led.get(index)?.log ?? createShardLog(partition, () => this.#dataClock.wallTime())
     this.#led.set(index, { partition, log })
     this.#openCoordinator().lead(index, log)
   }

@@ -8,7 +8,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { format } from '../../metadata/format/bootstrap.js'
 import { FormatError } from '../../metadata/format/format-error.js'
-import { expectNeverRan, type FormatChoices, formatOptionsOf } from '../../metadata/format/node-format.js'
+import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import type { BrokerPorts } from '../ports.js'
 
 /** The log directories of a node. Those that are online are locked, and their meta.properties name this node. */
@@ -36,7 +36,7 @@ export function openDirectories(
 ): NodeDirectories {
   const { node } = config
   const paths = [...new Set([...node.logDirs, node.metadataLogDir])]
-  const mode = ioModeOf(config, ports)
+  const mode = chooseIoMode(config, ports)
   const clusterId = formatIfNew(config, ports, paths)
   const { disk, clock, logger } = ports
   const onRestored = (file: string, reason: string): void =>
@@ -99,7 +99,7 @@ function expectOneOnline(data: readonly LogDirectory[]): void {
 }
 
 /** Chooses the I/O mode. Windows supports only inline I/O: it is the default there, and other modes are refused. */
-function ioModeOf(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
+function chooseIoMode(config: BrokerConfig, { disk }: BrokerPorts): IoMode {
   const mode = config.get('log.dir.io.mode') as IoMode
   if (mode === 'inline' || (disk.threads?.() ?? null) !== null) return mode
   if (!config.staticConfig.has('log.dir.io.mode')) return 'inline'
@@ -163,7 +163,7 @@ function formatDirectories(
 ): void {
   const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: true }
   const formatPorts = { disk, wallTime: () => clock.wallTime(), uuid: () => random.uuid() }
-  const { lines } = format({ ...formatOptionsOf(config, choices), directories }, formatPorts)
+  const { lines } = format({ ...buildFormatOptions(config, choices), directories }, formatPorts)
   for (const line of lines) logger.debug({}, line)
 }
 
@@ -223,7 +223,7 @@ export function previousBrokerEpoch(directories: readonly LogDirectory[]): numbe
 }
 
 /** Suggests how to repair a failed log directory, based on the error code of the operating system. */
-export function remedyOf(error: Error): string {
+export function suggestRemedy(error: Error): string {
   switch ((error.cause as NodeJS.ErrnoException | undefined)?.code) {
     case 'ENOSPC':
     case 'EDQUOT':

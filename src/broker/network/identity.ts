@@ -1,6 +1,7 @@
 import type { ListenerKind } from '#protocol/schema.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { Endpoint, SecurityProtocol } from '../../config/listeners.js'
+import type { RegisteredEndpoint } from '../../metadata/image.js'
 
 /** An open listener. */
 export interface BoundListener {
@@ -9,14 +10,6 @@ export interface BoundListener {
   /** The advertised host. */
   readonly host: string
   readonly port: number
-}
-
-/** A listener as it is registered with the controller. */
-export interface RegisteredListener {
-  readonly name: string
-  readonly host: string
-  readonly port: number
-  readonly securityProtocol: number
 }
 
 const SECURITY_PROTOCOL_IDS: Record<SecurityProtocol, number> = { PLAINTEXT: 0, SSL: 1, SASL_PLAINTEXT: 2, SASL_SSL: 3 }
@@ -38,12 +31,12 @@ export class NodeIdentity {
   }
 
   /** `advertised.listeners`, as the broker registers them. */
-  get brokerListeners(): RegisteredListener[] {
+  get brokerListeners(): RegisteredEndpoint[] {
     return this.#config.node.advertisedListeners.map(endpoint => this.#registered(endpoint))
   }
 
   /** The listeners that the controller registers. */
-  get controllerListeners(): RegisteredListener[] {
+  get controllerListeners(): RegisteredEndpoint[] {
     return this.#config.node.advertisedControllerListeners.map(endpoint => this.#registered(endpoint))
   }
 
@@ -62,7 +55,7 @@ export class NodeIdentity {
     })
   }
 
-  #registered({ name, host, port, securityProtocol }: Endpoint): RegisteredListener {
+  #registered({ name, host, port, securityProtocol }: Endpoint): RegisteredEndpoint {
     return {
       name,
       host: host ?? this.#hostname,

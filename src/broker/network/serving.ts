@@ -15,9 +15,9 @@ import type { NodeSecurity } from './security.js'
 
 /** Limits the requests in progress per connection, and the memory that they may keep. */
 const IN_FLIGHT_REQUESTS_MAX = 1000
-const IN_FLIGHT_BYTES_MAX = 128 * 1048576
+const IN_FLIGHT_BYTES_MAX = 128 * 1024 * 1024
 /** A connection starts no further request while its unsent responses exceed this size. */
-const UNSENT_BYTES_MAX = 8 * 1048576
+const UNSENT_BYTES_MAX = 8 * 1024 * 1024
 
 /** The services that the handlers of all listeners use. */
 export type NodeServices = BrokerServices & ControllerServices
@@ -63,7 +63,7 @@ export function openServer(parts: ServingParts): { server: Server; dispatcher: D
     writeGathered: parts.writeGathered,
     isMetadataOutdated: parts.isMetadataOutdated,
   })
-  const limits = closedLimitsOf(config, parts.overrides)
+  const limits = buildClosedLimits(config, parts.overrides)
   const server = new Server({
     network,
     clock,
@@ -96,11 +96,11 @@ export async function listen(
 }
 
 /** Builds the server limits for the start of a node, which make all new connections wait. */
-export function closedLimitsOf(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
-  return { ...limitsOf(config, overrides), connectionsMax: 0, protectedListener: null }
+export function buildClosedLimits(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
+  return { ...buildLimits(config, overrides), connectionsMax: 0, protectedListener: null }
 }
 
-export function limitsOf(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
+export function buildLimits(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
   const idleMs = config.get('connections.max.idle.ms')
   const queuedBytes = config.get('queued.max.request.bytes')
   const { listeners, brokerListeners, interBrokerListenerName } = config.node

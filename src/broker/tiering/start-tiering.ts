@@ -19,14 +19,14 @@ export interface TieringParts extends BrokerConnectionParts {
   readonly confirmMetadata: () => Promise<void>
 }
 
-export interface Tiering extends Pick<MetadataSubscriber, 'onMetadata'> {
+export interface RunningTiering extends Pick<MetadataSubscriber, 'onMetadata'> {
   /** Starts the background tasks of tiered storage. Call this when the broker has joined the cluster. */
   start(): void
   close(): void
 }
 
 /** Sets up tiered storage for the replicas. It sends no request, so an unreachable store does not delay the start. */
-export async function openTiering(parts: TieringParts): Promise<Tiering> {
+export async function openTiering(parts: TieringParts): Promise<RunningTiering> {
   const { config, ports, replicas, topicMaker, settings } = parts
   if (ports.openObjectStore === undefined) throw new Error('this node was created without a port for object stores')
   const store = await ports.openObjectStore(config())
@@ -34,7 +34,7 @@ export async function openTiering(parts: TieringParts): Promise<Tiering> {
   const logger = ports.logger.child({ component: 'tiered-storage' })
   const reading = connectBrokers(parts, OWN_CLIENT_ID)
   const writing = connectBrokers(parts, OWN_CLIENT_ID)
-  const createMetadataTopic = () => topicMaker.ensureTopic(metadataTopicOf(settings))
+  const createMetadataTopic = () => topicMaker.ensureTopic(defineMetadataTopic(settings))
   const tasks = new TieredStorage({ ...parts, store, reading, writing, createMetadataTopic, clock, random, logger })
   const { catalog, counts, totals, count } = tasks
   const reader = new RemoteReader({ ...parts, store, catalog, count, clock, logger, runJob: replicas.runJob })
@@ -65,7 +65,7 @@ export async function openTiering(parts: TieringParts): Promise<Tiering> {
  * Defines the topic of remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
  * has no size limit. A record must never be lost, because local segments are deleted once it says they were copied.
  */
-function metadataTopicOf({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
+function defineMetadataTopic({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
   const configs = {
     'retention.ms': metadataTopic.retentionMs,
     'retention.bytes': -1,

@@ -3,7 +3,7 @@ import { tieringSettingsOf } from '../../config/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import type { openTiering, Tiering, TieringParts } from './start-tiering.js'
+import type { openTiering, RunningTiering, TieringParts } from './start-tiering.js'
 
 let open: typeof openTiering | null = null
 
@@ -15,7 +15,7 @@ export async function loadTiering(): Promise<void> {
 /** Runs tiered storage on a broker that has a store. Other brokers load none of its code. */
 export class TieringSwitch implements MetadataSubscriber {
   readonly name = 'tiered storage'
-  #tiering: Tiering | null = null
+  #tiering: RunningTiering | null = null
   #isClosed = false
 
   /** Opens tiered storage, or returns null if it is off. Call this before the first metadata is published. */

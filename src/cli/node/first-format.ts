@@ -6,7 +6,7 @@ import { uuidOfHash } from '../../base/hashes.js'
 import type { BrokerConfig, QuorumVoter } from '../../config/broker-config.js'
 import { format } from '../../metadata/format/bootstrap.js'
 import { FormatError } from '../../metadata/format/format-error.js'
-import { expectNeverRan, type FormatChoices, formatOptionsOf } from '../../metadata/format/node-format.js'
+import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 
@@ -46,7 +46,7 @@ export function formatNewNode(
   }
   const choices: FormatChoices = { clusterId, quorum: { kind: 'static' }, ignoreFormatted: isProvisional }
   const ports = { disk, wallTime: createNodeClock().wallTime, uuid: createNodeRandom().uuid }
-  return { lines: format(formatOptionsOf(config, choices), ports).lines, clusterIdThere: null }
+  return { lines: format(buildFormatOptions(config, choices), ports).lines, clusterIdThere: null }
 }
 
 /**

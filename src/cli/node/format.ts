@@ -3,7 +3,7 @@ import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { format as formatDirectories, type InitialQuorum } from '../../metadata/format/bootstrap.js'
 import { FormatError } from '../../metadata/format/format-error.js'
-import { formatOptionsOf } from '../../metadata/format/node-format.js'
+import { buildFormatOptions } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { advertisedHostName } from '../container/host-name.js'
@@ -47,7 +47,7 @@ export async function format(file: string | undefined, options: FormatOptions): 
       ignoreFormatted: options.ignoreFormatted ?? false,
     }
     const ports = { disk: nodeDisk(), wallTime: createNodeClock().wallTime, uuid: random.uuid }
-    const { lines } = formatDirectories(formatOptionsOf(loaded.config, choices), ports)
+    const { lines } = formatDirectories(buildFormatOptions(loaded.config, choices), ports)
     for (const line of lines) say(line)
     return 0
   } catch (error) {

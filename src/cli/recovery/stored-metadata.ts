@@ -7,18 +7,18 @@ import { folderName, logSuffix, offsetOfName } from '#storage/file-names.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { METADATA_TOPIC, type SnapshotId } from '../../metadata/metadata-log.js'
 import {
-  batchesOf,
   compareSnapshots,
-  controlRecordsOf,
-  metadataRecordsOf,
+  decodeControlRecords,
+  decodeMetadataRecords,
   openSnapshot,
   parseSnapshotFileName,
+  readBatches,
 } from '../../metadata/snapshot-file.js'
 import { MetadataState } from '../../metadata/state/metadata-state.js'
 import type { VoterSet } from '../../metadata/voters.js'
-import type { History } from '../../raft/history/history.js'
+import type { LogHistory } from '../../raft/history/history.js'
 import { HistoryReader } from '../../raft/history/history-reader.js'
-import { quorumChangesOf } from '../../raft/network/wire-calls.js'
+import { decodeQuorumChanges } from '../../raft/network/wire-calls.js'
 
 /** What the metadata log of a node has, committed or not. */
 export interface StoredMetadata {
@@ -34,7 +34,7 @@ export interface StoredMetadata {
   readonly leaderVoters: readonly number[]
   /** Why the log could not be read to its end; null if it could. */
   readonly damage: string | null
-  readonly history: History
+  readonly history: LogHistory
 }
 
 type Reading = { -readonly [Key in Exclude<keyof StoredMetadata, 'history'>]: StoredMetadata[Key] } & {
@@ -73,7 +73,7 @@ export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMeta
 
 /** Returns the damage at which the reading has ended; null if there is none. */
 function readSegment(disk: Disk, path: string, read: Reading, history: HistoryReader): string | null {
-  const batches = batchesOf(disk, path)
+  const batches = readBatches(disk, path)
   try {
     for (;;) {
       const next = nextOf(batches)
@@ -87,7 +87,7 @@ function readSegment(disk: Disk, path: string, read: Reading, history: HistoryRe
       if (offset > read.end.endOffset) return `${path}: the records from offset ${read.end.endOffset} are missing`
       if (!batch.hasValidCrc(buffer, position)) return `${path}: the checksum at offset ${offset} is wrong`
       if (batch.isControl(buffer, position)) readControl(buffer, position, read)
-      else for (const record of metadataRecordsOf(buffer, position)) read.image.replay(record)
+      else for (const record of decodeMetadataRecords(buffer, position)) read.image.replay(record)
       history.add(buffer, position)
       read.end = { endOffset: batch.lastOffset(buffer, position) + 1, epoch }
       read.timestamp = batch.maxTimestamp(buffer, position)
@@ -98,7 +98,7 @@ function readSegment(disk: Disk, path: string, read: Reading, history: HistoryRe
 }
 
 /** Null at the end, and a message for bytes that are no batch. Errors of the file system are thrown. */
-function nextOf(batches: ReturnType<typeof batchesOf>) {
+function nextOf(batches: ReturnType<typeof readBatches>) {
   try {
     return batches.next().value ?? null
   } catch (error) {
@@ -108,8 +108,8 @@ function nextOf(batches: ReturnType<typeof batchesOf>) {
 }
 
 function readControl(buffer: Buffer, position: number, read: Reading): void {
-  for (const { voters } of quorumChangesOf(buffer, position)) read.voters = voters ?? read.voters
-  for (const { type, value } of controlRecordsOf(buffer, position)) {
+  for (const { voters } of decodeQuorumChanges(buffer, position)) read.voters = voters ?? read.voters
+  for (const { type, value } of decodeControlRecords(buffer, position)) {
     if (type !== 'LEADER_CHANGE') continue
     const { voters } = messageCodec(LeaderChangeMessage, value.readInt16BE(0)).read(new Reader(value))
     read.leaderVoters = voters.map(({ voterId }) => voterId)

@@ -11,7 +11,7 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { Millis } from '../../runtime/ports.js'
 import { isTokenExpired, tokenHmac, tokenSecretOf } from '../../security/delegation-token.js'
-import type { Command, ControllerContext, Outcome } from '../command.js'
+import type { Command, CommandResult, ControllerContext } from '../command.js'
 
 /** Limits on the number of tokens and on the total length of a token's principals, as any user may create tokens. */
 export const TOKENS_MAX = 50_000
@@ -39,7 +39,7 @@ export function createToken(asked: NewToken, now: Millis): Command<CreatedToken>
   return context => {
     const { config, image, random } = context
     const { owner, requester, renewers } = asked
-    const refused = (errorCode: ErrorCode): Outcome<CreatedToken> => ({ records: [], response: { errorCode } })
+    const refused = (errorCode: ErrorCode): CommandResult<CreatedToken> => ({ records: [], response: { errorCode } })
     const errorCode = availability(context)
     if (errorCode !== ErrorCode.NONE) return refused(errorCode)
     const isTooLarge = [owner, requester, ...renewers].join('').length > PRINCIPALS_LENGTH_MAX
@@ -75,7 +75,7 @@ export function expireToken({ hmac, requester, periodMs }: TokenChange, now: Mil
 }
 
 /** Removes expired tokens. The response says whether more of them remain. */
-export function sweepTokens({ image }: ControllerContext, now: Millis): Outcome<boolean> {
+export function sweepTokens({ image }: ControllerContext, now: Millis): CommandResult<boolean> {
   const expired = [...image.delegationTokens.tokens.values()].filter(token => isTokenExpired(token, now))
   return { records: expired.slice(0, SWEEP_TOKENS_MAX).map(removalRecord), response: expired.length > SWEEP_TOKENS_MAX }
 }
@@ -114,7 +114,7 @@ function within(askedMs: Millis, limitMs: Millis): Millis {
   return askedMs > 0 ? Math.min(askedMs, limitMs) : limitMs
 }
 
-function setExpiry(token: DelegationToken, at: Millis): Outcome<Millis> {
+function setExpiry(token: DelegationToken, at: Millis): CommandResult<Millis> {
   const expirationTimestamp = Math.min(at, token.maxTimestamp)
   return { records: [tokenRecord({ ...token, expirationTimestamp })], response: expirationTimestamp }
 }

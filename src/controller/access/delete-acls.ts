@@ -9,7 +9,7 @@ import {
   PatternType,
   PermissionType,
 } from '../../metadata/acl/acl-codes.js'
-import { type AclFilter, candidatesOf, matchingAcls } from '../../metadata/acl/acl-filter.js'
+import { type AclFilter, findCandidates, matchingAcls } from '../../metadata/acl/acl-filter.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { type Command, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
 
@@ -26,7 +26,7 @@ export function deleteAcls({ filters }: DeleteAclsRequest): Command<DeleteAclsRe
     const filterResults = filters.map(filter => {
       const problem = filterProblem(filter)
       if (problem !== null) return { ...itemError(ErrorCode.INVALID_REQUEST, problem), matchingAcls: [] }
-      const candidates = candidatesOf(acls, filter)
+      const candidates = findCandidates(acls, filter)
       const matching = matchingAcls(acls, filter, candidates)
       for (const { id } of matching) ids.add(id)
       examined += candidates.length

@@ -29,7 +29,7 @@ export function alterScramCredentials(
     const errors = new Map<string, ItemError>()
     for (const change of changes) {
       if (errors.has(change.name)) continue
-      const result = records.delete(change.name) ? TWICE : recordOf(change, image)
+      const result = records.delete(change.name) ? TWICE : buildCredentialRecord(change, image)
       if ('errorCode' in result) errors.set(change.name, result)
       else records.set(change.name, result)
     }
@@ -41,7 +41,7 @@ export function alterScramCredentials(
   }
 }
 
-function recordOf(change: Change, image: MetadataImage): MetadataRecord | ItemError {
+function buildCredentialRecord(change: Change, image: MetadataImage): MetadataRecord | ItemError {
   const { name, mechanism } = change
   const unacceptable = (message: string): ItemError => itemError(ErrorCode.UNACCEPTABLE_CREDENTIAL, message)
   if (!metadataAllows(image.features.metadataVersion, 'scram')) {

@@ -10,10 +10,10 @@ import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { ControllerRequests } from '../controller-driver.js'
 import { Balancer, type BalancerEvent } from './balancer.js'
-import type { Described, Redirect, Request } from './effects.js'
+import type { BalancerRequest, Described, Redirect } from './effects.js'
 import { Journal, type MoveCounts } from './journal.js'
-import { balanceSettingsOf } from './settings.js'
-import type { DirectoryReport } from './survey.js'
+import type { DirectoryReport } from './layout.js'
+import { readBalanceSettings } from './settings.js'
 
 const SLICE_MS: Millis = 1
 /** The pause between slices of planning. It lets a heartbeat run its several event loop turns without delay. */
@@ -101,7 +101,7 @@ export class BalancerDriver {
     this.#balancer = null
     this.#timer?.cancel()
     this.#timerAt = Number.POSITIVE_INFINITY
-    this.#timer = clock.at(clock.now() + balanceSettingsOf(this.#config).retryMs, () => {
+    this.#timer = clock.at(clock.now() + readBalanceSettings(this.#config).retryMs, () => {
       this.#balancer = this.#create()
       this.#arm()
     })
@@ -119,7 +119,7 @@ export class BalancerDriver {
     })
   }
 
-  async #perform(request: Request, balancer: Balancer): Promise<unknown> {
+  async #perform(request: BalancerRequest, balancer: Balancer): Promise<unknown> {
     const { clock, controller } = this.#parts
     if (request.type === 'describe') return this.#describe(request.nodes, request.topics)
     if (request.type === 'compute') {

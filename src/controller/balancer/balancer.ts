@@ -9,17 +9,17 @@ import { claimOf } from '../../planner/throttles.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { isActiveBroker, isCordoned } from '../cluster-view.js'
-import { type Census, censusOf } from './census.js'
 import { type BalancerEffect, compute, type Described, describe, type Round, write } from './effects.js'
 import type { Journal } from './journal.js'
+import { buildLayout, buildNodeLayouts, isAbove, type LayoutInput, type Reports } from './layout.js'
 import { NodeWatch, type Wait } from './node-watch.js'
 import { othersMovesIn } from './others-moves.js'
+import { type ReplicaSummary, summarizeReplicas } from './replica-summary.js'
 import { RunningMoves } from './running-moves.js'
-import { type BalanceSettings, balanceSettingsOf } from './settings.js'
-import { REASONS, type Reason, storedState, storedStateText } from './state.js'
-import { isAbove, layoutOf, nodesOf, type Reports, type Survey } from './survey.js'
-import { planTask, type Task } from './tasks.js'
-import { type Written, writeMoves } from './write-moves.js'
+import { type BalanceSettings, readBalanceSettings } from './settings.js'
+import { type MoveReason, REASONS, storedState, storedStateText } from './state.js'
+import { type BalanceTask, planTask } from './tasks.js'
+import { type WrittenMoves, writeMoves } from './write-moves.js'
 
 export type BalancerEvent =
   | { readonly type: 'tick' }
@@ -33,7 +33,7 @@ const POLL_MS: Millis = 1000
 const CANDIDATES_MAX = 100
 
 /** The moves of a plan that have not started. */
-interface Queue extends Task {
+interface Queue extends BalanceTask {
   moves: readonly Move[]
   readonly plannedAt: Millis
 }
@@ -42,7 +42,7 @@ interface Queue extends Task {
  * Automatic balancing for one epoch of the active controller: see README.md. It runs one round at a time. The metadata
  * can change between the steps of a round, so `writeMoves` checks each move again before it starts.
  *
- *   each check interval    census -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
+ *   each check interval    summary -> free space -> anything to do? -> must it wait? -> sizes -> plan -> queue
  *   each round             review the running moves -> cancel some, start some of the queue, adjust throttles
  */
 export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
@@ -60,13 +60,13 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #pollAt: Millis
   /** The nodes that need not be filled with replicas. Null before the first check, and while balancing is off. */
   #settled: Set<number> | null
-  #census: Census | null = null
-  #isBlind = false
+  #summary: ReplicaSummary | null = null
+  #areOthersSilent = false
   #queue: Queue | null = null
   /** Counts the events that invalidate a plan, so that planning can detect a change while it ran. */
-  #upsets = 0
+  #invalidations = 0
   /** The earliest time of the next plan, for each reason to move replicas. */
-  readonly #retryAt = new Map<Reason, Millis>()
+  readonly #retryAt = new Map<MoveReason, Millis>()
   /** When an administrator or a tool was last seen to move replicas. */
   #othersAt: Millis = Number.NEGATIVE_INFINITY
   /** Whether moves of an administrator or a tool may still be running. The next check updates this. */
@@ -82,7 +82,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#nodeId = nodeId
     this.#image = image
     this.#config = config
-    this.#settings = balanceSettingsOf(config)
+    this.#settings = readBalanceSettings(config)
     this.#nodes = new NodeWatch(image.cluster, now)
     this.#now = this.#checkAt = this.#pollAt = this.#claimAt = now
     this.#claim = claimOf(image.configs.of(ResourceType.BROKER, ''))
@@ -111,7 +111,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     else if (event.type === 'done') return this.#resume(event.result)
     else if (now >= this.deadline) {
       // If this process was paused, restart the down times of all nodes, because their heartbeats are still unread.
-      if (now - this.deadline > this.#settings.calmMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
+      if (now - this.deadline > this.#settings.quietMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
       this.#round = this.#work()
       return this.#resume(undefined)
     }
@@ -128,7 +128,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     const { cluster, configs, offset, topics } = this.#image
     if (config !== this.#config) this.#configure(config)
     if (offset === this.#ownOffset) return
-    for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#upset()
+    for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#invalidatePlans()
     if (delta.brokers.size > 0 && topics.partitionCount === 0 && this.#settings.isEnabled) {
       // Mark all nodes of an empty cluster as settled, so that manual placements of the first topics stay as they are.
       this.#settled = new Set(cluster.brokers.keys())
@@ -154,15 +154,15 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #configure(config: BrokerConfig): void {
     const before = this.#settings
     this.#config = config
-    this.#settings = balanceSettingsOf(config)
+    this.#settings = readBalanceSettings(config)
     if (JSON.stringify(before) === JSON.stringify(this.#settings)) return
-    this.#upset()
+    this.#invalidatePlans()
     this.#checkAt = this.#now
     if (before.isEnabled !== this.#settings.isEnabled) this.#settled = null
   }
 
-  #upset(): void {
-    this.#upsets++
+  #invalidatePlans(): void {
+    this.#invalidations++
     this.#queue = null
     this.#retryAt.clear()
   }
@@ -170,7 +170,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #yieldToOthers(): void {
     this.#othersAt = this.#now
     this.#areOthersBusy = true
-    this.#upset()
+    this.#invalidatePlans()
   }
 
   get #nextPoll(): Millis {
@@ -195,26 +195,28 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   *#check(): Round {
     this.#areOthersBusy = false
-    const census = yield* compute(censusOf(this.#image, new Set(this.#running.byKey.keys())))
-    this.#census = census
-    this.#nodes.prune(census)
-    for (const topic of census.throttled) this.#throttled.add(topic)
-    if (census.hasOthersMoves) this.#yieldToOthers()
+    const summary = yield* compute(summarizeReplicas(this.#image, new Set(this.#running.byKey.keys())))
+    this.#summary = summary
+    this.#nodes.prune(summary)
+    for (const topic of summary.throttled) this.#throttled.add(topic)
+    if (summary.hasOthersMoves) this.#yieldToOthers()
     if (!this.#settings.isEnabled) return this.journal.waits(null)
-    this.#updateSettled(census)
+    this.#updateSettled(summary)
     const { reports, failures } = yield* describe(this.#upNodes, [])
     // Abort if balancing was switched off or on meanwhile. That resets the settled nodes, which a repair must update.
     if (this.#settled === null) return
-    this.#isBlind = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
-    this.journal.unanswered(failures, this.#isBlind)
-    const tasks = REASONS.map(reason => this.#taskOf(reason, census, reports)).filter(({ nodes }) => nodes.length > 0)
+    this.#areOthersSilent = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
+    this.journal.unanswered(failures, this.#areOthersSilent)
+    const tasks = REASONS.map(reason => this.#findTask(reason, summary, reports)).filter(
+      ({ nodes }) => nodes.length > 0,
+    )
     const wait = tasks.length === 0 ? null : this.#wait
     this.journal.waits(wait)
-    if (wait !== null || this.#now - (this.#queue?.plannedAt ?? 0) > this.#settings.patienceMs) this.#queue = null
+    if (wait !== null || this.#now - (this.#queue?.plannedAt ?? 0) > this.#settings.waitMsMax) this.#queue = null
     if (wait !== null) return
     for (const task of tasks) {
       if (this.plannedMoves > 0 && REASONS.indexOf(this.#queue!.reason) <= REASONS.indexOf(task.reason)) return
-      if (this.#now >= (this.#retryAt.get(task.reason) ?? 0) && !(yield* this.#plan(task, census, reports))) return
+      if (this.#now >= (this.#retryAt.get(task.reason) ?? 0) && !(yield* this.#plan(task, summary, reports))) return
     }
   }
 
@@ -223,7 +225,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return ascending(cluster.brokers.keys()).filter(id => isActiveBroker(cluster, id))
   }
 
-  #updateSettled({ replicas, holders }: Census): void {
+  #updateSettled({ replicas, holders }: ReplicaSummary): void {
     const { cluster } = this.#image
     this.#settled ??= new Set(holders)
     if (this.#image.topics.partitionCount === 0) this.#settled = new Set(cluster.brokers.keys())
@@ -233,18 +235,23 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     }
   }
 
-  #taskOf(reason: Reason, census: Census, reports: Reports): Task {
-    if (reason === 'repair') return { reason, nodes: this.#nodes.gone(census, this.#settings, this.#now) }
+  #findTask(reason: MoveReason, summary: ReplicaSummary, reports: Reports): BalanceTask {
+    if (reason === 'repair') return { reason, nodes: this.#nodes.gone(summary, this.#settings, this.#now) }
     const isFull = ({ directories }: NodeLayout) => directories.some(one => isAbove(one, this.#settings.fullPercent))
     const isNew = ({ id, directories }: NodeLayout) =>
       this.#settled?.has(id) === false && (directories.length === 0 || directories.some(one => !one.isCordoned))
-    const nodes = nodesOf(this.#surveyOf(reports)).filter(({ isUp }) => isUp)
-    const chosen = reason === 'fill' ? nodes.filter(isNew) : this.#isBlind ? [] : this.#credited(nodes).filter(isFull)
+    const nodes = buildNodeLayouts(this.#layoutInput(reports)).filter(({ isUp }) => isUp)
+    const chosen =
+      reason === 'fill'
+        ? nodes.filter(isNew)
+        : this.#areOthersSilent
+          ? []
+          : this.#creditLeavingBytes(nodes).filter(isFull)
     return { reason, nodes: ascending(chosen.map(({ id }) => id)) }
   }
 
   /** Counts leaving replicas as free space on full disks, so that their delayed deletion causes no further moves. */
-  #credited(nodes: readonly NodeLayout[]): NodeLayout[] {
+  #creditLeavingBytes(nodes: readonly NodeLayout[]): NodeLayout[] {
     const { fullPercent } = this.#settings
     const leaving = this.#running.leavingBytes(this.#settings, this.#now)
     return nodes.map(node => {
@@ -258,35 +265,35 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   }
 
   get #wait(): Wait | null {
-    const { calmMs, patienceMs } = this.#settings
+    const { quietMs, waitMsMax } = this.#settings
     // Wait while a command has claimed the cluster, but not for ever: a killed command leaves its claim behind.
-    if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < patienceMs) {
+    if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < waitMsMax) {
       return { cause: 'administrator', text: 'a command is moving replicas' }
     }
-    if (this.#areOthersBusy || this.#now - this.#othersAt < calmMs)
+    if (this.#areOthersBusy || this.#now - this.#othersAt < quietMs)
       return { cause: 'administrator', text: 'someone else is moving replicas' }
-    return this.#census && this.#nodes.waitOf(this.#census, this.#settings, this.#now)
+    return this.#summary && this.#nodes.findWait(this.#summary, this.#settings, this.#now)
   }
 
-  #surveyOf(reports: Reports): Survey {
-    return { image: this.#image, config: this.#config, reports, isBlind: this.#isBlind }
+  #layoutInput(reports: Reports): LayoutInput {
+    return { image: this.#image, config: this.#config, reports, areOthersSilent: this.#areOthersSilent }
   }
 
   /** Plans the moves of a task and queues them. Returns false if a change in the cluster invalidated the plan. */
-  *#plan(task: Task, census: Census, spaces: Reports): Round<boolean> {
-    const upsets = this.#upsets
+  *#plan(task: BalanceTask, summary: ReplicaSummary, spaces: Reports): Round<boolean> {
+    const invalidations = this.#invalidations
     const { reason } = task
     const { reports } = yield* describe([...spaces.keys()], null)
     const { fullPercent, restMs, retryMs } = this.#settings
     const resting = reason === 'relief' ? this.#running.arrivedWithin(restMs, this.#now) : []
-    const surveyed = yield* compute(layoutOf(this.#surveyOf(reports), [...this.#running.all, ...resting]))
-    if (surveyed.copying.some(key => !this.#running.byKey.has(key))) this.#yieldToOthers()
-    if (upsets !== this.#upsets) return false
-    const { nodes, partitions } = surveyed.layout
-    const layout = { nodes: reason === 'relief' ? this.#credited(nodes) : nodes, partitions }
-    const silent = this.#isBlind ? [] : this.#upNodes.filter(id => !reports.has(id))
-    const plan = yield* compute(planTask(task, { layout, fullPercent, counts: census.replicas, silent }))
-    if (upsets !== this.#upsets) return false
+    const reported = yield* compute(buildLayout(this.#layoutInput(reports), [...this.#running.all, ...resting]))
+    if (reported.copying.some(key => !this.#running.byKey.has(key))) this.#yieldToOthers()
+    if (invalidations !== this.#invalidations) return false
+    const { nodes, partitions } = reported.layout
+    const layout = { nodes: reason === 'relief' ? this.#creditLeavingBytes(nodes) : nodes, partitions }
+    const silent = this.#areOthersSilent ? [] : this.#upNodes.filter(id => !reports.has(id))
+    const plan = yield* compute(planTask(task, { layout, fullPercent, counts: summary.replicas, silent }))
+    if (invalidations !== this.#invalidations) return false
     this.#retryAt.set(reason, this.#now + retryMs)
     if (plan.moves.length > 0) this.#queue = { ...task, moves: plan.moves, plannedAt: this.#now }
     else if (this.runningMoves > 0) return true
@@ -316,7 +323,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (isIdle && this.runningMoves === 0) return true
     const written = yield* write(context => {
       const outcome = writeMoves(context, {
-        survey: this.#surveyOf(reports),
+        input: this.#layoutInput(reports),
         settings: this.#settings,
         settled: this.#settled && ascending(this.#settled),
         running: this.#running.all,
@@ -347,16 +354,16 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
         return { topic, partitions: moves.map(({ partition }) => partition) }
       },
     )
-    const isAsked = (id: number) => targets.includes(id) && (!this.#isBlind || id === this.#nodeId)
+    const isAsked = (id: number) => targets.includes(id) && (!this.#areOthersSilent || id === this.#nodeId)
     return describe(this.#upNodes.filter(isAsked), topics)
   }
 
-  #progressed(reason: Reason): void {
+  #progressed(reason: MoveReason): void {
     this.#retryAt.delete(reason)
     if (this.plannedMoves === 0 && this.runningMoves === 0) this.#checkAt = Math.min(this.#checkAt, this.#nextPoll)
   }
 
-  #adopt({ running, settled, used }: Written): void {
+  #adopt({ running, settled, used }: WrittenMoves): void {
     this.#running.replace(running)
     this.#settled = settled && new Set(settled)
     this.#throttled.clear()

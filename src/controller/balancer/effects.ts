@@ -2,10 +2,10 @@
 import type { DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import type { Steps } from '../../base/slices.js'
 import type { Command } from '../command.js'
-import type { Reports } from './survey.js'
+import type { Reports } from './layout.js'
 
 /** A request of the balancer to its driver, which returns the result in a `done` event. */
-export type Request =
+export type BalancerRequest =
   /** Runs work in slices. */
   | { readonly type: 'compute'; readonly work: Steps<unknown> }
   /** Sends DescribeLogDirs to nodes. */
@@ -29,9 +29,9 @@ export interface LogLine {
   readonly message: string
 }
 
-export type BalancerEffect = Request | Redirect | LogLine
+export type BalancerEffect = BalancerRequest | Redirect | LogLine
 
-export type Round<Result = void> = Generator<Request, Result, unknown>
+export type Round<Result = void> = Generator<BalancerRequest, Result, unknown>
 
 export interface Described {
   readonly reports: Reports

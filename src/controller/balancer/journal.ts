@@ -2,17 +2,17 @@ import { groupBy } from '../../base/lists.js'
 import { nodesText } from '../../runtime/text.js'
 import type { LogLine, Redirect } from './effects.js'
 import type { Wait } from './node-watch.js'
-import { keyOf, type OwnMove, type Reason } from './state.js'
-import type { Task, TaskPlan } from './tasks.js'
+import { type MoveReason, type OwnMove, partitionKey } from './state.js'
+import type { BalanceTask, TaskPlan } from './tasks.js'
 
-const WHY: Readonly<Record<Reason, (nodes: string) => string>> = {
+const WHY: Readonly<Record<MoveReason, (nodes: string) => string>> = {
   repair: nodes => `to re-create the replicas of ${nodes}`,
   relief: nodes => `to relieve the full disks of ${nodes}`,
   fill: nodes => `to fill ${nodes}`,
 }
 
 /** The number of ended moves, by reason and result. The counts survive a change of the controller epoch. */
-export type MoveCounts = Partial<Record<`${Reason} ${'completed' | 'cancelled'}`, number>>
+export type MoveCounts = Partial<Record<`${MoveReason} ${'completed' | 'cancelled'}`, number>>
 
 /** Collects the balancer's log lines, counters and directory moves. It suppresses repeated log lines. */
 export class Journal {
@@ -22,7 +22,7 @@ export class Journal {
   silentNodes = 0
   #effects: (LogLine | Redirect)[] = []
   /** The last logged message for each subject, to suppress repetitions. */
-  readonly #said = new Map<string, string>()
+  readonly #lastMessages = new Map<string, string>()
   readonly #counts: MoveCounts
 
   constructor(counts: MoveCounts) {
@@ -41,20 +41,20 @@ export class Journal {
 
   waits(wait: Wait | null): void {
     this.wait = wait
-    this.#say('wait', wait?.cause === 'outage' ? 'warn' : 'info', wait && `automatic balancing waits: ${wait.text}`)
+    this.#logOnce('wait', wait?.cause === 'outage' ? 'warn' : 'info', wait && `automatic balancing waits: ${wait.text}`)
   }
 
-  unanswered(failures: ReadonlyMap<number, string>, isBlind: boolean): void {
+  unanswered(failures: ReadonlyMap<number, string>, areOthersSilent: boolean): void {
     this.silentNodes = failures.size
     const [first] = failures.values()
-    const consequence = isBlind
+    const consequence = areOthersSilent
       ? 'It balances by the number of replicas, without regard to free space, and relieves no disks'
       : 'It moves no replicas there'
     const message = `automatic balancing cannot read the log directories of ${nodesText([...failures.keys()])}`
-    this.#say('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
+    this.#logOnce('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
   }
 
-  planned(task: Task, { moves, blockers }: TaskPlan): void {
+  planned(task: BalanceTask, { moves, blockers }: TaskPlan): void {
     const { reason, nodes } = task
     const counts = Array.from(
       groupBy(blockers, one => one.reason),
@@ -62,16 +62,16 @@ export class Journal {
     )
     const fields = { reason, nodes, ...(counts.length > 0 ? { obstacles: Object.fromEntries(counts) } : {}) }
     if (moves.length > 0) {
-      this.#said.delete(reason)
-      this.#log('info', fields, `automatic balancing plans ${moves.length} moves ${whyOf(task)}`)
+      this.#lastMessages.delete(reason)
+      this.#log('info', fields, `automatic balancing plans ${moves.length} moves ${describeTask(task)}`)
     } else if (reason === 'fill') this.#log('info', fields, `automatic balancing has filled ${nodesText(nodes)}`)
-    else this.#say(reason, 'warn', `automatic balancing finds no move ${whyOf(task)}`, fields)
+    else this.#logOnce(reason, 'warn', `automatic balancing finds no move ${describeTask(task)}`, fields)
   }
 
-  started(move: OwnMove, task: Task): void {
+  started(move: OwnMove, task: BalanceTask): void {
     const { reason, from, to, directories, bytes } = move
     const fields = { reason, from, to, bytes, ...(directories.some(Boolean) ? { directories } : {}) }
-    this.#log('info', fields, `automatic balancing moves ${keyOf(move)} ${whyOf(task)}`)
+    this.#log('info', fields, `automatic balancing moves ${partitionKey(move)} ${describeTask(task)}`)
   }
 
   /** Counts an ended move, and logs it if it failed. `failure` is null if the move has completed. */
@@ -80,12 +80,16 @@ export class Journal {
     const kind = `${reason} ${failure === null ? 'completed' : 'cancelled'}` as const
     this.#counts[kind] = (this.#counts[kind] ?? 0) + 1
     if (failure === null) return
-    this.#log('info', { reason, from, to }, `automatic balancing gives up the move of ${keyOf(move)}: ${failure}`)
+    this.#log(
+      'info',
+      { reason, from, to },
+      `automatic balancing gives up the move of ${partitionKey(move)}: ${failure}`,
+    )
   }
 
-  #say(subject: string, level: LogLine['level'], message: string | null, fields: object = {}): void {
-    if (message !== null && message !== this.#said.get(subject)) this.#log(level, fields, message)
-    this.#said.set(subject, message ?? '')
+  #logOnce(subject: string, level: LogLine['level'], message: string | null, fields: object = {}): void {
+    if (message !== null && message !== this.#lastMessages.get(subject)) this.#log(level, fields, message)
+    this.#lastMessages.set(subject, message ?? '')
   }
 
   #log(level: LogLine['level'], fields: object, message: string): void {
@@ -93,6 +97,6 @@ export class Journal {
   }
 }
 
-function whyOf({ reason, nodes }: Task): string {
+function describeTask({ reason, nodes }: BalanceTask): string {
   return WHY[reason](nodesText(nodes))
 }

@@ -2,7 +2,7 @@ import { ascending, groupBy } from '../../base/lists.js'
 import type { ClusterImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import { isActiveBroker } from '../cluster-view.js'
-import type { Census } from './census.js'
+import type { ReplicaSummary } from './replica-summary.js'
 import type { BalanceSettings } from './settings.js'
 
 /** A reason for which the balancer starts no moves at present. */
@@ -42,7 +42,7 @@ export class NodeWatch {
   }
 
   /** Forgets the nodes that have left for good. */
-  prune({ replicas }: Census): void {
+  prune({ replicas }: ReplicaSummary): void {
     for (const id of this.#states.keys())
       if (!this.#cluster.brokers.has(id) && !replicas.has(id)) this.#states.delete(id)
   }
@@ -53,19 +53,19 @@ export class NodeWatch {
   }
 
   /** The nodes whose replicas are to be re-created. */
-  gone(census: Census, { nodeTimeoutMs }: BalanceSettings, now: Millis): number[] {
+  gone(summary: ReplicaSummary, { nodeTimeoutMs }: BalanceSettings, now: Millis): number[] {
     const isFenced = (id: number) => this.#cluster.broker(id)?.fenced !== false
-    return this.#down(census).filter(id => isFenced(id) && this.downMs(id, now) >= nodeTimeoutMs)
+    return this.#down(summary).filter(id => isFenced(id) && this.downMs(id, now) >= nodeTimeoutMs)
   }
 
-  waitOf(census: Census, { calmMs, patienceMs, nodeTimeoutMs }: BalanceSettings, now: Millis): Wait | null {
-    const down = this.#down(census)
-    const outage = this.#outageOf(down)
+  findWait(summary: ReplicaSummary, { quietMs, waitMsMax, nodeTimeoutMs }: BalanceSettings, now: Millis): Wait | null {
+    const down = this.#down(summary)
+    const outage = this.#describeOutage(down)
     if (outage !== null) return { cause: 'outage', text: outage }
-    const awaited = down.find(id => this.downMs(id, now) < Math.min(nodeTimeoutMs, patienceMs))
+    const awaited = down.find(id => this.downMs(id, now) < Math.min(nodeTimeoutMs, waitMsMax))
     if (awaited !== undefined) return { cause: 'restart', text: `node ${awaited} is down and may return` }
-    if (now - this.#changedAt < calmMs) return { cause: 'restart', text: 'a node or the controller has just changed' }
-    const behind = [...census.lagging].find(id => !down.includes(id) && now - this.#sinceOf(id) < patienceMs)
+    if (now - this.#changedAt < quietMs) return { cause: 'restart', text: 'a node or the controller has just changed' }
+    const behind = [...summary.lagging].find(id => !down.includes(id) && now - this.#sinceOf(id) < waitMsMax)
     return behind === undefined ? null : { cause: 'restart', text: `node ${behind} is catching up` }
   }
 
@@ -74,11 +74,11 @@ export class NodeWatch {
   }
 
   /** The nodes that are down and have replicas. */
-  #down({ replicas }: Census): number[] {
+  #down({ replicas }: ReplicaSummary): number[] {
     return ascending(replicas.keys()).filter(id => !isActiveBroker(this.#cluster, id))
   }
 
-  #outageOf(down: readonly number[]): string | null {
+  #describeOutage(down: readonly number[]): string | null {
     if (down.length < 2) return null
     const up = [...this.#cluster.brokers.values()].filter(({ id }) => isActiveBroker(this.#cluster, id))
     if (down.length > OUTAGE_SHARE * (up.length + down.length)) return `too many nodes are down: ${down.join(', ')}`

@@ -1,7 +1,7 @@
 import type { MetadataDelta } from '../../metadata/delta.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
-import { isHeadingFor, keyOf, type OwnMove, targetOf } from './state.js'
+import { isHeadingFor, type OwnMove, partitionKey, targetOf } from './state.js'
 
 /** A change of a partition's replicas that the balancer did not make. */
 export interface OthersMove {
@@ -18,7 +18,7 @@ export function othersMovesIn({ topics }: MetadataDelta, own: ReadonlyMap<string
     for (const partition of partitions) {
       const [old, next] = [before.partitions[partition], after.partitions[partition]!]
       if (old === undefined || !isMoved(old, next)) continue
-      const key = keyOf({ topic: name, partition })
+      const key = partitionKey({ topic: name, partition })
       const move = own.get(key)
       if (move !== undefined && isHeadingFor(next, move.to)) continue
       const holders = targetOf(old).filter(id => !old.addingReplicas.includes(id))

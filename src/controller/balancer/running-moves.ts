@@ -3,10 +3,10 @@ import { copiesOf } from '../../planner/schedule.js'
 import type { Millis } from '../../runtime/ports.js'
 import { hasOnlineReplica, isCordoned, isReassigning } from '../cluster-view.js'
 import type { Redirect } from './effects.js'
+import { findReplicaDirectories, isAbove, type Reports } from './layout.js'
 import type { NodeWatch } from './node-watch.js'
 import type { BalanceSettings } from './settings.js'
-import { keyOf, type OwnMove } from './state.js'
-import { isAbove, placesOf, type Reports } from './survey.js'
+import { type OwnMove, partitionKey } from './state.js'
 
 /** A move between directories is given up if the broker has not begun to copy after this many requests. */
 const REDIRECTS_MAX = 5
@@ -33,7 +33,7 @@ export interface Reviewed {
   readonly redirects: Redirect[]
 }
 
-interface Progress {
+interface MoveTracking {
   /** When the move was last seen to be running. */
   activeAt: Millis
   redirects: number
@@ -45,7 +45,7 @@ interface Progress {
 export class RunningMoves {
   readonly #image: MetadataImage
   readonly #moves = new Map<string, OwnMove>()
-  readonly #progress = new WeakMap<OwnMove, Progress>()
+  readonly #progress = new WeakMap<OwnMove, MoveTracking>()
   /** The recently completed moves by partition key, oldest first. */
   readonly #arrived = new Map<string, { readonly move: OwnMove; readonly at: Millis }>()
 
@@ -63,7 +63,7 @@ export class RunningMoves {
 
   replace(moves: readonly OwnMove[]): void {
     this.#moves.clear()
-    for (const move of moves) this.#moves.set(keyOf(move), move)
+    for (const move of moves) this.#moves.set(partitionKey(move), move)
   }
 
   /** Stops tracking the move of a partition, because an administrator has reassigned it. */
@@ -128,28 +128,30 @@ export class RunningMoves {
     const cancelReason = this.#findCancelReason(move, progress, review)
     const isRunning = isReassigning(partition)
     if (isRunning && cancelReason !== null) reviewed.unwanted.set(move, cancelReason)
-    const isCopying = this.#steer(move, progress, cancelReason, review, reviewed.redirects)
+    const isCopying = this.#moveDirectories(move, progress, cancelReason, review, reviewed.redirects)
     if (isRunning) progress.activeAt = now
     if (!isRunning && !isCopying) return { move, failure: progress.failure }
-    return now - progress.activeAt < settings.patienceMs ? null : { move, failure: 'its node does not report on it' }
+    return now - progress.activeAt < settings.waitMsMax ? null : { move, failure: 'its node does not report on it' }
   }
 
   /** Why a move should not go on; null if it should. */
-  #findCancelReason(move: OwnMove, progress: Progress, review: Review): string | null {
+  #findCancelReason(move: OwnMove, progress: MoveTracking, review: Review): string | null {
     const { reports, nodes, settings, isRepairing, now } = review
     if (!settings.isEnabled) return 'automatic balancing was switched off'
     if (isRepairing && move.reason !== 'repair') return 'a repair is more urgent'
     const { cluster, topics } = this.#image
     const partition = topics.partitionById(move.topicId, move.partition)!
     for (const { node, directory } of copiesOf(move)) {
-      if (nodes.downMs(node, now) >= settings.calmMs) return `node ${node} is down`
+      if (nodes.downMs(node, now) >= settings.quietMs) return `node ${node} is down`
       if (isCordoned(cluster, node)) return `node ${node} is cordoned`
       const isAdding = partition.addingReplicas.includes(node)
       if (isAdding && cluster.brokers.has(node) && !hasOnlineReplica(cluster, partition, node)) {
         return `its directory on node ${node} has failed`
       }
       const all = reports.get(node) ?? []
-      const path = (progress.failure === null ? directory : null) ?? placesOf(all, move.topic, move.partition).current
+      const path =
+        (progress.failure === null ? directory : null) ??
+        findReplicaDirectories(all, move.topic, move.partition).current
       const { totalBytes = 0, usableBytes: freeBytes = 0 } = all.find(({ logDir }) => logDir === path) ?? {}
       if (totalBytes > 0 && isAbove({ space: { totalBytes, freeBytes } }, settings.fullPercent)) {
         return `${path} on node ${node} is full`
@@ -159,9 +161,9 @@ export class RunningMoves {
   }
 
   /** Starts or cancels the directory copies of a move. Returns whether a copy is still in progress. */
-  #steer(
+  #moveDirectories(
     move: OwnMove,
-    progress: Progress,
+    progress: MoveTracking,
     cancelReason: string | null,
     review: Review,
     redirects: Redirect[],
@@ -170,7 +172,7 @@ export class RunningMoves {
     let isCopying = false
     for (const { node, directory } of copiesOf(move)) {
       if (directory === null) continue
-      const { current, future } = placesOf(review.reports.get(node) ?? [], topic, partition)
+      const { current, future } = findReplicaDirectories(review.reports.get(node) ?? [], topic, partition)
       if (current === directory && future === undefined) continue
       progress.failure ??= cancelReason
       if (current === undefined) {

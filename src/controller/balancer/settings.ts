@@ -10,18 +10,18 @@ export interface BalanceSettings {
   readonly parallelMoves: number
   readonly checkIntervalMs: Millis
   /** No move starts for this long after a node has come or gone, or after someone else has moved a replica. */
-  readonly calmMs: Millis
+  readonly quietMs: Millis
   /** How long to wait before planning again if no move of the last plan has completed. */
   readonly retryMs: Millis
   /** The longest wait for a node to return or catch up, or for a command to release its claim. */
-  readonly patienceMs: Millis
+  readonly waitMsMax: Millis
   /** After a move, a partition is not moved again to relieve a full disk for this long. */
   readonly restMs: Millis
   /** How long the files of a removed replica stay on its disk. */
   readonly deleteDelayMs: Millis
 }
 
-export function balanceSettingsOf(config: BrokerConfig): BalanceSettings {
+export function readBalanceSettings(config: BrokerConfig): BalanceSettings {
   const nodeTimeoutMs = config.get('auto.balance.node.timeout.ms')
   const checkIntervalMs = config.get('auto.balance.check.interval.ms')
   return {
@@ -31,9 +31,9 @@ export function balanceSettingsOf(config: BrokerConfig): BalanceSettings {
     bytesPerSecond: config.get('auto.balance.throttle.bytes.per.second'),
     parallelMoves: config.get('auto.balance.parallel.moves'),
     checkIntervalMs,
-    calmMs: 3 * checkIntervalMs,
+    quietMs: 3 * checkIntervalMs,
     retryMs: 10 * checkIntervalMs,
-    patienceMs: 30 * checkIntervalMs,
+    waitMsMax: 30 * checkIntervalMs,
     restMs: 60 * checkIntervalMs,
     deleteDelayMs: config.get('log.segment.delete.delay.ms'),
   }

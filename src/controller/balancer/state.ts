@@ -9,12 +9,12 @@ export const STATE_OPTION = 'auto.balance.state'
 
 /** The reasons to move replicas, most urgent first: a lost node, a full disk, a new node. */
 export const REASONS = ['repair', 'relief', 'fill'] as const
-export type Reason = (typeof REASONS)[number]
+export type MoveReason = (typeof REASONS)[number]
 
 /** A move of automatic balancing. It adds at most one node. */
 export interface OwnMove extends Move {
   readonly topicId: string
-  readonly reason: Reason
+  readonly reason: MoveReason
 }
 
 export interface BalanceState {
@@ -23,7 +23,7 @@ export interface BalanceState {
   readonly moves: readonly OwnMove[]
 }
 
-type StoredMove = [string, number, Reason, number, number[], number[], (string | null)[]]
+type StoredMove = [string, number, MoveReason, number, number[], number[], (string | null)[]]
 
 export function stateText({ settled, moves }: BalanceState): string {
   const rows = moves.map(one => [one.topicId, one.partition, one.reason, one.bytes, one.from, one.to, one.directories])
@@ -63,7 +63,7 @@ function isStoredMove(row: unknown): row is StoredMove {
   return isNamed && isIds([partition, bytes]) && isIds(from) && isIds(to) && arePaths
 }
 
-export function keyOf({ topic, partition }: Pick<Move, 'topic' | 'partition'>): string {
+export function partitionKey({ topic, partition }: Pick<Move, 'topic' | 'partition'>): string {
   return `${topic}-${partition}`
 }
 

@@ -4,10 +4,10 @@ import { isPause, type Steps } from '../../base/slices.js'
 import type { Goal, Move, MoveBlocker } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { planning } from '../../planner/plan.js'
-import type { Reason } from './state.js'
+import type { MoveReason } from './state.js'
 
-export interface Task {
-  readonly reason: Reason
+export interface BalanceTask {
+  readonly reason: MoveReason
   /** The nodes that are gone, have a full disk, or are new. */
   readonly nodes: readonly number[]
 }
@@ -26,13 +26,13 @@ export interface TaskPlan {
   readonly blockers: readonly MoveBlocker[]
 }
 
-const GOALS: Readonly<Record<Reason, (nodes: readonly number[]) => Goal>> = {
+const GOALS: Readonly<Record<MoveReason, (nodes: readonly number[]) => Goal>> = {
   repair: nodes => ({ leaving: nodes.map(node => ({ node })) }),
   relief: () => ({ relieves: true }),
   fill: nodes => ({ evens: 'all', onto: nodes }),
 }
 
-export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<TaskPlan> {
+export function* planTask({ reason, nodes }: BalanceTask, input: TaskInput): Steps<TaskPlan> {
   const { layout, fullPercent, silent } = input
   const plan = yield* planning(layout, { ...GOALS[reason](nodes), fullPercent })
   const racks = new Map(layout.nodes.map(({ id, rack }) => [id, rack]))
@@ -41,9 +41,9 @@ export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<Task
   const moves: Move[] = []
   for (const [at, planned] of plan.moves.entries()) {
     if (isPause(at)) yield
-    const move = firstSwapOf(planned, racks)
+    const move = reduceToOneSwap(planned, racks)
     // Skip a move that worsens the rack spread while a node in an unused rack has not responded.
-    const isCrowding = crowdingOf(move.to, racks) > crowdingOf(move.from, racks)
+    const isCrowding = scoreRackSharing(move.to, racks) > scoreRackSharing(move.from, racks)
     if (isCrowding && silentRacks.some(rack => !move.to.some(id => racks.get(id) === rack))) continue
     if (reason !== 'fill' || evensCounts(move, nodes, counts)) moves.push(move)
   }
@@ -59,7 +59,7 @@ export function* planTask({ reason, nodes }: Task, input: TaskInput): Steps<Task
 type Racks = ReadonlyMap<number, string | null>
 
 /** Scores how many replicas share a rack. A lower score means a more even spread. */
-function crowdingOf(replicas: readonly number[], racks: Racks): number {
+function scoreRackSharing(replicas: readonly number[], racks: Racks): number {
   return sum(replicas.map(id => replicas.filter(other => racks.get(other) === racks.get(id)).length))
 }
 
@@ -67,13 +67,13 @@ function crowdingOf(replicas: readonly number[], racks: Racks): number {
  * Reduces a move to the replacement of one replica; later plans replace the rest. Such a reassignment ends as soon as
  * its new replica is in sync, so cancelling it never removes a replica from the ISR.
  */
-function firstSwapOf(move: Move, racks: Racks): Move {
+function reduceToOneSwap(move: Move, racks: Racks): Move {
   const { from, to } = move
   const added = to.filter(id => !from.includes(id))
   if (added.length < 2) return move
   const removed = from.filter(id => !to.includes(id))
   const swaps = added.flatMap(next => removed.map(old => from.map(id => (id === old ? next : id))))
-  const best = sortedBy(swaps, swap => crowdingOf(swap, racks))[0]!
+  const best = sortedBy(swaps, swap => scoreRackSharing(swap, racks))[0]!
   const directories = best.map(id => (added.includes(id) ? (move.directories[to.indexOf(id)] ?? null) : null))
   return { ...move, to: best, directories }
 }
@@ -83,11 +83,11 @@ function firstSwapOf(move: Move, racks: Racks): Move {
  * out their replica counts. Evening out their bytes might never finish, because sizes change.
  */
 function evensCounts({ from, to }: Move, filled: readonly number[], counts: Map<number, number>): boolean {
-  const giver = from.find(id => !to.includes(id))
-  const taker = to.find(id => !from.includes(id))
-  if (giver === undefined || taker === undefined) return true
-  const [given, taken] = [counts.get(giver) ?? 0, counts.get(taker) ?? 0]
-  if (filled.includes(giver) && given - taken < 2) return false
-  counts.set(giver, given - 1).set(taker, taken + 1)
+  const source = from.find(id => !to.includes(id))
+  const target = to.find(id => !from.includes(id))
+  if (source === undefined || target === undefined) return true
+  const [given, taken] = [counts.get(source) ?? 0, counts.get(target) ?? 0]
+  if (filled.includes(source) && given - taken < 2) return false
+  counts.set(source, given - 1).set(target, taken + 1)
   return true
 }

@@ -10,20 +10,20 @@ import type { DirectoryLayout, NodeLayout } from '../../planner/layout.js'
 import { copiesOf, kindOfMove, schedule } from '../../planner/schedule.js'
 import { listChanges, rateChanges } from '../../planner/throttles.js'
 import { isReassigning } from '../cluster-view.js'
-import type { ControllerContext, Outcome } from '../command.js'
+import type { CommandResult, ControllerContext } from '../command.js'
 import type { PartitionTarget } from '../partitions/partition-change.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
+import { buildNodeLayouts, buildPartitionLayout, isAbove, type LayoutInput, minIsrOf } from './layout.js'
 import type { BalanceSettings } from './settings.js'
-import { type OwnMove, type Reason, STATE_OPTION, stateText, storedStateText } from './state.js'
-import { draftOf, isAbove, minIsrOf, nodesOf, type Survey } from './survey.js'
+import { type MoveReason, type OwnMove, STATE_OPTION, stateText, storedStateText } from './state.js'
 
 /** No further move starts once the stored state has this size, because an option value has at most 32,767 bytes. */
 const STATE_BYTES_MAX = 24_000
 /** Two directories of equal size may share a file system if their free space differs by at most this fraction. */
-const LOOKALIKE_SHARE = 0.001
+const FREE_SPACE_TOLERANCE = 0.001
 
 export interface MoveChanges {
-  readonly survey: Survey
+  readonly input: LayoutInput
   readonly settings: BalanceSettings
   /** The nodes that need not be filled. Null while balancing is off, and before its first check. */
   readonly settled: readonly number[] | null
@@ -32,12 +32,12 @@ export interface MoveChanges {
   readonly unwanted: readonly OwnMove[]
   /** Planned moves that may start. */
   readonly candidates: readonly Move[]
-  readonly reason: Reason
+  readonly reason: MoveReason
   /** The topics that may have throttles of earlier moves. */
   readonly throttled: Iterable<string>
 }
 
-export interface Written {
+export interface WrittenMoves {
   readonly started: readonly OwnMove[]
   readonly cancelled: readonly OwnMove[]
   /** The planned moves to remove from the queue, because they have started or have become impossible. */
@@ -51,7 +51,7 @@ export interface Written {
  * records are in one batch, so no controller ever sees a move without its throttle and its entry in the state. The
  * plan may be old, so each move is checked against the state of this moment.
  */
-export function writeMoves(context: ControllerContext, changes: MoveChanges): Outcome<Written> {
+export function writeMoves(context: ControllerContext, changes: MoveChanges): CommandResult<WrittenMoves> {
   const records: MetadataRecord[] = []
   const cancelled = changes.unwanted.filter(move => cancel(context, move, records))
   const kept = changes.running.filter(move => !cancelled.includes(move))
@@ -85,16 +85,16 @@ function cancel(context: ControllerContext, move: OwnMove, records: MetadataReco
 }
 
 function start(context: ControllerContext, changes: MoveChanges, records: MetadataRecord[]) {
-  const { survey, settings, running, candidates, reason } = changes
+  const { input, settings, running, candidates, reason } = changes
   const started: OwnMove[] = []
   const used = new Set<Move>()
   if (candidates.length === 0) return { started, used }
   const { topics } = context.image
-  const nodes = nodesOf(survey)
+  const nodes = buildNodeLayouts(input)
   const partitions = [...candidates, ...running].flatMap(move => {
     const image = topics.partition(move.topic, move.partition)
     if (image === undefined) return []
-    const draft = draftOf(move.topic, move.partition, image, minIsrOf(survey, move.topic))
+    const draft = buildPartitionLayout(move.topic, move.partition, image, minIsrOf(input, move.topic))
     const isRunning = running.some(({ topic, partition }) => topic === move.topic && partition === move.partition)
     // Count at least one byte, so that a move of unknown size also counts towards the limit of parallel moves.
     return { ...draft, bytes: Math.max(move.bytes, 1), isMoving: draft.isMoving || isRunning }
@@ -126,14 +126,14 @@ function fits(move: Move, others: readonly Move[], nodes: readonly NodeLayout[],
       return all.filter(({ path }) => directory === null || path === directory)
     })
   return targetsOf(move).every(target => {
-    const sharing = others.filter(other => targetsOf(other).some(directory => looksAlike(directory, target)))
+    const sharing = others.filter(other => targetsOf(other).some(directory => mayShareFileSystem(directory, target)))
     return !isAbove(target, percent, move.bytes + sum(sharing.map(({ bytes }) => bytes)))
   })
 }
 
-function looksAlike({ space: one }: DirectoryLayout, { space: other }: DirectoryLayout): boolean {
+function mayShareFileSystem({ space: one }: DirectoryLayout, { space: other }: DirectoryLayout): boolean {
   if (one === null || other === null || one.totalBytes !== other.totalBytes) return false
-  return Math.abs(one.freeBytes - other.freeBytes) <= LOOKALIKE_SHARE * one.totalBytes
+  return Math.abs(one.freeBytes - other.freeBytes) <= FREE_SPACE_TOLERANCE * one.totalBytes
 }
 
 /** Starts a reassignment. Unlike AlterPartitionReassignments, it lets a replica stay on an unregistered node. */

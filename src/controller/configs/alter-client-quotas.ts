@@ -9,8 +9,8 @@ import {
   batchTooLargeError,
   type Command,
   type ItemError,
-  itemErrorOf,
   NO_ERROR,
+  toItemError,
   USER_RECORDS_MAX,
 } from '../command.js'
 
@@ -56,11 +56,11 @@ export function alterClientQuotas(
           refuse(`Ignoring duplicate entity ClientQuotaEntity(entries={${parts.join(', ')}})`)
         }
         checkEntity(entity, unknownHosts)
-        records.push(...recordsOf(image.clientQuotas, entity, entry.ops))
+        records.push(...buildQuotaRecords(image.clientQuotas, entity, entry.ops))
         results.set(key, { entity, ...NO_ERROR })
       } catch (error) {
         if (!(error instanceof ApiError)) throw error
-        results.set(key, { entity, ...itemErrorOf(error) })
+        results.set(key, { entity, ...toItemError(error) })
       }
     }
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
@@ -103,7 +103,7 @@ function checkEntity(entity: Entity, unknownHosts: ReadonlySet<string>): void {
 }
 
 /** Records for the operations that change something. */
-function recordsOf(image: ClientQuotasImage, entity: Entity, operations: Operations): MetadataRecord[] {
+function buildQuotaRecords(image: ClientQuotasImage, entity: Entity, operations: Operations): MetadataRecord[] {
   const current = image.of(entity)?.quotas
   const known = entity[0]!.entityType === 'ip' ? ADDRESS_QUOTAS : CLIENT_QUOTAS
   return hashMapOrder(operations, ({ key }) => javaHash(key)).flatMap(({ key, value, remove }): MetadataRecord[] => {

@@ -25,8 +25,8 @@ import {
   type ControllerContext,
   type ItemError,
   itemError,
-  itemErrorOf,
   NO_ERROR,
+  toItemError,
   USER_RECORDS_MAX,
 } from '../command.js'
 import { topicNameProblem } from '../topic-name.js'
@@ -100,13 +100,13 @@ function alter<Entry extends NamedValue>(
 ): Command<AlterResult> {
   return context => {
     const counts = new Map<string, number>()
-    for (const resource of resources) counts.set(keyOf(resource), (counts.get(keyOf(resource)) ?? 0) + 1)
+    for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
     const records: MetadataRecord[] = []
     const responses = resources.map(resource => {
       const { resourceType, resourceName } = resource
       const error =
-        counts.get(keyOf(resource)) === 1
-          ? (denialOf(permissions, resource, asked) ?? alterOne(context, resource, asked, apply, records))
+        counts.get(resourceKey(resource)) === 1
+          ? (checkPermission(permissions, resource, asked) ?? alterOne(context, resource, asked, apply, records))
           : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
       return { ...error, resourceType, resourceName }
     })
@@ -116,14 +116,14 @@ function alter<Entry extends NamedValue>(
   }
 }
 
-function denialOf(permissions: Permissions, resource: Resource<unknown>, asked: AskedNode): ItemError | null {
+function checkPermission(permissions: Permissions, resource: Resource<unknown>, asked: AskedNode): ItemError | null {
   const denial = configDenial(permissions, 'ALTER_CONFIGS', resource)
   // Omit the message when a broker denies a change of broker options, as Kafka does.
   const isOfBroker = asked === 'broker' && resource.resourceType === ResourceType.BROKER
   return denial !== null && isOfBroker ? itemError(denial.errorCode) : denial
 }
 
-function keyOf({ resourceType, resourceName }: Resource<unknown>): string {
+function resourceKey({ resourceType, resourceName }: Resource<unknown>): string {
   return `${resourceType}:${resourceName}`
 }
 
@@ -161,7 +161,7 @@ function alterOne<Entry extends NamedValue>(
   try {
     if (scope === 'topic') checkRegistryOptions(context, resourceName, altered.config)
   } catch (error) {
-    if (error instanceof ApiError) return itemErrorOf(error)
+    if (error instanceof ApiError) return toItemError(error)
     throw error
   }
   for (const { name, value } of altered.changes) {

@@ -43,7 +43,7 @@ export function processHeartbeat(
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
     const { ends, damaged } = decodeLogEnds(request)
-    const session = sessionOf(context, broker)
+    const session = ensureSession(context, broker)
     const state = stateOf(broker, session)
     const next = nextState(context, broker, request, session, state)
     const staysFenced = broker.fenced && next !== 'UNFENCED'
@@ -78,7 +78,7 @@ export function processHeartbeat(
   }
 }
 
-function sessionOf({ sessions, image, now }: ControllerContext, broker: BrokerRegistration): BrokerSession {
+function ensureSession({ sessions, image, now }: ControllerContext, broker: BrokerRegistration): BrokerSession {
   const session = sessions.get(broker.id)
   if (session !== undefined && session.epoch === broker.epoch) return session
   sessions.begin({

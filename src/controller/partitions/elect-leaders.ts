@@ -6,11 +6,11 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { allowsUncleanElection } from '../cluster-view.js'
 import { type Command, type ControllerContext, type ItemError, itemError, NO_ERROR } from '../command.js'
 import { shownTopicName } from '../topic-name.js'
-import type { Election } from './partition-change.js'
+import type { ElectionType } from './partition-change.js'
 import { type PartitionChanger, partitionChanger } from './partition-changer.js'
 
 /** The most elections in one pass of `balanceLeaders`. If more are needed, the next pass follows at once. */
-const balanceElectionsMax = 1000
+const BALANCE_ELECTIONS_MAX = 1000
 
 /**
  * Elects leaders on demand: preferred leaders (type 0), or unclean leaders for partitions without one (type 1). A
@@ -20,7 +20,7 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
   return context => {
     const { electionType, topicPartitions } = request
     // As in Kafka, an empty request succeeds with any election type.
-    const election = topicPartitions?.length === 0 ? 'preferred' : electionOf(electionType)
+    const election = topicPartitions?.length === 0 ? 'preferred' : parseElectionType(electionType)
     const change = partitionChanger(context)
     const records: MetadataRecord[] = []
     const elect = (topic: string, partitionId: number): { partitionId: number } & ItemError => ({
@@ -47,7 +47,7 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
   }
 }
 
-function electionOf(type: number): Election {
+function parseElectionType(type: number): ElectionType {
   if (type === 0) return 'preferred'
   if (type === 1) return 'forced'
   throw new ApiError(ErrorCode.INVALID_REQUEST, `Unknown election type ${type}`)
@@ -56,7 +56,7 @@ function electionOf(type: number): Election {
 function electOne(
   { image }: ControllerContext,
   change: PartitionChanger,
-  election: Election,
+  election: ElectionType,
   topicName: string,
   partitionId: number,
   records: MetadataRecord[],
@@ -94,7 +94,7 @@ export const balanceLeaders: Command<boolean> = context => {
   for (const topic of context.image.topics.all()) {
     for (const [partitionId, partition] of topic.partitions.entries()) {
       if (hasPreferredLeader(partition)) continue
-      if (records.length === balanceElectionsMax) return { records, response: true }
+      if (records.length === BALANCE_ELECTIONS_MAX) return { records, response: true }
       const record = change(topic, partitionId, { target: {}, election: 'preferred' })
       if (record !== null) records.push(record)
     }

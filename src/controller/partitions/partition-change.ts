@@ -16,16 +16,16 @@ import {
  * - `unclean`: as `online`, but fall back to a live replica that may lack committed records;
  * - `forced`: as `unclean`, on request of an operator.
  */
-export type Election = 'preferred' | 'online' | 'unclean' | 'forced'
+export type ElectionType = 'preferred' | 'online' | 'unclean' | 'forced'
 
 /** Elects by the logs that the replicas have reported: see `unclean-recovery.ts`. */
-export interface Recovery {
+export interface LogBasedElection {
   /** Whether the log of this replica can be compared with others. */
   isCompared(replica: number): boolean
   /** Whether this replica's broker was killed, so that its log must be compared with other logs before it may lead. */
   isInDoubt(replica: number): boolean
   /** Chooses a leader, or returns null if the partition must wait. `eligible` has the members of the ISR and ELR. */
-  elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null
+  elect(replicas: readonly number[], eligible: readonly number[], election: ElectionType): Elected | null
 }
 
 /** The intended state of a partition. Omitted fields stay as they are. */
@@ -44,7 +44,7 @@ export interface PartitionChangeInput {
   readonly partitionId: number
   readonly partition: PartitionImage
   readonly target: PartitionTarget
-  readonly election: Election
+  readonly election: ElectionType
   /** Whether the broker and the directory of a replica allow it to lead. */
   readonly isAcceptableLeader: (replica: number) => boolean
   readonly defaultDirectory: (brokerId: number) => string
@@ -55,7 +55,7 @@ export interface PartitionChangeInput {
   readonly uncleanShutdownReplicas?: readonly number[]
   /** The last member may leave the ISR even without the ELR feature, because unclean recovery will find a leader. */
   readonly mayEmptyIsr?: boolean
-  readonly recovery: Recovery
+  readonly recovery: LogBasedElection
 }
 
 export interface Elected {

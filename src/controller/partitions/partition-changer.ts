@@ -11,14 +11,14 @@ import {
 } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { UncleanRecovery } from '../recovery/unclean-recovery.js'
-import { changePartition, type Election, type PartitionTarget } from './partition-change.js'
+import { changePartition, type ElectionType, type PartitionTarget } from './partition-change.js'
 
 export interface IntendedChange {
   readonly target: PartitionTarget
   /** The partition after earlier records of the same command; default: the partition in the image. */
   readonly partition?: PartitionImage
   /** Default: `unclean` if the topic allows it, otherwise `online`. */
-  readonly election?: Election
+  readonly election?: ElectionType
   /** Which brokers may lead; default: the active brokers of the image. */
   readonly isActive?: (brokerId: number) => boolean
   readonly uncleanShutdownReplicas?: readonly number[]
@@ -39,7 +39,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
   const isActiveInImage = (brokerId: number): boolean => isActiveBroker(cluster, brokerId)
   let last: TopicImage | null = null
   let minIsr = 1
-  let allowed: Election = 'online'
+  let allowed: ElectionType = 'online'
   return (topic, partitionId, { target, election, isActive = isActiveInImage, uncleanShutdownReplicas, ...rest }) => {
     if (topic !== last) {
       last = topic
@@ -78,16 +78,16 @@ export interface SequentialChanges {
 export function sequentialChanges(context: ControllerContext): SequentialChanges {
   const changed = new Map<string, PartitionImage>()
   const change = partitionChanger(context)
-  const keyOf = (topic: TopicImage, partitionId: number): string => `${topic.id}:${partitionId}`
+  const partitionKey = (topic: TopicImage, partitionId: number): string => `${topic.id}:${partitionId}`
   const current = (topic: TopicImage, partitionId: number): PartitionImage | undefined =>
-    changed.get(keyOf(topic, partitionId)) ?? topic.partitions[partitionId]
+    changed.get(partitionKey(topic, partitionId)) ?? topic.partitions[partitionId]
   return {
     partition: current,
     change: (topic, partitionId, intended) => {
       const partition = current(topic, partitionId)!
       const record = change(topic, partitionId, { ...intended, partition })
       if (record?.type === 'PartitionChangeRecord') {
-        changed.set(keyOf(topic, partitionId), changedPartition(partition, record.value))
+        changed.set(partitionKey(topic, partitionId), changedPartition(partition, record.value))
       }
       return record
     },

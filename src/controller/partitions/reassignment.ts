@@ -16,8 +16,8 @@ import {
   type Command,
   type ControllerContext,
   type ItemError,
-  itemErrorOf,
   NO_ERROR,
+  toItemError,
   USER_RECORDS_MAX,
 } from '../command.js'
 import { shownTopicName } from '../topic-name.js'
@@ -94,7 +94,7 @@ function alterOne(
         : reassign(context, changes, topic, partitionIndex, partition, replicas, mayChangeFactor)
     return { record, error: NO_ERROR }
   } catch (error) {
-    if (error instanceof ApiError) return { record: null, error: itemErrorOf(error) }
+    if (error instanceof ApiError) return { record: null, error: toItemError(error) }
     throw error
   }
 }

@@ -17,7 +17,7 @@ import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
 import { reportsLogEnds, wasKilled } from '../../metadata/registration/recovery-features.js'
 import { directoryOfReplica, hasOnlineReplica, isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
-import type { Elected, Election, Recovery } from '../partitions/partition-change.js'
+import type { Elected, ElectionType, LogBasedElection } from '../partitions/partition-change.js'
 import { contains, mostComplete } from './log-comparison.js'
 import type { PartitionReports, ReplicaReport } from './replica-reports.js'
 
@@ -31,7 +31,7 @@ export function isOverdue({ config, now }: ControllerContext, reports: Partition
 }
 
 /** The unclean recovery of one partition, within one command. */
-export class UncleanRecovery implements Recovery {
+export class UncleanRecovery implements LogBasedElection {
   readonly #context: ControllerContext
   readonly #partition: PartitionImage
   readonly #reports: PartitionReports | undefined
@@ -57,7 +57,7 @@ export class UncleanRecovery implements Recovery {
     return this.isCompared(replica) && wasKilled(this.#context.image.cluster.broker(replica))
   }
 
-  elect(replicas: readonly number[], eligible: readonly number[], election: Election): Elected | null {
+  elect(replicas: readonly number[], eligible: readonly number[], election: ElectionType): Elected | null {
     const logs = replicas.flatMap(replica => {
       const log = this.#findReport(replica)?.log ?? null
       return log === null ? [] : [{ ...log, replica }]
@@ -67,23 +67,25 @@ export class UncleanRecovery implements Recovery {
     const acceptsLoss = election === 'unclean' || election === 'forced'
     const awaited = acceptsLoss ? replicas.filter(replica => this.#canLead(replica)) : replicas
     if (awaited.some(isSilent) && !isOverdue(this.#context, this.#reports)) return null
-    const atHome = logs.filter(({ replica }) => !isDirectoryGone(this.#context.image.cluster, this.#partition, replica))
+    const originalLogs = logs.filter(
+      ({ replica }) => !isDirectoryGone(this.#context.image.cluster, this.#partition, replica),
+    )
     return (
-      this.#electByWitness(atHome, eligible) ??
-      (atHome.length === replicas.length ? this.#electAmongAll(atHome) : null) ??
+      this.#electByWitness(originalLogs, eligible) ??
+      (originalLogs.length === replicas.length ? this.#electAmongAll(originalLogs) : null) ??
       (acceptsLoss ? this.#electWithLoss(replicas, logs, election) : null)
     )
   }
 
-  #electByWitness(atHome: readonly ReportedLog[], eligible: readonly number[]): Elected | null {
+  #electByWitness(originalLogs: readonly ReportedLog[], eligible: readonly number[]): Elected | null {
     const lacksCommitted = (log: ReportedLog): boolean =>
-      atHome.some(other => log.endOffset < other.highWatermark && contains(other, log))
-    const witnesses = atHome.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
+      originalLogs.some(other => log.endOffset < other.highWatermark && contains(other, log))
+    const witnesses = originalLogs.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
     const witness = mostComplete(witnesses)
     if (witness === undefined) return null
     // List the witnesses first, so that an ISR or ELR member wins among equal logs.
     const best = mostComplete(
-      [...witnesses, ...atHome].filter(log => this.#canLead(log.replica) && contains(log, witness)),
+      [...witnesses, ...originalLogs].filter(log => this.#canLead(log.replica) && contains(log, witness)),
     )
     return best === undefined ? null : { leader: best.replica, unclean: false }
   }
@@ -97,17 +99,17 @@ export class UncleanRecovery implements Recovery {
    *
    * So the winner must also contain the log of the last leader, and what any replica knows to be committed.
    */
-  #electAmongAll(atHome: readonly ReportedLog[]): Elected | null {
-    const best = mostComplete(atHome)!
+  #electAmongAll(originalLogs: readonly ReportedLog[]): Elected | null {
+    const best = mostComplete(originalLogs)!
     const { lastKnownElr } = this.#partition
-    const isUndisputed = atHome.every(other =>
+    const isUndisputed = originalLogs.every(other =>
       contains(best, other, lastKnownElr.includes(other.replica) ? other.endOffset : other.highWatermark),
     )
-    const winner = atHome.find(log => this.#canLead(log.replica) && contains(log, best))
+    const winner = originalLogs.find(log => this.#canLead(log.replica) && contains(log, best))
     return isUndisputed && winner !== undefined ? { leader: winner.replica, unclean: true } : null
   }
 
-  #electWithLoss(replicas: readonly number[], logs: readonly ReportedLog[], election: Election): Elected | null {
+  #electWithLoss(replicas: readonly number[], logs: readonly ReportedLog[], election: ElectionType): Elected | null {
     const running = replicas.filter(replica => this.#canLead(replica) || this.#isRecreated(replica))
     let leader: number | undefined
     if (running.every(replica => this.#isReporting(replica))) {

@@ -12,15 +12,15 @@ import {
   type ControllerContext,
   type ItemError,
   itemError,
-  itemErrorOf,
   NO_ERROR,
+  toItemError,
   USER_PARTITIONS_MAX,
   USER_RECORDS_MAX,
 } from '../command.js'
 import { allInactive } from './create-topics.js'
 import { checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
-import { ReplicaPlacement } from './replica-placement.js'
+import { ReplicaPlacer } from './replica-placement.js'
 
 type RequestTopic = CreatePartitionsRequest['topics'][number]
 
@@ -80,7 +80,7 @@ function addTo(
     records.push(...newPartitions(context, topic, request, quota))
     return NO_ERROR
   } catch (error) {
-    if (error instanceof ApiError) return itemErrorOf(error)
+    if (error instanceof ApiError) return toItemError(error)
     throw error
   }
 }
@@ -114,7 +114,7 @@ function newPartitions(
   const factor = topic.partitions[0]!.replicas.length
   const placements =
     assignments === null
-      ? new ReplicaPlacement(cluster, context.random).place(additional, factor)
+      ? new ReplicaPlacer(cluster, context.random).place(additional, factor)
       : assignments.map(({ brokerIds }, i) => checked(context, brokerIds, factor, present + i))
   return placements.map((replicas, i) => {
     if (activeReplicas(cluster, replicas).length === 0) {

@@ -16,7 +16,7 @@ import {
   batchTooLargeError,
   type Command,
   type ControllerContext,
-  itemErrorOf,
+  toItemError,
   USER_PARTITIONS_MAX,
   USER_RECORDS_MAX,
 } from '../command.js'
@@ -24,7 +24,7 @@ import { clearElrRecords } from '../configs/alter-configs.js'
 import { topicNameProblem } from '../topic-name.js'
 import { checkRegistryOptions, checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
-import { ReplicaPlacement } from './replica-placement.js'
+import { ReplicaPlacer } from './replica-placement.js'
 import { TopicCases } from './topic-case.js'
 
 type RequestTopic = CreateTopicsRequest['topics'][number]
@@ -66,7 +66,7 @@ export function createTopics(
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
         return mayDescribe ? created.response : { ...created.response, ...UNDESCRIBED }
       } catch (error) {
-        if (error instanceof ApiError) return failedTopic(topic.name, error.code, itemErrorOf(error).errorMessage)
+        if (error instanceof ApiError) return failedTopic(topic.name, error.code, toItemError(error).errorMessage)
         throw error
       }
     })
@@ -213,7 +213,7 @@ function placed({ image, config, random }: ControllerContext, topic: RequestTopi
   const cannot = `Unable to replicate the partition ${factor} time(s): `
   let placements: readonly (readonly number[])[]
   try {
-    placements = new ReplicaPlacement(image.cluster, random).place(count, factor)
+    placements = new ReplicaPlacer(image.cluster, random).place(count, factor)
   } catch (error) {
     if (error instanceof ApiError) throw new ApiError(error.code, cannot + error.message)
     throw error

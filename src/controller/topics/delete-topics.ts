@@ -4,7 +4,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, DENIALS, type Permissions } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
-import { batchTooLargeError, type Command, itemErrorOf, USER_RECORDS_MAX } from '../command.js'
+import { batchTooLargeError, type Command, toItemError, USER_RECORDS_MAX } from '../command.js'
 import { expectNoRegistry } from './registry-guard.js'
 
 type Response = NonNullable<DeleteTopicsResponse['responses']>[number]
@@ -33,11 +33,11 @@ export function deleteTopics(
     const may = (operation: 'DESCRIBE' | 'DELETE', name: string): boolean =>
       mayDeleteAll || permissions.allows(operation, 'TOPIC', name)
     const deny = (name: string | null, topicId: string) => responses.push({ name, topicId, ...DENIALS.TOPIC })
-    const doomed = new Map<string, string>()
+    const toDelete = new Map<string, string>()
     for (const id of ids) {
       const topic = image.topics.byId(id)
       if (topic === undefined) refuse(null, id, ErrorCode.UNKNOWN_TOPIC_ID, unknownId)
-      else if (may('DELETE', topic.name)) doomed.set(id, topic.name)
+      else if (may('DELETE', topic.name)) toDelete.set(id, topic.name)
       else deny(may('DESCRIBE', topic.name) ? topic.name : null, id)
     }
     for (const name of names) {
@@ -45,15 +45,15 @@ export function deleteTopics(
       if (!may('DESCRIBE', name)) deny(name, ZERO_UUID)
       else if (topic === undefined) refuse(name, ZERO_UUID, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unknownName)
       else if (!may('DELETE', name)) deny(name, ZERO_UUID)
-      else if (doomed.has(topic.id) || twiceGiven.has(topic.id)) {
-        doomed.delete(topic.id)
+      else if (toDelete.has(topic.id) || twiceGiven.has(topic.id)) {
+        toDelete.delete(topic.id)
         const message = 'The provided topic name maps to an ID that was already supplied.'
         refuse(name, topic.id, ErrorCode.INVALID_REQUEST, message)
-      } else doomed.set(topic.id, name)
+      } else toDelete.set(topic.id, name)
     }
-    if (doomed.size > USER_RECORDS_MAX) throw batchTooLargeError()
+    if (toDelete.size > USER_RECORDS_MAX) throw batchTooLargeError()
     const records: MetadataRecord[] = []
-    for (const [topicId, name] of doomed) {
+    for (const [topicId, name] of toDelete) {
       try {
         expectNoRegistry(image, name, 'cannot be deleted')
         quota.take(image.topics.byId(topicId)!.partitions.length, now)
@@ -61,7 +61,7 @@ export function deleteTopics(
         responses.push({ name, topicId, errorCode: ErrorCode.NONE, errorMessage: null })
       } catch (error) {
         if (!(error instanceof ApiError)) throw error
-        responses.push({ name, topicId, ...itemErrorOf(error) })
+        responses.push({ name, topicId, ...toItemError(error) })
       }
     }
     return { records, response: { throttleTimeMs: quota.throttleMs, responses } }

@@ -3,12 +3,12 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { topicConfigOf } from '../../config/topic-config.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import { registryBrokerOf } from '../../metadata/registration/registry-topics.js'
+import { findRegistryBroker } from '../../metadata/registration/registry-topics.js'
 import type { ControllerContext } from '../command.js'
 
 /** Throws POLICY_VIOLATION if a schema registry uses the topic. `rule` ends the message, as in "cannot be deleted". */
 export function expectNoRegistry({ cluster }: MetadataImage, topic: string, rule: string): void {
-  const brokerId = registryBrokerOf(cluster, topic)
+  const brokerId = findRegistryBroker(cluster, topic)
   if (brokerId === null) return
   const message = `The topic '${topic}' is internal to the schema registry of broker ${brokerId}, so it ${rule}.`
   throw new ApiError(ErrorCode.POLICY_VIOLATION, message)
@@ -24,7 +24,7 @@ export function checkRegistryPartitions(image: MetadataImage, topic: string, cou
  * schemas. `options` are all options of the topic.
  */
 export function checkRegistryOptions({ image, config }: ControllerContext, topic: string, options: ConfigMap): void {
-  if (registryBrokerOf(image.cluster, topic) === null) return
+  if (findRegistryBroker(image.cluster, topic) === null) return
   const policy = topicConfigOf(config, options).cleanupPolicy
   if (policy.delete || !policy.compact) expectNoRegistry(image, topic, 'must have cleanup.policy=compact')
 }

@@ -4,7 +4,7 @@ import type { Random } from '../../runtime/ports.js'
 import { isCordoned } from '../cluster-view.js'
 
 /** The brokers of one rack in random order. Each placed partition starts one broker further. */
-interface Lane {
+interface BrokerRing {
   readonly brokers: number[]
   /** Index of the first broker for the next partition. */
   start: number
@@ -13,8 +13,8 @@ interface Lane {
 }
 
 interface Rack {
-  readonly unfenced: Lane
-  readonly fenced: Lane
+  readonly unfenced: BrokerRing
+  readonly fenced: BrokerRing
 }
 
 /**
@@ -26,7 +26,7 @@ interface Rack {
  * The first replica is always on an unfenced broker. Fenced brokers are used only if there are too few unfenced ones.
  * After as many partitions as there are unfenced brokers, the order is shuffled again.
  */
-export class ReplicaPlacement {
+export class ReplicaPlacer {
   readonly #random: Random
   readonly #racks: Rack[] = []
   readonly #total: number
@@ -55,7 +55,7 @@ export class ReplicaPlacement {
     const names = [...byRack.keys()].sort((a, b) => (a === b ? 0 : a === null || (b !== null && a < b) ? -1 : 1))
     for (const name of names) {
       const rack = byRack.get(name)!
-      this.#racks.push({ unfenced: this.#lane(rack.unfenced), fenced: this.#lane(rack.fenced) })
+      this.#racks.push({ unfenced: this.#makeRing(rack.unfenced), fenced: this.#makeRing(rack.fenced) })
     }
     if (this.#racks.length > 0) this.#firstRack = random.below(this.#racks.length)
   }
@@ -109,16 +109,16 @@ export class ReplicaPlacement {
       this.#placed = 0
       this.#shuffle(this.#racks)
       for (const { unfenced, fenced } of this.#racks) {
-        for (const lane of [unfenced, fenced]) {
-          this.#shuffle(lane.brokers)
-          lane.start = 0
+        for (const ring of [unfenced, fenced]) {
+          this.#shuffle(ring.brokers)
+          ring.start = 0
         }
       }
     }
     this.#firstRack = (this.#firstRack + 1) % this.#racks.length
   }
 
-  #lane(brokers: number[]): Lane {
+  #makeRing(brokers: number[]): BrokerRing {
     brokers.sort((a, b) => a - b)
     this.#shuffle(brokers)
     return { brokers, start: 0, taken: 0 }
@@ -134,16 +134,16 @@ export class ReplicaPlacement {
   }
 }
 
-function take(lane: Lane): number | undefined {
-  if (lane.taken === lane.brokers.length) return undefined
-  const broker = lane.brokers[(lane.start + lane.taken) % lane.brokers.length]
-  lane.taken++
+function take(ring: BrokerRing): number | undefined {
+  if (ring.taken === ring.brokers.length) return undefined
+  const broker = ring.brokers[(ring.start + ring.taken) % ring.brokers.length]
+  ring.taken++
   return broker
 }
 
-function shift(lane: Lane): void {
-  lane.taken = 0
-  if (lane.brokers.length > 0) lane.start = (lane.start + 1) % lane.brokers.length
+function shift(ring: BrokerRing): void {
+  ring.taken = 0
+  if (ring.brokers.length > 0) ring.start = (ring.start + 1) % ring.brokers.length
 }
 
 function refuse(message: string): never {

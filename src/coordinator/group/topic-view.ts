@@ -1,4 +1,4 @@
-import type { MetadataDelta, TopicChange } from '../../metadata/delta.js'
+import type { MetadataDelta, TopicDelta } from '../../metadata/delta.js'
 import type { MetadataImage, TopicImage } from '../../metadata/image.js'
 import { groupHash, topicHash } from './metadata-hash.js'
 
@@ -84,7 +84,7 @@ function viewOf(topic: TopicImage | undefined): GroupTopic | undefined {
   return topic && { name: topic.name, id: topic.id, partitionCount: topic.partitions.length }
 }
 
-function changesReplicas({ before, after, partitions }: TopicChange): boolean {
+function changesReplicas({ before, after, partitions }: TopicDelta): boolean {
   if (before === null || after === null) return true
   return partitions.some(
     index => before.partitions[index]?.replicas.join() !== after.partitions[index]?.replicas.join(),

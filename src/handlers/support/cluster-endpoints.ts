@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { isOnlineDirectory } from '../../metadata/directory-id.js'
-import type { BrokerRegistration, ClusterImage, Endpoint, PartitionImage } from '../../metadata/image.js'
+import type { BrokerRegistration, ClusterImage, PartitionImage, RegisteredEndpoint } from '../../metadata/image.js'
 import { NO_LEADER } from '../../metadata/image.js'
 
 /** The endpoint of a node on a listener; undefined if it has none there. */
 export function endpointOf(
-  node: { readonly endpoints: readonly Endpoint[] },
+  node: { readonly endpoints: readonly RegisteredEndpoint[] },
   listenerName: string,
-): Endpoint | undefined {
+): RegisteredEndpoint | undefined {
   return node.endpoints.find(endpoint => endpoint.name === listenerName)
 }
 

@@ -7,7 +7,7 @@ import { type PatternAcls, subjectOf } from './acl-index.js'
 export type AclFilter = DescribeAclsRequest
 
 /** The ACLs that a filter may match. If the filter has a resource name, these are only the ACLs of its patterns. */
-export function candidatesOf({ entries, index }: AclsImage, filter: AclFilter): AclEntry[] {
+export function findCandidates({ entries, index }: AclsImage, filter: AclFilter): AclEntry[] {
   const { resourceTypeFilter, resourceNameFilter: name, principalFilter: principal, hostFilter: host } = filter
   if (name === null) return [...entries.values()]
   const types = resourceTypeFilter === ANY ? Object.values(AclResourceType) : [resourceTypeFilter]
@@ -21,7 +21,11 @@ export function candidatesOf({ entries, index }: AclsImage, filter: AclFilter): 
 }
 
 /** The ACLs that a filter matches, in any order. */
-export function matchingAcls(acls: AclsImage, filter: AclFilter, candidates = candidatesOf(acls, filter)): AclEntry[] {
+export function matchingAcls(
+  acls: AclsImage,
+  filter: AclFilter,
+  candidates = findCandidates(acls, filter),
+): AclEntry[] {
   const fits = (wanted: number, code: number): boolean => wanted === ANY || wanted === code
   return candidates.filter(
     acl =>

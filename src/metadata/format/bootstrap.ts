@@ -34,7 +34,7 @@ export type InitialQuorum =
   /** `--no-initial-controllers`: the node joins an existing quorum. */
   | { readonly kind: 'noInitialControllers' }
 
-export interface FormatOptions {
+export interface StorageFormatOptions {
   readonly clusterId: string
   readonly nodeId: number
   /** Whether `process.roles` contains controller. */
@@ -84,7 +84,7 @@ interface Plan {
 }
 
 /** Throws FormatError if `format` would refuse the options. */
-export function checkFormat(options: FormatOptions, ports: FormatPorts): void {
+export function checkFormat(options: StorageFormatOptions, ports: FormatPorts): void {
   planFormat(options, ports)
 }
 
@@ -92,7 +92,7 @@ export function checkFormat(options: FormatOptions, ports: FormatPorts): void {
  * Formats the directories that are not formatted yet. Throws FormatError if the options are wrong, before it writes
  * anything, or if the disk fails.
  */
-export function format(options: FormatOptions, ports: FormatPorts): FormatResult {
+export function format(options: StorageFormatOptions, ports: FormatPorts): FormatResult {
   const { disk } = ports
   const plan = planFormat(options, ports)
   const found = new Map<string, MetaProperties | null>()
@@ -126,7 +126,7 @@ function formatDirectory(
   directory: string,
   directoryId: string,
   plan: Plan,
-  { clusterId, nodeId, isController, metadataDirectory }: FormatOptions,
+  { clusterId, nodeId, isController, metadataDirectory }: StorageFormatOptions,
   { disk, wallTime }: FormatPorts,
 ): void {
   makeDurableDirectory(disk, directory)
@@ -134,7 +134,7 @@ function formatDirectory(
   writeMetaProperties(disk, directory, { version: 1, clusterId, nodeId, directoryId })
 }
 
-function planFormat(options: FormatOptions, ports: FormatPorts): Plan {
+function planFormat(options: StorageFormatOptions, ports: FormatPorts): Plan {
   const { quorum, isController, clusterId } = options
   if (!/^[\w.-]+$/.test(clusterId)) {
     const allowed = 'Allowed are letters, digits, dots, dashes and underscores; `ottla random-uuid` prints one.'
@@ -164,7 +164,7 @@ function planFormat(options: FormatOptions, ports: FormatPorts): Plan {
 }
 
 /** Converts the requested release to a metadata.version level: '4.4' is 33, and '3.9-IV0' is 21. */
-function releaseLevel({ releaseVersion, features }: FormatOptions): number {
+function releaseLevel({ releaseVersion, features }: StorageFormatOptions): number {
   const asFeature = features.get(METADATA_VERSION)
   if (asFeature !== undefined) {
     if (releaseVersion !== null) {
@@ -192,7 +192,7 @@ function releaseLevel({ releaseVersion, features }: FormatOptions): number {
 }
 
 /** The levels of all features, with metadata.version: those requested, otherwise the defaults. */
-function featureLevels(options: FormatOptions, metadataVersion: number): Map<string, number> {
+function featureLevels(options: StorageFormatOptions, metadataVersion: number): Map<string, number> {
   const levels = new Map<string, number>([[METADATA_VERSION, metadataVersion]])
   const others = supportedFeatures.filter(feature => feature.name !== METADATA_VERSION)
   for (const name of [...options.features.keys()].sort()) {
@@ -246,7 +246,7 @@ function kraftLevel(quorum: InitialQuorum, asked: number | undefined): number {
   return isDynamic ? 1 : 0
 }
 
-function initialVoters(options: FormatOptions, ports: FormatPorts): VoterSet | null {
+function initialVoters(options: StorageFormatOptions, ports: FormatPorts): VoterSet | null {
   const { quorum, controllerListenerName: name, nodeId } = options
   const range = { minKRaftVersion: 0, maxKRaftVersion: 1 }
   if (quorum.kind === 'standalone') {
@@ -272,7 +272,7 @@ function initialVoters(options: FormatOptions, ports: FormatPorts): VoterSet | n
  * The `meta.properties` of a directory; null if it is not formatted. Throws FormatError if it belongs to another node
  * or cluster.
  */
-function verified(disk: Disk, directory: string, options: FormatOptions): MetaProperties | null {
+function verified(disk: Disk, directory: string, options: StorageFormatOptions): MetaProperties | null {
   const properties = disk.exists(directory) ? readMetaProperties(disk, directory) : null
   if (properties === null) return null
   const path = `${directory}/meta.properties`
@@ -290,11 +290,11 @@ function verified(disk: Disk, directory: string, options: FormatOptions): MetaPr
   return properties
 }
 
-function ownEntry(options: FormatOptions, voters: VoterSet | null): VoterSet[number] | null {
+function ownEntry(options: StorageFormatOptions, voters: VoterSet | null): VoterSet[number] | null {
   return voters?.find(voter => voter.key.id === options.nodeId) ?? null
 }
 
-function describeDirectory(options: FormatOptions, plan: Plan, directory: string): string {
+function describeDirectory(options: StorageFormatOptions, plan: Plan, directory: string): string {
   if (directory !== options.metadataDirectory) return 'data directory'
   if (plan.voters === null) return 'metadata directory'
   return ownEntry(options, plan.voters) === null ? 'dynamic metadata directory' : 'dynamic metadata voter directory'

@@ -20,7 +20,7 @@ export function parseDynamicVoter(text: string): { id: number; host: string; por
   const portText = after.slice(1, colon)
   if (!/^[+-]?\d{1,10}$/.test(portText)) throw new FormatError('Failed to parse port in dynamic voter string.')
   const port = Number(portText)
-  if (port < 0 || port > 65535) throw new FormatError(`Invalid port ${port} in dynamic voter string.`)
+  if (port < 0 || port > 65_535) throw new FormatError(`Invalid port ${port} in dynamic voter string.`)
   const directoryId = after.slice(colon + 1)
   if (!/^[A-Za-z0-9_-]{22}$/.test(directoryId)) {
     throw new FormatError('Failed to parse directory ID in dynamic voter string.')

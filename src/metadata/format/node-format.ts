@@ -1,7 +1,7 @@
 import type { Disk } from '#storage/disk.js'
 import { logSuffix, parseFolderName } from '#storage/file-names.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import type { FormatOptions, InitialQuorum } from './bootstrap.js'
+import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
 import { FormatError, unusableDirectory } from './format-error.js'
 
 /** The choices of the user; everything else comes from the options of the node. */
@@ -18,7 +18,7 @@ export interface FormatChoices {
 }
 
 /** The format options for the directories of a node. */
-export function formatOptionsOf(config: BrokerConfig, choices: FormatChoices): FormatOptions {
+export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices): StorageFormatOptions {
   const { node } = config
   const directories = [...new Set([...node.logDirs, node.metadataLogDir])]
   return {

@@ -25,9 +25,9 @@ export interface ControllerRegistrarParts {
 
 const BACK_OFF = doubling(100, 120_000)
 /** How often a controller that was unregistered checks whether it has become a voter again. */
-const unregisteredCheckMs: Millis = 1000
+const UNREGISTERED_CHECK_MS: Millis = 1000
 /** The pause before registering again after another process took this node id. It keeps both from flooding the log. */
-const contestPauseMs: Millis = 10_000
+const DUPLICATE_ID_PAUSE_MS: Millis = 10_000
 
 /**
  * Registers this controller whenever the metadata lacks its current process. A controller that was unregistered and is
@@ -75,7 +75,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
     this.#timer?.cancel()
     this.#timer = null
     if (this.#wasRegistered && !image.cluster.controllers.has(controllerId) && !this.#parts.isVoter()) {
-      this.#timer = clock.at(clock.now() + unregisteredCheckMs, () => this.#check())
+      this.#timer = clock.at(clock.now() + UNREGISTERED_CHECK_MS, () => this.#check())
       return
     }
     const rival = this.#wasRegistered ? image.cluster.controllers.get(controllerId) : undefined
@@ -84,7 +84,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
         this.#timer = clock.at(this.#nextContestAt, () => this.#check())
         return
       }
-      this.#nextContestAt = clock.now() + contestPauseMs
+      this.#nextContestAt = clock.now() + DUPLICATE_ID_PAUSE_MS
       const message = `another process has registered as controller ${controllerId}: check that node.id is unique`
       this.#parts.logger.warn({ incarnationId: rival.incarnationId }, message)
     }

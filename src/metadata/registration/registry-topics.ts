@@ -17,7 +17,7 @@ export function registryFeatures(config: BrokerConfig): SupportedFeature[] {
 }
 
 /** The id of a broker whose registry stores its schemas in this topic. Brokers that are down count, too. */
-export function registryBrokerOf(cluster: ClusterImage, topic: string): number | null {
+export function findRegistryBroker(cluster: ClusterImage, topic: string): number | null {
   const wanted = PREFIX + topic
   for (const { id, features } of cluster.brokers.values()) if (features.some(({ name }) => name === wanted)) return id
   return null

@@ -1,6 +1,12 @@
 import type { Change } from '../delta.js'
 import { sortedUuids } from '../directory-id.js'
-import type { BrokerRegistration, ClusterImage, ControllerRegistration, Endpoint, SupportedFeature } from '../image.js'
+import type {
+  BrokerRegistration,
+  ClusterImage,
+  ControllerRegistration,
+  RegisteredEndpoint,
+  SupportedFeature,
+} from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
 
 /** Registrations of brokers and controllers, built by replaying records. */
@@ -134,7 +140,7 @@ function noteBefore<Key, Entry>(before: Map<Key, Entry | null>, table: ReadonlyM
 }
 
 /** Copies an endpoint without any unknown tagged fields. */
-export function copyEndpoint({ name, host, port, securityProtocol }: Endpoint): Endpoint {
+export function copyEndpoint({ name, host, port, securityProtocol }: RegisteredEndpoint): RegisteredEndpoint {
   return { name, host, port, securityProtocol }
 }
 

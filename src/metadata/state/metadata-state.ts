@@ -10,7 +10,7 @@ import { FeaturesState } from './features-state.js'
 import { TopicsState } from './topics-state.js'
 
 /** Maximum number of records in a metadata transaction. Real ones have a few hundred. */
-const transactionRecordsMax = 1_000_000
+const TRANSACTION_RECORDS_MAX = 1_000_000
 
 /**
  * A metadata image that changes only through `replay`. A controller node has two: that of the publisher, with the
@@ -77,7 +77,8 @@ export class MetadataState implements MetadataImage {
         return
     }
     if (transaction === null) this.#apply(record)
-    else if (transaction.length >= transactionRecordsMax) throw new Error('too many records in a metadata transaction')
+    else if (transaction.length >= TRANSACTION_RECORDS_MAX)
+      throw new Error('too many records in a metadata transaction')
     else transaction.push(withOwnBytes(record))
   }
 

@@ -46,8 +46,8 @@ export function partitionOfRecord(
     addingReplicas: shared(record.addingReplicas, noNumbers),
     elr: shared(record.eligibleLeaderReplicas ?? noNumbers, noNumbers),
     lastKnownElr: shared(record.lastKnownElr ?? noNumbers, noNumbers),
-    leader: leaderOf(record.leader),
-    leaderRecoveryState: recoveryStateOf(record.leaderRecoveryState),
+    leader: checkLeader(record.leader),
+    leaderRecoveryState: checkRecoveryState(record.leaderRecoveryState),
     leaderEpoch: record.leaderEpoch,
     partitionEpoch: record.partitionEpoch,
   }
@@ -92,11 +92,11 @@ export function changedPartition(before: PartitionImage, change: PartitionChange
     addingReplicas: change.addingReplicas === null ? before.addingReplicas : shared(change.addingReplicas, noNumbers),
     elr: change.eligibleLeaderReplicas === null ? before.elr : shared(change.eligibleLeaderReplicas, noNumbers),
     lastKnownElr: change.lastKnownElr === null ? before.lastKnownElr : shared(change.lastKnownElr, noNumbers),
-    leader: change.leader === NO_LEADER_CHANGE ? before.leader : leaderOf(change.leader),
+    leader: change.leader === NO_LEADER_CHANGE ? before.leader : checkLeader(change.leader),
     leaderRecoveryState:
       change.leaderRecoveryState === NO_RECOVERY_STATE_CHANGE
         ? before.leaderRecoveryState
-        : recoveryStateOf(change.leaderRecoveryState),
+        : checkRecoveryState(change.leaderRecoveryState),
     leaderEpoch: before.leaderEpoch + (change.leader === NO_LEADER_CHANGE ? 0 : 1),
     partitionEpoch: before.partitionEpoch + 1,
   }
@@ -122,12 +122,12 @@ function changedDirectories(
   })
 }
 
-function leaderOf(leader: number): number {
+function checkLeader(leader: number): number {
   if (leader < NO_LEADER) throw new Error(`invalid partition leader ${leader}`)
   return leader
 }
 
-function recoveryStateOf(value: number): LeaderRecoveryState {
+function checkRecoveryState(value: number): LeaderRecoveryState {
   if (value !== 0 && value !== 1) throw new Error(`unknown leader recovery state ${value}`)
   return value
 }

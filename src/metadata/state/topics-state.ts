@@ -1,4 +1,4 @@
-import type { TopicChange } from '../delta.js'
+import type { TopicDelta } from '../delta.js'
 import type { PartitionImage, TopicImage, TopicsImage } from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
 import { changedPartition, NO_PARTITION_CHANGE, partitionOfRecord } from './partition-state.js'
@@ -140,11 +140,11 @@ export class TopicsState implements TopicsImage {
   }
 
   /** Returns the changes since the last call. The entries are immutable from now on. */
-  takeChanges(): ReadonlyMap<string, TopicChange> {
+  takeChanges(): ReadonlyMap<string, TopicDelta> {
     const touched = this.#touched
     if (touched.size === 0) return new Map()
     this.#touched = new Map()
-    const changes = new Map<string, TopicChange>()
+    const changes = new Map<string, TopicDelta>()
     for (const [id, { before, topic, partitions }] of touched) {
       const after = this.#byId.get(id) ?? null
       if (before === null && after === null) continue

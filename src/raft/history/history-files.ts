@@ -13,7 +13,7 @@ import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { bool, message } from '#protocol/schema.js'
 import type { Disk, File } from '#storage/disk.js'
 import type { EpochEndOffset } from '../machine/log-queries.js'
-import type { History } from './history.js'
+import type { LogHistory } from './history.js'
 import { Spans } from './history-tag.js'
 
 export const HISTORY_NAME = 'quorum-history'
@@ -30,7 +30,7 @@ const HistoryFile = message({
   fields: { followsRecovery: bool, spans: Spans },
 })
 
-export type SavedHistory = Omit<History, 'committedOffset'>
+export type SavedHistory = Omit<LogHistory, 'committedOffset'>
 
 function withChecksum(content: Buffer): Buffer {
   const entry = Buffer.concat([content, Buffer.alloc(CRC_BYTES)])

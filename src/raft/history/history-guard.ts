@@ -119,7 +119,7 @@ export class HistoryGuard {
 
   admits(request: Tagged): boolean {
     const peer = HISTORY_TAG.read(request)
-    return peer === null || this.#meet(peer) === null
+    return peer === null || this.#compareHistory(peer) === null
   }
 
   /** Whether the sender has different records under one of our epoch numbers, so that its fetch must not count. */
@@ -180,7 +180,7 @@ export class HistoryGuard {
     const send: RequestSender['send'] = async (api, minVersion, request) => {
       const response = await sender.send(api, minVersion, { ...request, ...this.#own.fields })
       peer = HISTORY_TAG.read(response)
-      const conflict = peer && this.#meet(peer)
+      const conflict = peer && this.#compareHistory(peer)
       if (peer === null || conflict === null) return response
       this.#stopIfExcluded(peer, address, conflict)
       throw new Error(`node ${peer.nodeId} has another history`)
@@ -264,7 +264,7 @@ export class HistoryGuard {
   }
 
   /** Compares the history in a message with ours, and remembers the result. */
-  #meet(peer: NodeHistory): Conflict | null {
+  #compareHistory(peer: NodeHistory): Conflict | null {
     const conflict = findConflict(this.#own.history, peer)
     const committed = committedSpans(peer).at(-1) ?? null
     this.#peers.note(peer.nodeId, { at: this.#options.clock.now(), isForeign: conflict !== null, committed })

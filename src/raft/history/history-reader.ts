@@ -2,7 +2,15 @@ import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
 import type { EpochEndOffset } from '../machine/log-queries.js'
-import { boundedSpans, contradict, type EpochSpan, extend, type History, spanOfBatch, spansBelow } from './history.js'
+import {
+  boundedSpans,
+  contradict,
+  type EpochSpan,
+  extend,
+  type LogHistory,
+  spanOfBatch,
+  spansBelow,
+} from './history.js'
 import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
 
 /** Builds the span of a snapshot's last record, whose epoch and time the snapshot stores. */
@@ -45,7 +53,7 @@ export class HistoryReader {
     if (!isCovered && isFromStart && !batch.isControl(buffer, position)) this.#provenOffset = startOffset + 1
   }
 
-  finish(): History {
+  finish(): LogHistory {
     let spans = this.#afterSnapshot
     const ofSnapshot = this.#snapshot === null ? [] : [this.#snapshot]
     for (const earlier of [ofSnapshot, this.needsWholeLog ? this.#beforeSnapshot : [], this.#saved.spans]) {

@@ -13,7 +13,7 @@
  * A history may have gaps. Each span is a fact about its log, so two outlines of one log never contradict each other.
  */
 import * as batch from '#protocol/records/batch.js'
-import { compareSnapshots, controlRecordsOf } from '../../metadata/snapshot-file.js'
+import { compareSnapshots, decodeControlRecords } from '../../metadata/snapshot-file.js'
 
 /** Offsets that belong to one epoch. */
 export interface EpochSpan {
@@ -28,7 +28,7 @@ export interface EpochSpan {
   readonly lost: readonly number[] | null
 }
 
-export interface History {
+export interface LogHistory {
   /** The spans of the log, in offset order. */
   readonly spans: readonly EpochSpan[]
   /** The offsets below this one are committed. The node may truncate later ones. */
@@ -37,7 +37,7 @@ export interface History {
   readonly followsRecovery: boolean
 }
 
-export interface NodeHistory extends History {
+export interface NodeHistory extends LogHistory {
   readonly nodeId: number
 }
 
@@ -53,7 +53,8 @@ export function spanOfBatch(buffer: Buffer, position: number): EpochSpan {
     startOffset: batch.baseOffset(buffer, position),
     endOffset: batch.lastOffset(buffer, position) + 1,
     timeMs: batch.maxTimestamp(buffer, position),
-    isFromStart: batch.isControl(buffer, position) && controlRecordsOf(buffer, position)[0]?.type === 'LEADER_CHANGE',
+    isFromStart:
+      batch.isControl(buffer, position) && decodeControlRecords(buffer, position)[0]?.type === 'LEADER_CHANGE',
     lost: null,
   }
 }
@@ -72,7 +73,7 @@ export function spansBelow(spans: readonly EpochSpan[], endOffset: number): Epoc
     .map(span => (span.endOffset > endOffset ? { ...span, endOffset } : span))
 }
 
-export function committedSpans({ spans, committedOffset }: History): EpochSpan[] {
+export function committedSpans({ spans, committedOffset }: LogHistory): EpochSpan[] {
   return spansBelow(spans, committedOffset)
 }
 
@@ -125,14 +126,14 @@ function isOtherFounding(own: readonly EpochSpan[], other: readonly EpochSpan[])
 }
 
 /** Returns the recoveries in `other` that `own` has missed. Empty if `other` lacks the last recovery of `own`. */
-export function missedRecoveries(own: History, other: History): EpochSpan[] {
+export function missedRecoveries(own: LogHistory, other: LogHistory): EpochSpan[] {
   const recoveries = recoveriesIn(other.spans)
   const last = recoveriesIn(own.spans).at(-1)
   if (last !== undefined && !recoveries.some(recovery => isSameBeginning(recovery, last))) return []
   return recoveries.filter(recovery => own.committedOffset < recovery.endOffset)
 }
 
-export function agreesToFollow(own: History, other: History): boolean {
+export function agreesToFollow(own: LogHistory, other: LogHistory): boolean {
   return own.followsRecovery && missedRecoveries(own, other).length > 0
 }
 
@@ -140,7 +141,7 @@ export function agreesToFollow(own: History, other: History): boolean {
  * Whether a recovery in `other` declared `node` lost, or started from an older log than `node` has. Uncommitted records
  * of `node` count too, because the lost voters may have committed them.
  */
-function isLeftOut(node: NodeHistory, other: History): boolean {
+function isLeftOut(node: NodeHistory, other: LogHistory): boolean {
   return missedRecoveries(node, other).some(({ lost, startOffset }) => {
     const base = other.spans.find(span => span.endOffset === startOffset)
     return lost!.includes(node.nodeId) || (base !== undefined && compareSnapshots(node.spans.at(-1)!, base) > 0)

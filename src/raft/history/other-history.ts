@@ -1,6 +1,6 @@
 /** The errors and log messages for a conflict between metadata histories. */
 import { nodesText } from '../../runtime/text.js'
-import { type Conflict, type History, missedRecoveries, type NodeHistory } from './history.js'
+import { type Conflict, type LogHistory, missedRecoveries, type NodeHistory } from './history.js'
 
 /** The node cannot go on without dropping committed metadata. The message names the cause and the ways out. */
 export class OtherHistoryError extends Error {
@@ -18,29 +18,29 @@ export const NOT_FOUNDING_TEXT =
   'this voter and another one are empty, but a third has metadata, so they found no new cluster. If no leader is ' +
   `elected, mount their volumes or recover the quorum. ${MANUAL}`
 
-function causeOf(conflict: Conflict): string {
+function describeConflict(conflict: Conflict): string {
   return conflict === 'otherFounding'
     ? 'a cluster with this id was founded twice, as when most voters start with empty disks'
     : 'the cluster went on in two ways, after a recovery or after voters started with empty or old disks'
 }
 
 export function foreignNodeText(nodeId: number, conflict: Conflict): string {
-  return `ignoring node ${nodeId}, which has another history of the metadata: ${causeOf(conflict)}. ${MANUAL}`
+  return `ignoring node ${nodeId}, which has another history of the metadata: ${describeConflict(conflict)}. ${MANUAL}`
 }
 
 export function foreignVotersError(
   voters: readonly number[],
   conflict: Conflict,
-  own: History,
-  peer: History,
+  own: LogHistory,
+  peer: LogHistory,
 ): OtherHistoryError {
-  const cause = `there is another history of the metadata on ${nodesText(voters)}: ${causeOf(conflict)}.`
+  const cause = `there is another history of the metadata on ${nodesText(voters)}: ${describeConflict(conflict)}.`
   const isYounger = conflict === 'otherFounding' && own.spans[0]!.timeMs > peer.spans[0]!.timeMs
   const hint = isYounger ? ' Its cluster is the younger one, so first check that its own volume is mounted.' : ''
   return new OtherHistoryError(`${cause} ${KEPT}${hint} ${WAYS_OUT} ${MANUAL}`)
 }
 
-export function incompleteLeaderError(leaderId: number, { committedOffset }: History): OtherHistoryError {
+export function incompleteLeaderError(leaderId: number, { committedOffset }: LogHistory): OtherHistoryError {
   const cause =
     `node ${leaderId} leads another history of the metadata: it lacks committed records below offset ` +
     `${committedOffset}, so voters with empty or old disks have elected it.`

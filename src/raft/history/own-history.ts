@@ -10,7 +10,7 @@ import {
   contradict,
   type EpochSpan,
   extend,
-  type History,
+  type LogHistory,
   missedRecoveries,
   type NodeHistory,
   spanOfBatch,
@@ -64,7 +64,7 @@ export class OwnHistory {
   }
 
   /** Adopts the history of a snapshot before it replaces the log. `leader` is null if the leader sends no history. */
-  installing(snapshot: SnapshotContent, leader: History | null): void {
+  installing(snapshot: SnapshotContent, leader: LogHistory | null): void {
     const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
     extend(spans, spanOfSnapshot(snapshot))
     this.#save(spans, snapshot.id.endOffset)
@@ -86,7 +86,7 @@ export class OwnHistory {
  * Returns why the log must be set aside before a snapshot from the leader replaces it. Returns null if the log has no
  * committed records or shares the leader's history. `leader` is null if the leader sends no history.
  */
-export function causeToKeepLog(own: History, leader: History | null): Omit<SetAsideCause, 'timeMs'> | null {
+export function causeToKeepLog(own: LogHistory, leader: LogHistory | null): Omit<SetAsideCause, 'timeMs'> | null {
   const committed = committedSpans(own)
   if (committed.length === 0) return null
   if (leader !== null && missedRecoveries(own, leader).length > 0) {

@@ -7,7 +7,7 @@ const PEERS_MAX = 1000
 /** How long a conflicting node is reported to `ottla doctor`. The node itself usually exits at once. */
 const REPORT_MS: Millis = 3_600_000
 
-interface Sighting {
+interface PeerComparison {
   readonly at: Millis
   readonly isForeign: boolean
   /** The end of the peer's committed records; null if it has none or sends no history. */
@@ -16,7 +16,7 @@ interface Sighting {
 
 /** Remembers the result of the last history comparison with each peer. */
 export class PeerHistories {
-  readonly #sightings = new Map<number, Sighting>()
+  readonly #comparisons = new Map<number, PeerComparison>()
   /** How long a result stays valid. Later, the peer may have another disk. */
   readonly #validMs: Millis
 
@@ -24,25 +24,25 @@ export class PeerHistories {
     this.#validMs = validMs
   }
 
-  note(nodeId: number, sighting: Sighting): void {
-    this.#sightings.delete(nodeId)
-    this.#sightings.set(nodeId, sighting)
-    if (this.#sightings.size > PEERS_MAX) this.#sightings.delete(this.#sightings.keys().next().value!)
+  note(nodeId: number, comparison: PeerComparison): void {
+    this.#comparisons.delete(nodeId)
+    this.#comparisons.set(nodeId, comparison)
+    if (this.#comparisons.size > PEERS_MAX) this.#comparisons.delete(this.#comparisons.keys().next().value!)
   }
 
-  recent(nodeId: number, now: Millis): Sighting | null {
-    const sighting = this.#sightings.get(nodeId)
-    return sighting !== undefined && now - sighting.at < this.#validMs ? sighting : null
+  recent(nodeId: number, now: Millis): PeerComparison | null {
+    const comparison = this.#comparisons.get(nodeId)
+    return comparison !== undefined && now - comparison.at < this.#validMs ? comparison : null
   }
 
   /** Whether the peer has committed records beyond `end`. A log that ends there must not win an election. */
   isAhead(nodeId: number, end: EpochEndOffset, now: Millis): boolean {
-    const sighting = this.recent(nodeId, now)
-    return sighting?.committed != null && !sighting.isForeign && compareSnapshots(sighting.committed, end) > 0
+    const comparison = this.recent(nodeId, now)
+    return comparison?.committed != null && !comparison.isForeign && compareSnapshots(comparison.committed, end) > 0
   }
 
   foreignNodes(now: Millis): number[] {
-    const foreign = [...this.#sightings].filter(([, { isForeign, at }]) => isForeign && now - at < REPORT_MS)
+    const foreign = [...this.#comparisons].filter(([, { isForeign, at }]) => isForeign && now - at < REPORT_MS)
     return ascending(foreign.map(([nodeId]) => nodeId))
   }
 }

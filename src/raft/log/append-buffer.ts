@@ -1,11 +1,11 @@
 import { RecordBatchTooLargeError } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { encodeFrame } from '../../metadata/record-frame.js'
-import { metadataBatchBytesMax } from './raft-log.js'
+import { METADATA_BATCH_BYTES_MAX } from './raft-log.js'
 
 /** The most bytes that a record needs besides its value, and the size of a batch header. */
-const recordOverheadBytes = 22
-const batchOverheadBytes = 61
+const RECORD_OVERHEAD_BYTES = 22
+const BATCH_OVERHEAD_BYTES = 61
 
 /** Records that will form one batch. */
 export interface BufferedBatch {
@@ -31,18 +31,18 @@ export class AppendBuffer {
   /** Buffers records for one batch. Throws RecordBatchTooLargeError, and adds nothing, if they do not fit. */
   add(epoch: number, records: readonly MetadataRecord[]): void {
     const frames = records.map(encodeFrame)
-    const bytes = frames.reduce((sum, frame) => sum + frame.length + recordOverheadBytes, 0)
-    if (bytes + batchOverheadBytes > metadataBatchBytesMax) {
+    const bytes = frames.reduce((sum, frame) => sum + frame.length + RECORD_OVERHEAD_BYTES, 0)
+    if (bytes + BATCH_OVERHEAD_BYTES > METADATA_BATCH_BYTES_MAX) {
       throw new RecordBatchTooLargeError(
         `${records.length} records of ${bytes} bytes cannot be appended atomically: the maximum batch size is ` +
-          `${metadataBatchBytesMax} bytes`,
+          `${METADATA_BATCH_BYTES_MAX} bytes`,
       )
     }
     let open = this.#batches.at(-1)
-    if (open === undefined || open.epoch !== epoch || this.#openBytes + bytes > metadataBatchBytesMax) {
+    if (open === undefined || open.epoch !== epoch || this.#openBytes + bytes > METADATA_BATCH_BYTES_MAX) {
       open = { epoch, records: [], frames: [] }
       this.#batches.push(open)
-      this.#openBytes = batchOverheadBytes
+      this.#openBytes = BATCH_OVERHEAD_BYTES
     }
     for (const record of records) open.records.push(record)
     for (const frame of frames) open.frames.push(frame)

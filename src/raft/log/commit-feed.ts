@@ -3,11 +3,11 @@ import type { ReadResult } from '#storage/log/log-types.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { metadataRecordsOf, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
+import { decodeMetadataRecords, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import type { RaftLog } from './raft-log.js'
 
-const readBytes = 1024 * 1024
+const READ_BYTES = 1024 * 1024
 
 export interface FeedEvents {
   /** Called once per batch, after the listeners. */
@@ -143,7 +143,7 @@ export class CommitFeed {
       return true
     }
     if (this.#isLoading) return false
-    const found = readRecordsUnblocked(this.#log, next, readBytes, this.#highWatermark)
+    const found = readRecordsUnblocked(this.#log, next, READ_BYTES, this.#highWatermark)
     if (found instanceof Promise) this.#load(next, found)
     else this.#deliver(next, found)
     return !this.#isLoading
@@ -228,7 +228,7 @@ export class CommitFeed {
     const baseOffset = batch.baseOffset(buffer, position)
     let records: MetadataRecord[]
     try {
-      records = metadataRecordsOf(buffer, position)
+      records = decodeMetadataRecords(buffer, position)
     } catch (error) {
       throw new Error(
         `${this.#log.directoryPath}: cannot read the records at offset ${baseOffset}: ${(error as Error).message}. If a ` +

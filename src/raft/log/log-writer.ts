@@ -2,12 +2,12 @@ import { strict as assert } from 'node:assert'
 import { encodeMessage } from '#protocol/codec.js'
 import { KRaftVersionRecord, LeaderChangeMessage, VotersRecord } from '#protocol/internal/raft-records.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { buildControlBatch, type ControlRecord as WireControlRecord } from '#protocol/records/control.js'
+import { buildControlBatch, type ControlRecord } from '#protocol/records/control.js'
 import { kraftVersionToRecord, votersToRecord } from '../../metadata/voters.js'
 import type { Clock } from '../../runtime/ports.js'
 import type { OwnHistory } from '../history/own-history.js'
 import type { EpochEndOffset } from '../machine/log-queries.js'
-import type { ControlRecord, RaftEffect } from '../machine/raft-events.js'
+import type { RaftControlRecord, RaftEffect } from '../machine/raft-events.js'
 import type { FetchedRecords } from '../network/wire-calls.js'
 import type { BufferedBatch } from './append-buffer.js'
 import type { CommitFeed } from './commit-feed.js'
@@ -17,7 +17,7 @@ import type { RaftLog } from './raft-log.js'
 type Effect<T extends RaftEffect['type']> = Extract<RaftEffect, { readonly type: T }>
 
 /** Performs the log effects of the machine. Throws LogError if the log fails; then the node must stop. */
-export class LogWriter {
+export class RaftLogWriter {
   readonly #log: RaftLog
   readonly #feed: CommitFeed
   readonly #clock: Clock
@@ -97,7 +97,7 @@ export class LogWriter {
   }
 }
 
-function encodeControl(record: ControlRecord): WireControlRecord {
+function encodeControl(record: RaftControlRecord): ControlRecord {
   switch (record.type) {
     case 'leaderChange': {
       const voters = record.voters.map(voterId => ({ voterId }))

@@ -7,7 +7,7 @@ import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 export type RaftLog = PartitionLog
 
 /** Maximum batch size of the metadata log; Kafka's `internal.metadata.max.batch.size.in.bytes`. */
-export const metadataBatchBytesMax = 8 * 1024 * 1024
+export const METADATA_BATCH_BYTES_MAX = 8 * 1024 * 1024
 
 /** Options of the metadata log. Retention is off, because only snapshots decide which records can be deleted. */
 export function metadataLogConfig(segmentBytes: number, segmentMs: number): LogConfig {
@@ -15,7 +15,7 @@ export function metadataLogConfig(segmentBytes: number, segmentMs: number): LogC
     ...defaultLogConfig,
     segmentBytes,
     segmentMs,
-    maxMessageBytes: metadataBatchBytesMax,
+    maxMessageBytes: METADATA_BATCH_BYTES_MAX,
     retentionMs: -1,
     retentionBytes: -1,
     cleanupPolicy: { delete: false, compact: false },

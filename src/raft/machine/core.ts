@@ -25,10 +25,18 @@ import { expectOneLeader, expectOneVote, expectRising } from './invariants.js'
 import { LogPositions } from './log-positions.js'
 import type { ElectionState, LogQueries, RaftStart } from './log-queries.js'
 import { LeaderProgress } from './progress.js'
-import type { FetchResult, LeaderHint, OutboundCall, OutboundResult } from './raft-calls.js'
+import type { FetchResult, OutboundCall, OutboundResult, QuorumHint } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
-import type { ControlRecord, DiskState, RaftEffect } from './raft-events.js'
-import type { Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached } from './roles.js'
+import type { DiskState, RaftControlRecord, RaftEffect } from './raft-events.js'
+import type {
+  CandidateState,
+  FollowerState,
+  LeaderState,
+  ProspectiveState,
+  RaftRole,
+  ResignedState,
+  UnattachedState,
+} from './roles.js'
 import { comingElection, leaderEndpointsOf, leaderOf } from './roles.js'
 
 /** With `quickElections`: how long a follower waits before it sends UpdateRaftVoter to a new leader, ms. */
@@ -47,7 +55,7 @@ export class RaftCore {
   #effects: RaftEffect[] = []
   #now: Millis = 0
   #epoch = 0
-  #role: Role = { name: 'unattached', leaderId: -1, voted: null, electionDeadline: Infinity }
+  #role: RaftRole = { name: 'unattached', leaderId: -1, voted: null, electionDeadline: Infinity }
   #persisted: ElectionState | null
   #announced: { readonly leaderId: number; readonly epoch: number } | null = null
   shutdownDeadline: Millis | null = null
@@ -74,7 +82,7 @@ export class RaftCore {
     return this.#epoch
   }
 
-  get role(): Role {
+  get role(): RaftRole {
     return this.#role
   }
 
@@ -183,7 +191,7 @@ export class RaftCore {
     this.emit({ type: 'response', ticket, response })
   }
 
-  hint(error: ErrorCode): LeaderHint {
+  hint(error: ErrorCode): QuorumHint {
     return { error, epoch: this.#epoch, leaderId: this.leaderId, leaderEndpoints: this.leaderEndpoints }
   }
 
@@ -226,7 +234,7 @@ export class RaftCore {
     const found = this.#persisted ?? { epoch: 0, leaderId: -1, voted: null }
     const { nodeId } = this.config
     this.#epoch = Math.max(found.epoch, this.lastEpoch)
-    const unattached = (leaderId: number, voted: ReplicaKey | null): Unattached => ({
+    const unattached = (leaderId: number, voted: ReplicaKey | null): UnattachedState => ({
       name: 'unattached',
       leaderId,
       voted,
@@ -300,7 +308,7 @@ export class RaftCore {
     this.afterVote()
   }
 
-  #candidateRole(): Candidate {
+  #candidateRole(): CandidateState {
     const election = new Election(this.history.voters, this.config.nodeId)
     return { name: 'candidate', election, electionDeadline: this.randomElectionDeadline() }
   }
@@ -319,7 +327,7 @@ export class RaftCore {
   }
 
   /** The pre-vote failed: follows the previous leader again if its address is known. */
-  loseProspective(role: Prospective): void {
+  loseProspective(role: ProspectiveState): void {
     if (role.leaderId !== -1 && role.leaderId !== this.config.nodeId && role.leaderEndpoints.length > 0) {
       const follower = this.#followerRole(role.leaderId, role.leaderEndpoints, role.voted)
       // The voters that refused had not heard of the resignation yet, so try again soon.
@@ -330,7 +338,7 @@ export class RaftCore {
     }
   }
 
-  #becomeLeader(candidate: Candidate): void {
+  #becomeLeader(candidate: CandidateState): void {
     const voters = this.history.voters
     const epochStartOffset = this.endOffset
     const progress = new LeaderProgress(this.local, voters, epochStartOffset, this.config.fetchTimeoutMs, this.#now)
@@ -340,7 +348,7 @@ export class RaftCore {
       { name: 'leader', epochStartOffset, progress, parked: new Map(), pending: null, reported: new Map() },
       this.#epoch,
     )
-    const records: ControlRecord[] = [
+    const records: RaftControlRecord[] = [
       {
         type: 'leaderChange',
         leaderId: this.config.nodeId,
@@ -366,7 +374,7 @@ export class RaftCore {
     this.#enter(this.#followerRole(leaderId, endpoints, voted), epoch)
   }
 
-  #followerRole(leaderId: number, leaderEndpoints: readonly RaftEndpoint[], voted: ReplicaKey | null): Follower {
+  #followerRole(leaderId: number, leaderEndpoints: readonly RaftEndpoint[], voted: ReplicaKey | null): FollowerState {
     const { fetchTimeoutMs, quickElections } = this.config
     const reportAfterMs = quickElections ? Math.min(REPORT_MS, 2 * fetchTimeoutMs) : 2 * fetchTimeoutMs
     return {
@@ -391,7 +399,7 @@ export class RaftCore {
     this.#enter(this.#resignedRole(role.progress.successors), this.#epoch)
   }
 
-  #resignedRole(preferredCandidates: readonly ReplicaKey[]): Resigned {
+  #resignedRole(preferredCandidates: readonly ReplicaKey[]): ResignedState {
     const { nodeId } = this.config
     const others = this.history.voters.map(voter => voter.key.id).filter(id => id !== nodeId)
     const electionDeadline = this.randomElectionDeadline()
@@ -399,7 +407,7 @@ export class RaftCore {
   }
 
   /** All changes of role and epoch go through this method. */
-  #enter(role: Role, epoch: number): void {
+  #enter(role: RaftRole, epoch: number): void {
     const left = this.#role
     this.#role = role
     this.#epoch = epoch
@@ -430,7 +438,7 @@ export class RaftCore {
   }
 
   /** Rejects the requests that wait for this node as a leader. */
-  #closeLeader(leader: Leader): void {
+  #closeLeader(leader: LeaderState): void {
     for (const { ticket } of leader.parked.values())
       this.response(ticket, this.fetchError(ErrorCode.NOT_LEADER_OR_FOLLOWER))
     leader.parked.clear()
@@ -491,7 +499,7 @@ export class RaftCore {
   }
 
   /** Replaces a follower's leader endpoints with those that the leader itself sent, which are always current. */
-  correctLeaderEndpoints(follower: Follower, endpoints: readonly RaftEndpoint[]): void {
+  correctLeaderEndpoints(follower: FollowerState, endpoints: readonly RaftEndpoint[]): void {
     const address = this.addressOf(endpoints)
     if (address !== null && !sameAddress(address, this.addressOf(follower.leaderEndpoints)))
       follower.leaderEndpoints = endpoints
@@ -500,7 +508,7 @@ export class RaftCore {
   // Log
 
   /** Appends control records as one batch. Voter changes apply immediately. */
-  appendControl(records: readonly ControlRecord[]): number {
+  appendControl(records: readonly RaftControlRecord[]): number {
     const baseOffset = this.endOffset
     this.emit({ type: 'appendControl', baseOffset, epoch: this.#epoch, records })
     for (const [index, record] of records.entries()) {

@@ -14,14 +14,14 @@ import type {
   FetchSnapshotCall,
   FetchSnapshotResult,
 } from './raft-calls.js'
-import type { Follower, Leader } from './roles.js'
+import type { FollowerState, LeaderState } from './roles.js'
 
 /** The snapshot written by `format`. It is never sent to other nodes. */
 const bootstrapSnapshotId: SnapshotId = { endOffset: 0, epoch: 0 }
 
 /** Limits of waiting fetches, in total and per replica. */
-const parkedFetchesMax = 1000
-const parkedFetchesOfReplicaMax = 4
+const PARKED_FETCHES_MAX = 1000
+const PARKED_FETCHES_PER_REPLICA_MAX = 4
 
 // Leader
 
@@ -93,16 +93,16 @@ function validate(
   return { diverging: end.epoch !== epoch || end.endOffset < offset ? end : null, snapshotId: null }
 }
 
-function park(core: RaftCore, leader: Leader, ticket: Ticket, call: FetchCall): void {
+function park(core: RaftCore, leader: LeaderState, ticket: Ticket, call: FetchCall): void {
   // Limit the waiting fetches per replica, since older ones are usually abandoned. Allow more than one, so that two
   // nodes with the same id do not keep cancelling each other's fetches.
   const own = [...leader.parked.values()].filter(parked => sameReplica(parked.call.replica, call.replica))
-  if (call.replica.id >= 0 && own.length >= parkedFetchesOfReplicaMax) unpark(core, leader, own[0]!.ticket)
-  if (leader.parked.size >= parkedFetchesMax) unpark(core, leader, leader.parked.keys().next().value!)
+  if (call.replica.id >= 0 && own.length >= PARKED_FETCHES_PER_REPLICA_MAX) unpark(core, leader, own[0]!.ticket)
+  if (leader.parked.size >= PARKED_FETCHES_MAX) unpark(core, leader, leader.parked.keys().next().value!)
   leader.parked.set(ticket, { ticket, call, deadline: core.now + call.waitMsMax })
 }
 
-function unpark(core: RaftCore, leader: Leader, ticket: Ticket): void {
+function unpark(core: RaftCore, leader: LeaderState, ticket: Ticket): void {
   const parked = leader.parked.get(ticket)
   if (parked === undefined) return
   leader.parked.delete(ticket)
@@ -120,7 +120,7 @@ export function serveParked(core: RaftCore): void {
 }
 
 /** Raises the high watermark if a majority has more records. */
-export function advanceLeader(core: RaftCore, leader: Leader): void {
+export function advanceLeader(core: RaftCore, leader: LeaderState): void {
   if (leader.progress.advance()) core.positions.raiseHighWatermark(leader.progress.highWatermark)
 }
 
@@ -152,7 +152,7 @@ export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): Fe
 /** The next request to the leader: a fetch, or a part of a snapshot. */
 export function nextFetch(
   core: RaftCore,
-  follower: Follower | null,
+  follower: FollowerState | null,
   isAnonymous = core.isAnonymous,
 ): FetchCall | FetchSnapshotCall {
   const { config, epoch } = core
@@ -219,7 +219,7 @@ function truncateTo(core: RaftCore, leaderEnd: EpochEndOffset): void {
   core.truncate(own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset)
 }
 
-function appendFetched(core: RaftCore, follower: Follower, response: FetchedResult): boolean {
+function appendFetched(core: RaftCore, follower: FollowerState, response: FetchedResult): boolean {
   let endOffset = core.endOffset
   let lastEpoch = core.lastEpoch
   const taken: FetchedBatch[] = []
@@ -298,7 +298,7 @@ export function endSnapshot(core: RaftCore, id: SnapshotId): void {
   }
 }
 
-function noteSuccess(core: RaftCore, follower: Follower): void {
+function noteSuccess(core: RaftCore, follower: FollowerState): void {
   follower.hasFetched = true
   follower.fetchDeadline = core.now + core.config.fetchTimeoutMs
 }

@@ -1,7 +1,7 @@
 /** Checks for role changes. A violation is a bug, and the process must stop. */
 import { strict as assert } from 'node:assert'
 import type { RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
-import type { Prospective, Role, Unattached } from './roles.js'
+import type { ProspectiveState, RaftRole, UnattachedState } from './roles.js'
 
 /** A node's own view of its epoch. */
 interface Known {
@@ -30,10 +30,10 @@ export function expectOneLeader(
 
 /** Asserts that the node has not voted for another candidate in this epoch. Call this before it votes. */
 export function expectOneVote(
-  role: Role,
+  role: RaftRole,
   epoch: number,
   candidate: ReplicaKey,
-): asserts role is Unattached | Prospective {
+): asserts role is UnattachedState | ProspectiveState {
   assert(role.name === 'unattached' || role.name === 'prospective', `a ${role.name} cannot vote`)
   const { voted } = role
   const isOther = voted !== null && voted.id !== candidate.id

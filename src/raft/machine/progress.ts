@@ -7,14 +7,14 @@ import {
   type VoterSet,
 } from '../../metadata/voters.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { ReplicaView } from './raft-calls.js'
+import type { QuorumReplica } from './raft-calls.js'
 
 /** Observers that have not fetched for this long are forgotten. */
-const observerTimeoutMs = 300_000
+const OBSERVER_TIMEOUT_MS = 300_000
 /** Maximum number of observers to track. The one with the oldest fetch is dropped. */
-const observersMax = 10_000
+const OBSERVERS_MAX = 10_000
 /** The leader resigns if no majority has fetched within this many fetch timeouts. */
-const checkQuorumFactor = 1.5
+const CHECK_QUORUM_FACTOR = 1.5
 
 interface Replica {
   key: ReplicaKey
@@ -57,7 +57,7 @@ export class LeaderProgress {
     this.#local = local
     this.#epochStartOffset = epochStartOffset
     this.#fetchTimeoutMs = fetchTimeoutMs
-    this.#checkQuorumDeadline = now + fetchTimeoutMs * checkQuorumFactor
+    this.#checkQuorumDeadline = now + fetchTimeoutMs * CHECK_QUORUM_FACTOR
     this.setVoters(voters, now)
   }
 
@@ -76,7 +76,7 @@ export class LeaderProgress {
     const old = this.#voters
     // Restart the deadline if the leader was the only voter until now, because no fetch has renewed it.
     if (this.checkQuorumDeadline === Infinity)
-      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
+      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * CHECK_QUORUM_FACTOR
     this.#voters = new Map()
     for (const voter of voters) {
       const known = old.get(voter.key.id)
@@ -132,7 +132,7 @@ export class LeaderProgress {
     const countsItself = this.#isVoter(this.#local) && (!this.isStalled || this.#voters.size === majority)
     if (this.#fetchedVoters.size >= (countsItself ? majority - 1 : majority)) {
       this.#fetchedVoters.clear()
-      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * checkQuorumFactor
+      this.#checkQuorumDeadline = now + this.#fetchTimeoutMs * CHECK_QUORUM_FACTOR
     }
   }
 
@@ -183,9 +183,9 @@ export class LeaderProgress {
   view(
     leaderEnd: number,
     now: Millis,
-  ): { readonly voters: readonly ReplicaView[]; readonly observers: readonly ReplicaView[] } {
+  ): { readonly voters: readonly QuorumReplica[]; readonly observers: readonly QuorumReplica[] } {
     this.#forgetSilentObservers(now)
-    const show = (replica: Replica): ReplicaView => {
+    const show = (replica: Replica): QuorumReplica => {
       const isLocal = matchesVoter(replica.key, this.#local)
       return {
         key: replica.key,
@@ -217,7 +217,7 @@ export class LeaderProgress {
     const name = describeReplica(key)
     let observer = this.#observers.get(name)
     if (observer === undefined) {
-      if (this.#observers.size >= observersMax) this.#forgetOldestObserver()
+      if (this.#observers.size >= OBSERVERS_MAX) this.#forgetOldestObserver()
       observer = newReplica(key, now)
       this.#observers.set(name, observer)
     }
@@ -226,7 +226,7 @@ export class LeaderProgress {
 
   #forgetSilentObservers(now: Millis): void {
     for (const [name, observer] of this.#observers) {
-      if (now - observer.lastFetchTime >= observerTimeoutMs) this.#observers.delete(name)
+      if (now - observer.lastFetchTime >= OBSERVER_TIMEOUT_MS) this.#observers.delete(name)
     }
   }
 

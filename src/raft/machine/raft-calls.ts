@@ -136,7 +136,7 @@ export type OutboundCall =
   | ApiVersionsCall
 
 /** The part of a response that names the epoch and leader that its sender knows. */
-export interface LeaderHint {
+export interface QuorumHint {
   readonly error: ErrorCode
   readonly epoch: number
   /** The leader that the sender knows; -1 if it knows none. */
@@ -144,20 +144,20 @@ export interface LeaderHint {
   readonly leaderEndpoints: readonly RaftEndpoint[]
 }
 
-export interface VoteResult extends LeaderHint {
+export interface VoteResult extends QuorumHint {
   readonly api: 'vote'
   readonly granted: boolean
 }
 
-export interface BeginQuorumEpochResult extends LeaderHint {
+export interface BeginQuorumEpochResult extends QuorumHint {
   readonly api: 'beginQuorumEpoch'
 }
 
-export interface EndQuorumEpochResult extends LeaderHint {
+export interface EndQuorumEpochResult extends QuorumHint {
   readonly api: 'endQuorumEpoch'
 }
 
-export interface FetchResult extends LeaderHint {
+export interface FetchResult extends QuorumHint {
   readonly api: 'fetch'
   /** The leader's high watermark; -1 if unknown. */
   readonly highWatermark: number
@@ -170,7 +170,7 @@ export interface FetchResult extends LeaderHint {
   readonly read: { readonly offset: number; readonly bytesMax: number } | null
 }
 
-export interface FetchSnapshotResult extends LeaderHint {
+export interface FetchSnapshotResult extends QuorumHint {
   readonly api: 'fetchSnapshot'
   readonly id: SnapshotId
   readonly size: number
@@ -187,12 +187,12 @@ export interface ChangeVoterResult {
   readonly message: string | null
 }
 
-export interface UpdateVoterResult extends LeaderHint {
+export interface UpdateVoterResult extends QuorumHint {
   readonly api: 'updateVoter'
 }
 
 /** A replica in a DescribeQuorum response. Times are those of `step`; -1 for never. */
-export interface ReplicaView {
+export interface QuorumReplica {
   readonly key: ReplicaKey
   /** The replica's log end offset; -1 if unknown. */
   readonly endOffset: number
@@ -206,8 +206,8 @@ export interface DescribeQuorumResult {
   readonly leaderId: number
   readonly epoch: number
   readonly highWatermark: number
-  readonly voters: readonly ReplicaView[]
-  readonly observers: readonly ReplicaView[]
+  readonly voters: readonly QuorumReplica[]
+  readonly observers: readonly QuorumReplica[]
   readonly nodes: readonly { readonly id: number; readonly endpoints: readonly RaftEndpoint[] }[]
 }
 

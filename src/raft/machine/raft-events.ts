@@ -6,7 +6,7 @@ import type { ElectionState } from './log-queries.js'
 import type { CallFailure, InboundCall, InboundResult, OutboundCall, OutboundResult } from './raft-calls.js'
 
 /** A control record to append. */
-export type ControlRecord =
+export type RaftControlRecord =
   | { readonly type: 'leaderChange'; readonly leaderId: number; readonly voters: number[]; readonly granting: number[] }
   | { readonly type: 'kraftVersion'; readonly kraftVersion: number }
   | { readonly type: 'voters'; readonly voters: VoterSet }
@@ -72,7 +72,7 @@ export type RaftEffect =
       readonly type: 'appendControl'
       readonly baseOffset: number
       readonly epoch: number
-      readonly records: readonly ControlRecord[]
+      readonly records: readonly RaftControlRecord[]
     }
   /** Append the first `batchCount` fetched batches. */
   | {

@@ -20,12 +20,12 @@ import type {
   DescribeQuorumResult,
   InboundCall,
   InboundResult,
-  LeaderHint,
   OutboundResult,
+  QuorumHint,
 } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
 import type { DiskState, RaftEffect, RaftEvent } from './raft-events.js'
-import type { Follower, Role } from './roles.js'
+import type { FollowerState, RaftRole } from './roles.js'
 import {
   handleBeginQuorumEpoch,
   handleEndQuorumEpoch,
@@ -72,7 +72,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     return this.#deadline
   }
 
-  get role(): Role['name'] {
+  get role(): RaftRole['name'] {
     return this.#core.role.name
   }
 
@@ -294,7 +294,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
   #learnFrom(call: CallUnderWay, response: InboundResult): boolean {
     const core = this.#core
     if (!('leaderId' in response)) return true
-    const hint: LeaderHint = response
+    const hint: QuorumHint = response
     if (hint.epoch < core.epoch) return false
     return core.learn(hint.epoch, hint.leaderId, hint.leaderEndpoints, call.call.api)
   }
@@ -341,7 +341,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
   }
 
   /** Schedules an early pre-vote, because the leader refuses connections and is probably down. */
-  #leaderRefused(follower: Follower): void {
+  #leaderRefused(follower: FollowerState): void {
     const core = this.#core
     if (!core.config.electWhenLeaderRefuses || !core.mayLead) return
     // A random delay avoids split votes.

@@ -9,7 +9,7 @@ import type { LeaderProgress } from './progress.js'
 import type { FetchCall, UpdateVoterCall } from './raft-calls.js'
 
 /** No leader is known, or its address is unknown. */
-export interface Unattached {
+export interface UnattachedState {
   readonly name: 'unattached'
   readonly leaderId: number
   readonly voted: ReplicaKey | null
@@ -17,7 +17,7 @@ export interface Unattached {
 }
 
 /** Sends pre-votes, to find out whether it would win an election. */
-export interface Prospective {
+export interface ProspectiveState {
   readonly name: 'prospective'
   readonly leaderId: number
   readonly leaderEndpoints: readonly RaftEndpoint[]
@@ -27,7 +27,7 @@ export interface Prospective {
   readonly leaderHasResigned: boolean
 }
 
-export interface Candidate {
+export interface CandidateState {
   readonly name: 'candidate'
   readonly election: Election
   electionDeadline: Millis
@@ -55,7 +55,7 @@ export interface PendingChange {
   readonly offset: number
 }
 
-export interface Leader {
+export interface LeaderState {
   readonly name: 'leader'
   readonly epochStartOffset: number
   readonly progress: LeaderProgress
@@ -66,7 +66,7 @@ export interface Leader {
   readonly reported: Map<number, UpdateVoterCall>
 }
 
-export interface Follower {
+export interface FollowerState {
   readonly name: 'follower'
   readonly leaderId: number
   leaderEndpoints: readonly RaftEndpoint[]
@@ -87,17 +87,17 @@ export interface Follower {
 }
 
 /** A former leader: sends EndQuorumEpoch and waits for the next epoch. */
-export interface Resigned {
+export interface ResignedState {
   readonly name: 'resigned'
   readonly unacknowledged: Set<number>
   readonly preferredCandidates: readonly ReplicaKey[]
   readonly electionDeadline: Millis
 }
 
-export type Role = Unattached | Prospective | Candidate | Leader | Follower | Resigned
+export type RaftRole = UnattachedState | ProspectiveState | CandidateState | LeaderState | FollowerState | ResignedState
 
 /** The leader that a node in this role knows; -1 if unknown. */
-export function leaderOf(role: Role, nodeId: number): number {
+export function leaderOf(role: RaftRole, nodeId: number): number {
   switch (role.name) {
     case 'leader':
       return nodeId
@@ -111,13 +111,13 @@ export function leaderOf(role: Role, nodeId: number): number {
 }
 
 /** The endpoints of the leader that a node in this role knows. `own` are the node's own endpoints. */
-export function leaderEndpointsOf(role: Role, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
+export function leaderEndpointsOf(role: RaftRole, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
   if (role.name === 'leader') return own
   return role.name === 'follower' || role.name === 'prospective' ? role.leaderEndpoints : []
 }
 
 /** The deadline of a pending election, which stays the same in a later epoch; null if there is none. */
-export function comingElection(role: Role): Millis | null {
+export function comingElection(role: RaftRole): Millis | null {
   if (role.name === 'unattached' || role.name === 'candidate') return role.electionDeadline
   return role.name === 'follower' && role.leaderHasResigned ? role.fetchDeadline : null
 }

@@ -9,11 +9,11 @@ import type {
   BeginQuorumEpochResult,
   EndQuorumEpochCall,
   EndQuorumEpochResult,
-  LeaderHint,
+  QuorumHint,
   VoteCall,
   VoteResult,
 } from './raft-calls.js'
-import type { Role } from './roles.js'
+import type { RaftRole } from './roles.js'
 
 export function handleVote(core: RaftCore, call: VoteCall): VoteResult {
   const respond = (error: ErrorCode, granted = false): VoteResult => ({ api: 'vote', ...core.hint(error), granted })
@@ -36,7 +36,7 @@ export function handleVote(core: RaftCore, call: VoteCall): VoteResult {
   return respond(ErrorCode.NONE, granted)
 }
 
-function votingRole(role: Role): VotingRole {
+function votingRole(role: RaftRole): VotingRole {
   switch (role.name) {
     case 'unattached':
     case 'prospective':
@@ -110,7 +110,7 @@ function successionDelay(core: RaftCore, candidates: readonly ReplicaKey[]): Mil
 }
 
 /** A voter has acknowledged the resignation. */
-export function handleEndQuorumEpochResponse(core: RaftCore, from: number, response: LeaderHint): boolean {
+export function handleEndQuorumEpochResponse(core: RaftCore, from: number, response: QuorumHint): boolean {
   const role = core.role
   if (response.error !== ErrorCode.NONE) return false
   if (role.name === 'resigned') role.unacknowledged.delete(from)

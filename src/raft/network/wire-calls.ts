@@ -15,9 +15,9 @@ import { Reader } from '#protocol/reader.js'
 import * as batch from '#protocol/records/batch.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
-import { controlRecordsOf } from '../../metadata/snapshot-file.js'
+import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
-import type { FetchedBatch, InboundResult, LeaderHint, OutboundCall } from '../machine/raft-calls.js'
+import type { FetchedBatch, InboundResult, OutboundCall, QuorumHint } from '../machine/raft-calls.js'
 
 /** A response for another partition, or with damaged records. It is treated like a missing response. */
 class UnusableResponseError extends Error {
@@ -72,7 +72,7 @@ export async function sendCall(
       // Earlier versions have no pre-vote flag: the receiver would treat the request as a real vote.
       const response = await sender.send(Vote, call.preVote ? 2 : 0, request)
       const result = onlyPartition(response)
-      return { api: 'vote', ...hintOf(context, result, response), granted: result?.voteGranted ?? false }
+      return { api: 'vote', ...readLeaderHint(context, result, response), granted: result?.voteGranted ?? false }
     }
     case 'beginQuorumEpoch': {
       const { leaderId, epoch: leaderEpoch, voter } = call
@@ -81,7 +81,7 @@ export async function sendCall(
       const leaderEndpoints = call.leaderEndpoints.map(plainEndpoint)
       const request = { clusterId, voterId: voter?.id ?? -1, topics, leaderEndpoints }
       const response = await sender.send(BeginQuorumEpoch, 0, request)
-      return { api: 'beginQuorumEpoch', ...hintOf(context, onlyPartition(response), response) }
+      return { api: 'beginQuorumEpoch', ...readLeaderHint(context, onlyPartition(response), response) }
     }
     case 'endQuorumEpoch': {
       const partition = {
@@ -97,7 +97,7 @@ export async function sendCall(
       const topics = [{ topicName: METADATA_TOPIC, partitions: [partition] }]
       const request = { clusterId, topics, leaderEndpoints: call.leaderEndpoints.map(plainEndpoint) }
       const response = await sender.send(EndQuorumEpoch, 0, request)
-      return { api: 'endQuorumEpoch', ...hintOf(context, onlyPartition(response), response) }
+      return { api: 'endQuorumEpoch', ...readLeaderHint(context, onlyPartition(response), response) }
     }
     case 'fetch':
       return sendFetch(sender, context, call)
@@ -182,7 +182,7 @@ async function sendFetch(
   const { divergingEpoch, snapshotId } = result
   return {
     api: 'fetch',
-    ...hintOf(context, hint, response),
+    ...readLeaderHint(context, hint, response),
     highWatermark: result.highWatermark,
     logStartOffset: result.logStartOffset,
     diverging: divergingEpoch.epoch >= 0 ? divergingEpoch : null,
@@ -221,7 +221,7 @@ async function sendFetchSnapshot(
   const handle = Buffer.from(result.unalignedRecords)
   return {
     api: 'fetchSnapshot',
-    ...hintOf(context, { errorCode: result.errorCode, leaderId, leaderEpoch }, response),
+    ...readLeaderHint(context, { errorCode: result.errorCode, leaderId, leaderEpoch }, response),
     id: result.snapshotId,
     size: result.size,
     position: result.position,
@@ -254,13 +254,13 @@ function onlyPartition<P extends PartitionResult & { readonly partitionIndex: nu
   return partition
 }
 
-function hintOf(
+function readLeaderHint(
   { listenerName: name }: WireContext,
   result: PartitionResult,
   response: {
     readonly nodeEndpoints: readonly { readonly nodeId: number; readonly host: string; readonly port: number }[]
   },
-): LeaderHint {
+): QuorumHint {
   const leader = response.nodeEndpoints.find(node => node.nodeId === result.leaderId)
   return {
     error: result.errorCode as ErrorCode,
@@ -288,7 +288,7 @@ function splitBatches(records: Uint8Array): {
         baseOffset: batch.baseOffset(buffer, position),
         lastOffset: batch.lastOffset(buffer, position),
         epoch: batch.partitionLeaderEpoch(buffer, position),
-        changes: quorumChangesOf(buffer, position),
+        changes: decodeQuorumChanges(buffer, position),
       })
       ends.push(position + batch.sizeInBytes(buffer, position))
     }
@@ -299,10 +299,10 @@ function splitBatches(records: Uint8Array): {
 }
 
 /** Voter changes and kraft.version changes in the batch at `position`; empty if it is not a control batch. */
-export function quorumChangesOf(buffer: Buffer, position: number): QuorumChange[] {
+export function decodeQuorumChanges(buffer: Buffer, position: number): QuorumChange[] {
   if (!batch.isControl(buffer, position)) return []
   const changes: QuorumChange[] = []
-  for (const { type, value, offset } of controlRecordsOf(buffer, position)) {
+  for (const { type, value, offset } of decodeControlRecords(buffer, position)) {
     if (type === 'KRAFT_VERSION') {
       const { kRaftVersion: kraftVersion } = messageCodec(KRaftVersionRecord, 0).read(new Reader(value))
       changes.push({ offset, kraftVersion })

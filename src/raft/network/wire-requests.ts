@@ -19,9 +19,9 @@ import type {
   DescribeQuorumResult,
   FetchResult,
   InboundCall,
-  LeaderHint,
   OutboundResult,
-  ReplicaView,
+  QuorumHint,
+  QuorumReplica,
 } from '../machine/raft-calls.js'
 
 /** A result of the machine, with the records or snapshot bytes that belong to it. */
@@ -83,17 +83,17 @@ async function expectBytes<T extends OutboundResult['api']>(
   return { response: response as OutboundResult & { readonly api: T }, bytes }
 }
 
-function nodeEndpoints(hint: LeaderHint, source: RequestSource): { nodeId: number; host: string; port: number }[] {
+function nodeEndpoints(hint: QuorumHint, source: RequestSource): { nodeId: number; host: string; port: number }[] {
   const address = hint.leaderId === -1 ? null : addressOn(hint.leaderEndpoints, source.listenerName)
   return address === null ? [] : [{ nodeId: hint.leaderId, host: address.host, port: address.port }]
 }
 
-function leaderPartition(hint: LeaderHint) {
+function leaderPartition(hint: QuorumHint) {
   return { partitionIndex: 0, errorCode: hint.error, leaderId: hint.leaderId, leaderEpoch: hint.epoch }
 }
 
 /** The fields that the responses to Vote, BeginQuorumEpoch and EndQuorumEpoch share. */
-function electionResponse<P>(partition: P, hint: LeaderHint, source: RequestSource) {
+function electionResponse<P>(partition: P, hint: QuorumHint, source: RequestSource) {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [partition] }]
   return { errorCode: ErrorCode.NONE, topics, nodeEndpoints: nodeEndpoints(hint, source) }
 }
@@ -339,7 +339,7 @@ export async function answerDescribeQuorum(
 }
 
 function describePartition(response: DescribeQuorumResult, wallTimeOf: (time: number) => number) {
-  const show = (replica: ReplicaView) => ({
+  const show = (replica: QuorumReplica) => ({
     replicaId: replica.key.id,
     replicaDirectoryId: replica.key.directoryId,
     logEndOffset: replica.endOffset,

@@ -8,7 +8,7 @@ import type { RaftLog } from '../log/raft-log.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /** Number of records to write before other work gets its turn. */
-const recordsPerTurn = 2000
+const RECORDS_PER_TURN = 2000
 
 export interface SnapshotLimits {
   /** `metadata.log.max.record.bytes.between.snapshots`. */
@@ -40,7 +40,7 @@ export interface SnapshotterOptions {
 }
 
 /** Writes a snapshot after a number of bytes or some time, and removes old snapshots. */
-export class Snapshotter {
+export class SnapshotGenerator {
   readonly #options: SnapshotterOptions
   #source: SnapshotSource | null = null
   #countedOffset: number
@@ -135,7 +135,7 @@ export class Snapshotter {
       let count = 0
       for (const record of image.records) {
         writer.append(record)
-        if (++count % recordsPerTurn === 0) {
+        if (++count % RECORDS_PER_TURN === 0) {
           await this.#turn()
           // Queued writes are in memory, so do not get ahead of the disk.
           if (!log.isWritten) await log.whenWritten()

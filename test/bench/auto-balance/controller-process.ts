@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createBroker } from '#src/broker/create-broker.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { format } from '#src/metadata/format/bootstrap.js'
-import { formatOptionsOf } from '#src/metadata/format/node-format.js'
+import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type { Logger } from '#src/runtime/ports.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
@@ -18,7 +18,7 @@ const [clusterId = '', options = ''] = process.argv.slice(2)
 const loaded = brokerConfigFrom({ properties: new Map(Object.entries<string>(JSON.parse(options))) })
 if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
 const ports = embeddedPorts(true)
-const formatting = formatOptionsOf(loaded.config, { clusterId, quorum: { kind: 'static' }, ignoreFormatted: false })
+const formatting = buildFormatOptions(loaded.config, { clusterId, quorum: { kind: 'static' }, ignoreFormatted: false })
 format(formatting, { disk: ports.disk, wallTime: () => Date.now(), uuid: () => ports.random.uuid() })
 const report = (_fields: object, message: string) => void process.send!(message)
 const logger: Logger = { ...silentLogger, info: report, warn: report, error: report, child: () => logger }

@@ -1,5 +1,5 @@
 import { unique } from '#src/base/lists.js'
-import { keyOf, type OwnMove, storedState } from '#src/controller/balancer/state.js'
+import { type OwnMove, partitionKey, storedState } from '#src/controller/balancer/state.js'
 import { isActiveBroker, isReassigning } from '#src/controller/cluster-view.js'
 import { type MetadataDelta, partitionChange } from '#src/metadata/delta.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
@@ -81,7 +81,7 @@ export class BalancingChecker {
     const isOwn = delta.configs.some(({ type }) => type === ResourceType.BROKER)
     for (const change of delta.topics.values()) {
       // A new topic with the same name has not moved yet. Such topics have one partition.
-      if (change.after === null) this.#arrivedAt.delete(keyOf({ topic: change.name, partition: 0 }))
+      if (change.after === null) this.#arrivedAt.delete(partitionKey({ topic: change.name, partition: 0 }))
       for (const partition of change.partitions) {
         const { before: old, after } = partitionChange(change, partition)
         if (old === null || after === null) continue
@@ -91,10 +91,10 @@ export class BalancingChecker {
         const isMoved = isOwn && !isArriving && listsOf(old) !== listsOf(after)
         if (isMoved || isArriving) this.#expectInSync(`${change.name}-${partition}`, old, after, isMoved)
         if (isArriving && this.#isTiered(change.name)) coverage.count('balancing: tiered replica arrived')
-        if (isArriving) this.#arrivedAt.set(keyOf(move), scheduler.now)
+        if (isArriving) this.#arrivedAt.set(partitionKey(move), scheduler.now)
         else if (isOwn && isEnding) coverage.count('balancing: move cancelled')
         else if (!isOwn && !isReassigning(old) && isReassigning(after)) {
-          this.#arrivedAt.delete(keyOf({ topic: change.name, partition }))
+          this.#arrivedAt.delete(partitionKey({ topic: change.name, partition }))
           this.#byHandAt = Math.max(this.#byHandAt, this.askedAt.get(partition) ?? -Infinity)
         }
       }
@@ -117,21 +117,24 @@ export class BalancingChecker {
   #started(move: OwnMove): void {
     const { coverage, scheduler } = this.#world
     const { now } = scheduler
-    const what = `the ${move.reason} of ${keyOf(move)} from ${move.from} to ${move.to} starts`
+    const what = `the ${move.reason} of ${partitionKey(move)} from ${move.from} to ${move.to} starts`
     coverage.count(`balancing: ${move.reason} started`)
     if (move.directories.some(Boolean)) coverage.count('balancing: move between directories started')
-    const other = this.partitions.find(one => isReassigning(one) && !this.moves.some(own => keyOf(own) === keyOf(one)))
-    if (other !== undefined) throw new Violation(`balancing yields: ${what} during the reassignment of ${keyOf(other)}`)
+    const other = this.partitions.find(
+      one => isReassigning(one) && !this.moves.some(own => partitionKey(own) === partitionKey(one)),
+    )
+    if (other !== undefined)
+      throw new Violation(`balancing yields: ${what} during the reassignment of ${partitionKey(other)}`)
     if (now - this.#byHandAt < CALM_MS) throw new Violation(`balancing yields: ${what} just after a reassignment`)
     const claim = claimOf(this.#image.configs.of(ResourceType.BROKER, ''))
     if (claim !== null && now - this.askedAt.get(claim)! < CLAIM_MS) {
       throw new Violation(`balancing yields: ${what} while a command runs`)
     }
-    const hasGrown = move.reason === 'relief' && this.#emptyOnFullDisks.has(keyOf(move))
+    const hasGrown = move.reason === 'relief' && this.#emptyOnFullDisks.has(partitionKey(move))
     if (this.isSettled && !hasGrown) {
       throw new Violation(`balancing does not oscillate: ${what} although nothing has changed`)
     }
-    const restedMs = now - (this.#arrivedAt.get(keyOf(move)) ?? -Infinity)
+    const restedMs = now - (this.#arrivedAt.get(partitionKey(move)) ?? -Infinity)
     if (move.reason === 'relief' && restedMs < REST_MS) {
       throw new Violation(`balancing does not oscillate: ${what} ${Math.round(restedMs)} ms after its last move`)
     }
@@ -193,7 +196,7 @@ export class BalancingChecker {
       const { replicas, directories } = partition
       for (const [at, id] of replicas.entries()) {
         const node = nodes[id - 1]!
-        const what = `${keyOf(partition)} is on node ${id}`
+        const what = `${partitionKey(partition)} is on node ${id}`
         const canGoTo = (other: number) =>
           !replicas.includes(other) && this.#racksOf(replicas.with(at, other)) >= this.#racksOf(replicas)
         if (node.isAway) return `${what}, which is gone`
@@ -201,7 +204,7 @@ export class BalancingChecker {
         const hasPlace = node.config.node.logDirs.length > 1 || present.some(other => canGoTo(other.id))
         const hasRecords = this.#takesSpace(partition, id)
         if (isCrowded && hasPlace && hasRecords) return `${what}, on a full disk`
-        if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(keyOf(partition))
+        if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(partitionKey(partition))
         if (filled !== null && canGoTo(filled) && countOf(id) >= countOf(filled) + 2) {
           return `${what}, which has ${countOf(id)} replicas, but the new node ${filled} has ${countOf(filled)}`
         }

@@ -8,8 +8,8 @@ import { imageDifference } from '#src/metadata/image-difference.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import {
-  controlRecordsOf,
-  metadataRecordsOf,
+  decodeControlRecords,
+  decodeMetadataRecords,
   openSnapshot,
   parseSnapshotFileName,
 } from '#src/metadata/snapshot-file.js'
@@ -130,7 +130,7 @@ export class MetadataTruth {
     const at = this.#known.get(found.baseOffset)
     if (at?.some(known => known.leaderEpoch === found.leaderEpoch) === true) return
     const isControlBatch = isControl(bytes, position)
-    const records = isControlBatch ? [] : metadataRecordsOf(Buffer.from(bytes), position)
+    const records = isControlBatch ? [] : decodeMetadataRecords(Buffer.from(bytes), position)
     const known = { ...found, records }
     if (at === undefined) this.#known.set(found.baseOffset, [known])
     else at.push(known)
@@ -139,7 +139,7 @@ export class MetadataTruth {
   }
 
   #control(nodeId: number, found: LoggedBatch, bytes: Buffer, position: number): void {
-    for (const { type, value } of controlRecordsOf(Buffer.from(bytes), position)) {
+    for (const { type, value } of decodeControlRecords(Buffer.from(bytes), position)) {
       if (type === 'LEADER_CHANGE') {
         const { leaderId } = messageCodec(LeaderChangeMessage, 0).read(new Reader(value))
         this.#isLeader(leaderId, found.leaderEpoch)

@@ -13,7 +13,7 @@ export const BALANCE_MUTANTS: readonly Mutant[] = [
     find: 'stored?.settled.length && this.#settings.isEnabled',
     put: 'false',
     // The controller is killed at the first move, and unfinished copies alone would leave the node new.
-    unguarded: { file: `${FOLDER}/census.js`, find: '!isCopy ||', put: 'true ||' },
+    unguarded: { file: `${FOLDER}/replica-summary.js`, find: '!isCopy ||', put: 'true ||' },
     breaks: 'balancing converges',
   },
   {
@@ -39,7 +39,7 @@ export const BALANCE_MUTANTS: readonly Mutant[] = [
     name: 'balancer ignores reassignments by hand',
     seed: 27,
     file: `${FOLDER}/balancer.js`,
-    find: 'this.#areOthersBusy || this.#now - this.#othersAt < calmMs',
+    find: 'this.#areOthersBusy || this.#now - this.#othersAt < quietMs',
     put: 'false',
     breaks: 'balancing yields',
   },
@@ -65,7 +65,7 @@ export const BALANCE_MUTANTS: readonly Mutant[] = [
     ...CALM,
     name: 'balancer plans without racks',
     seed: 12,
-    file: `${FOLDER}/survey.js`,
+    file: `${FOLDER}/layout.js`,
     find: 'return { id, rack, isUp',
     put: 'return { id, rack: null, isUp',
     breaks: 'balancing keeps racks apart',

@@ -41,7 +41,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     name: 'guard: waits for an operator although one log contains all others',
     file: RECOVERY,
-    find: 'atHome.length === replicas.length ?',
+    find: 'originalLogs.length === replicas.length ?',
     put: 'false ?',
     nodes: 3,
     focus: ['--faults', 'power', '--fault-ms', '4000', '--transactions', 'no'],

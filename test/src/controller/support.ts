@@ -1,7 +1,7 @@
 /** Test support for the controller: a manual clock, a metadata log in memory, and a controller without a log. */
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
-import type { Command, ControllerIdentity, Outcome } from '#src/controller/command.js'
+import type { Command, CommandResult, ControllerIdentity } from '#src/controller/command.js'
 import { Controller } from '#src/controller/controller.js'
 import { processHeartbeat } from '#src/controller/nodes/broker-heartbeat.js'
 import { registerBroker } from '#src/controller/nodes/register-broker.js'
@@ -169,7 +169,7 @@ export class TestController {
   }
 
   /** Evaluates a command, appends its records and replays them. */
-  run<Response>(command: Command<Response>): Outcome<Response> {
+  run<Response>(command: Command<Response>): CommandResult<Response> {
     const outcome = this.controller.evaluate(command, this.now, this.log.length)
     this.append(outcome.records)
     this.notable.push(...(outcome.notes ?? []))

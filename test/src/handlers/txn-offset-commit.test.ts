@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
-import { shardLogOf } from '#src/broker/coordinators/partition-shard-log.js'
+import { createShardLog } from '#src/broker/coordinators/partition-shard-log.js'
 import type { PartitionVerifier } from '#src/coordinator/transaction/partition-verifier.js'
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
 import { txnOffsetCommit } from '#src/handlers/txn-offset-commit.js'
@@ -187,7 +187,7 @@ test('a marker between the verification and the append makes the commit fail, an
   const replica = broker.replicas.partitionOf('__consumer_offsets', partition)
   world.groups.lead(
     partition,
-    shardLogOf(replica, () => broker.replicas.wallTime()),
+    createShardLog(replica, () => broker.replicas.wallTime()),
   )
   const marker = { producerId: 7, producerEpoch: 2, isCommit: false, coordinatorEpoch: 1, transactionVersion: 1 }
   const transactions = new Transactions()

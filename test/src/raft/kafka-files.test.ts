@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import * as batch from '#protocol/records/batch.js'
-import { metadataRecordsOf } from '#src/metadata/snapshot-file.js'
+import { decodeMetadataRecords } from '#src/metadata/snapshot-file.js'
 import { readQuorumState } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { directoryPath, openNode, partitionPath, type RaftNode, staticVoters } from './support/rig.js'
@@ -101,7 +101,7 @@ test("Kafka's log and snapshot give the same image", () => {
   const types = new Map<string, number>()
   for (const position of batch.batchPositions(log)) {
     if (batch.isControl(log, position)) continue
-    for (const record of metadataRecordsOf(log, position)) types.set(record.type, (types.get(record.type) ?? 0) + 1)
+    for (const record of decodeMetadataRecords(log, position)) types.set(record.type, (types.get(record.type) ?? 0) + 1)
   }
   assert.equal(types.get('TopicRecord'), 1)
   assert.equal(types.get('PartitionRecord'), 3)

@@ -13,7 +13,7 @@ import type { Disk } from '#storage/disk.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { format, type InitialQuorum } from '../../../metadata/format/bootstrap.js'
 import { FormatError } from '../../../metadata/format/format-error.js'
-import { expectNeverRan, formatOptionsOf } from '../../../metadata/format/node-format.js'
+import { buildFormatOptions, expectNeverRan } from '../../../metadata/format/node-format.js'
 import { createNodeRandom } from '../../../runtime/node/random.js'
 import { idsBelow } from './settings.js'
 
@@ -50,7 +50,7 @@ export async function tryToFormat(
   const { nodeId, logDirs, advertisedControllerListeners } = config.node
   const { uuid } = createNodeRandom()
   const formatAs = (clusterId: string, quorum: InitialQuorum, verb: string) => {
-    format(formatOptionsOf(config, { clusterId, quorum, ignoreFormatted: true }), { disk, wallTime: Date.now, uuid })
+    format(buildFormatOptions(config, { clusterId, quorum, ignoreFormatted: true }), { disk, wallTime: Date.now, uuid })
     return { isDone: true, line: `${verb} the cluster ${clusterId}` }
   }
   const waiting = (why: string) => ({ isDone: false, line: `the volume has no metadata, and ${why}` })

@@ -1,4 +1,4 @@
-import { ReplicaPlacement } from '../../../controller/topics/replica-placement.js'
+import { ReplicaPlacer } from '../../../controller/topics/replica-placement.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
@@ -13,7 +13,7 @@ export function placed(
 ): RestoredTopic[] {
   const state = new MetadataState()
   for (const broker of brokers) state.replay(registration(broker, false))
-  const placement = new ReplicaPlacement(state.cluster, random)
+  const placement = new ReplicaPlacer(state.cluster, random)
   const replicasOf = new Map(
     topics.map(one => [one.name, [...placement.place(one.partitions.length, one.replicationFactor)]]),
   )

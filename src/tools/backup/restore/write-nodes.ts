@@ -13,12 +13,12 @@ import { topicConfigOf } from '../../../config/topic-config.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import {
   checkFormat,
-  type FormatOptions,
   type FormatPorts,
   format,
   type InitialQuorum,
+  type StorageFormatOptions,
 } from '../../../metadata/format/bootstrap.js'
-import { formatOptionsOf } from '../../../metadata/format/node-format.js'
+import { buildFormatOptions } from '../../../metadata/format/node-format.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../../metadata/metadata-log.js'
 import { writeHistoryFile } from '../../../raft/history/history-files.js'
 import { createNodeRandom } from '../../../runtime/node/random.js'
@@ -77,8 +77,8 @@ function hasMetadata({ config, quorum }: LocalNode): boolean {
   return config.node.roles.controller && quorum.kind !== 'noInitialControllers'
 }
 
-function formatOptions({ clusterId, records }: RestorePlan, node: LocalNode): FormatOptions {
-  const options = formatOptionsOf(node.config, { clusterId, quorum: node.quorum, ignoreFormatted: false })
+function formatOptions({ clusterId, records }: RestorePlan, node: LocalNode): StorageFormatOptions {
+  const options = buildFormatOptions(node.config, { clusterId, quorum: node.quorum, ignoreFormatted: false })
   return hasMetadata(node) ? { ...options, restored: { id: SNAPSHOT_ID, records } } : options
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { remedyOf } from '#src/broker/directories/directories.js'
+import { suggestRemedy } from '#src/broker/directories/directories.js'
 import { markRestoring } from '#storage/directory/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
@@ -93,10 +93,11 @@ test('a directory of another process, of another cluster or of a running restore
 })
 
 test('the remedy for a failed log directory depends on the error code', () => {
-  const remedy = (code: string) => remedyOf(new Error('failed', { cause: Object.assign(new Error(code), { code }) }))
+  const remedy = (code: string) =>
+    suggestRemedy(new Error('failed', { cause: Object.assign(new Error(code), { code }) }))
   assert.match(remedy('ENOSPC'), /Free space/)
   assert.match(remedy('EMFILE'), /ulimit -n/)
   assert.match(remedy('EROFS'), /write/)
   assert.match(remedy('EIO'), /Repair the disk/)
-  assert.match(remedyOf(new Error('failed')), /Repair the disk/)
+  assert.match(suggestRemedy(new Error('failed')), /Repair the disk/)
 })

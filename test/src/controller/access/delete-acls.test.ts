@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { createAcls } from '#src/controller/access/create-acls.js'
 import { deleteAcls } from '#src/controller/access/delete-acls.js'
 import { MATCH } from '#src/metadata/acl/acl-codes.js'
-import { candidatesOf } from '#src/metadata/acl/acl-filter.js'
+import { findCandidates } from '#src/metadata/acl/acl-filter.js'
 import { ALL_ACLS, allow, filterOf } from '../../../support/acls.js'
 import { TestController } from '../support.js'
 
@@ -22,7 +22,7 @@ test('the work of a request is bounded, and the filter for one ACL examines no o
   const controller = new TestController()
   const creations = Array.from({ length: 10_000 }, (_, i) => allow(`user-${i}`, 'READ', 'TOPIC', 't'))
   controller.run(createAcls({ creations }))
-  assert.equal(candidatesOf(controller.image.acls, filterOf(creations[7]!)).length, 1)
+  assert.equal(findCandidates(controller.image.acls, filterOf(creations[7]!)).length, 1)
   assert.throws(() => controller.run(deleteAcls({ filters: new Array(11).fill(ALL_ACLS) })), /too many ACLs/)
   controller.run(createAcls({ creations: [allow('last', 'READ', 'TOPIC', 't')] }))
   assert.throws(() => controller.run(deleteAcls({ filters: [ALL_ACLS] })), /more than 10000/)

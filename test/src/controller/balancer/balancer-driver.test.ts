@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Steps } from '#src/base/slices.js'
-import { censusOf } from '#src/controller/balancer/census.js'
-import { layoutOf } from '#src/controller/balancer/survey.js'
+import { buildLayout } from '#src/controller/balancer/layout.js'
+import { summarizeReplicas } from '#src/controller/balancer/replica-summary.js'
 import type { MetadataImage } from '#src/metadata/image.js'
 import { CHECK_MS, fileSystem, ModelCluster, TOPIC } from './model-cluster.js'
 
@@ -62,9 +62,9 @@ test('one step of a census or a survey reads at most 256 partitions or logs', ()
     isFutureKey: false,
   }))
   const reports = new Map([[1, [{ errorCode: 0, logDir: '/', topics: [{ name: TOPIC, partitions: counted(logs) }] }]]])
-  expectSmallSteps(censusOf(image, new Set()), PARTITIONS)
+  expectSmallSteps(summarizeReplicas(image, new Set()), PARTITIONS)
   expectSmallSteps(
-    layoutOf({ image, config: controller.controller.config, reports, isBlind: false }, []),
+    buildLayout({ image, config: controller.controller.config, reports, areOthersSilent: false }, []),
     2 * PARTITIONS,
   )
 })

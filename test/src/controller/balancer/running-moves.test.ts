@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeWatch } from '#src/controller/balancer/node-watch.js'
 import { RunningMoves } from '#src/controller/balancer/running-moves.js'
-import { balanceSettingsOf } from '#src/controller/balancer/settings.js'
+import { readBalanceSettings } from '#src/controller/balancer/settings.js'
 import { ModelCluster, TOPIC } from './model-cluster.js'
 
 test('a move that has reached its node rests, although it has missed its directory', () => {
@@ -16,7 +16,7 @@ test('a move that has reached its node rests, although it has missed its directo
     { ...common, partition: 0, from: [1], to: [2], directories: ['/b'] },
     { ...common, partition: 1, from: [2], to: [2], directories: ['/b'] },
   ])
-  const settings = balanceSettingsOf(controller.config)
+  const settings = readBalanceSettings(controller.config)
   const nodes = new NodeWatch(image.cluster, 0)
   const { ended } = running.review({ reports: new Map(), nodes, settings, isRepairing: false, now: 0 })
   assert.equal(ended.filter(({ failure }) => failure !== null).length, 2)

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   changePartition,
-  type Election,
+  type ElectionType,
+  type LogBasedElection,
   type PartitionTarget,
-  type Recovery,
 } from '#src/controller/partitions/partition-change.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import { NO_PARTITION_CHANGE, type PartitionChange } from '#src/metadata/state/partition-state.js'
@@ -30,7 +30,7 @@ function partition(changes: Partial<PartitionImage> = {}): PartitionImage {
 }
 
 /** The recovery among brokers that do not report their logs. */
-function withoutReports(alive: readonly number[]): Recovery {
+function withoutReports(alive: readonly number[]): LogBasedElection {
   return {
     isCompared: () => false,
     isInDoubt: () => false,
@@ -45,7 +45,7 @@ interface Case {
   readonly name: string
   readonly before?: Partial<PartitionImage>
   readonly target?: PartitionTarget
-  readonly election?: Election
+  readonly election?: ElectionType
   readonly alive?: readonly number[]
   readonly minIsr?: number
   readonly elr?: boolean

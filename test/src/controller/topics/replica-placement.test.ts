@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ReplicaPlacement } from '#src/controller/topics/replica-placement.js'
+import { ReplicaPlacer } from '#src/controller/topics/replica-placement.js'
 import type { BrokerRegistration, ClusterImage } from '#src/metadata/image.js'
 import { SeededRandom } from '../../../support/random.js'
 
@@ -24,7 +24,7 @@ function cluster(brokers: readonly Partial<BrokerRegistration>[]): ClusterImage 
 }
 
 const placement = (brokers: readonly Partial<BrokerRegistration>[], seed = 1) =>
-  new ReplicaPlacement(cluster(brokers), new SeededRandom(seed))
+  new ReplicaPlacer(cluster(brokers), new SeededRandom(seed))
 
 test('a broker that has completed its controlled shutdown gets replicas like any fenced one', () => {
   assert.deepEqual(placement([{ id: 1 }, { id: 2, fenced: true, inControlledShutdown: true }]).place(1, 2), [[1, 2]])

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import * as batch from '#protocol/records/batch.js'
-import { type FormatOptions, type FormatResult, format } from '#src/metadata/format/bootstrap.js'
+import { type FormatResult, format, type StorageFormatOptions } from '#src/metadata/format/bootstrap.js'
 import { activationRecords, readBootstrapRecords } from '#src/metadata/format/bootstrap-records.js'
 import { parseDynamicVoter } from '#src/metadata/format/dynamic-voter.js'
 import { FormatError } from '#src/metadata/format/format-error.js'
@@ -23,7 +23,7 @@ const kafkas = new Map([
 ])
 
 function run(
-  changes: Partial<FormatOptions> = {},
+  changes: Partial<StorageFormatOptions> = {},
   disk = new SimDisk(),
   uuids: string[] = [],
 ): FormatResult & { readonly disk: SimDisk } {
@@ -33,7 +33,7 @@ function run(
     wallTime: () => 1_700_000_000_000,
     uuid: () => uuids[next++] ?? `AAAAAAAAAAAAAAAAAAAA${String(next + 10)}`,
   }
-  const options: FormatOptions = {
+  const options: StorageFormatOptions = {
     clusterId,
     nodeId: 1,
     isController: true,
@@ -70,7 +70,7 @@ const scram = [
   'SCRAM-SHA-256=[name=alice,password=secret,salt="MWx2NHBkbnc0ZndxN25vdGN4bTB5Y2k=",iterations=4096]',
   'SCRAM-SHA-512=[name=bob,salt="N3E=",saltedpassword="YCE=",iterations=8192]',
 ]
-const formats: readonly (readonly [string, Partial<FormatOptions>, string[]])[] = [
+const formats: readonly (readonly [string, Partial<StorageFormatOptions>, string[]])[] = [
   ['static', {}, []],
   ['standalone', { quorum: { kind: 'standalone', host: 'localhost', port: 25001 } }, ['0XbykN3QTSaAlx6WG9U32w']],
   ['no-initial-controllers', { quorum: { kind: 'noInitialControllers' } }, []],
@@ -144,7 +144,7 @@ test('a directory is formatted only once', () => {
 const versions =
   '3.3-IV3, 3.4-IV0, 3.5-IV0, 3.5-IV1, 3.5-IV2, 3.6-IV0, 3.6-IV1, 3.6-IV2, 3.7-IV0, 3.7-IV1, 3.7-IV2, 3.7-IV3, 3.7-IV4, ' +
   '3.8-IV0, 3.9-IV0, 4.0-IV0, 4.0-IV1, 4.0-IV2, 4.0-IV3, 4.1-IV0, 4.1-IV1, 4.2-IV0, 4.2-IV1, 4.3-IV0, 4.4-IV0, 4.4-IV1, 4.4-IV2'
-const standalone: FormatOptions['quorum'] = { kind: 'standalone', host: 'localhost', port: 25001 }
+const standalone: StorageFormatOptions['quorum'] = { kind: 'standalone', host: 'localhost', port: 25001 }
 const kraftFlags = 'one of the flags --standalone, --initial-controllers, or --no-initial-controllers'
 
 for (const [what, changes, message] of [
@@ -239,7 +239,7 @@ for (const [what, changes, message] of [
 ] as const) {
   test(`formatting with ${what} fails with Kafka's message and writes nothing`, () => {
     const disk = new SimDisk()
-    refused(() => run(changes as Partial<FormatOptions>, disk), message)
+    refused(() => run(changes as Partial<StorageFormatOptions>, disk), message)
     assert(!disk.exists('/data'))
   })
 }

@@ -6,7 +6,7 @@ import type { ElectionState, LogQueries } from '#src/raft/machine/log-queries.js
 import { Raft } from '#src/raft/machine/raft.js'
 import type { ApiVersionsResult, FetchedBatch, InboundResult, OutboundResult } from '#src/raft/machine/raft-calls.js'
 import type { RaftConfig } from '#src/raft/machine/raft-config.js'
-import type { ControlRecord, RaftEffect, RaftEvent } from '#src/raft/machine/raft-events.js'
+import type { RaftControlRecord, RaftEffect, RaftEvent } from '#src/raft/machine/raft-events.js'
 
 /** A batch of the simulated log. `text` stands for the records. */
 export interface ModelBatch {
@@ -295,7 +295,7 @@ function changesOf(effect: Extract<RaftEffect, { type: 'appendControl' }>): Quor
   })
 }
 
-export function describeControl(records: readonly ControlRecord[]): string {
+export function describeControl(records: readonly RaftControlRecord[]): string {
   return records
     .map(record => {
       if (record.type === 'leaderChange') return `leader ${record.leaderId} of ${record.voters} by ${record.granting}`

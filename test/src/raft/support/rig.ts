@@ -2,7 +2,7 @@ import { requestCodec, responseCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
-import { type FormatOptions, format } from '#src/metadata/format/bootstrap.js'
+import { format, type StorageFormatOptions } from '#src/metadata/format/bootstrap.js'
 import {
   type CommittedBatch,
   type LeaderAndEpoch,
@@ -114,7 +114,7 @@ export function topicRecord(name: string): MetadataRecord {
   return { type: 'TopicRecord', version: 0, value: { name, topicId: METADATA_TOPIC_ID } }
 }
 
-function formatOptions(changes: Partial<FormatOptions> = {}): FormatOptions {
+function formatOptions(changes: Partial<StorageFormatOptions> = {}): StorageFormatOptions {
   return {
     clusterId,
     nodeId: 1,
@@ -140,7 +140,7 @@ export interface NodeOptions {
   readonly limits?: Partial<SnapshotLimits>
   readonly lingerMs?: number
   readonly channel?: RaftChannel
-  readonly format?: Partial<FormatOptions>
+  readonly format?: Partial<StorageFormatOptions>
   readonly segmentBytes?: number
   readonly mode?: IoMode
   readonly unwrittenBytesMax?: number

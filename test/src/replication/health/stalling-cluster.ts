@@ -8,7 +8,7 @@ import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { format } from '#src/metadata/format/bootstrap.js'
-import { formatOptionsOf } from '#src/metadata/format/node-format.js'
+import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { simRandom } from '../../../sim/process.js'
@@ -58,7 +58,7 @@ class StallingNode {
     const random = simRandom(this.#seed)
     const ports = { disk: this.#disk, wallTime: () => cluster.clock.wallTime(), uuid: () => random.uuid() }
     const choices = { clusterId: CLUSTER_ID, quorum: { kind: 'static' }, ignoreFormatted: false } as const
-    format(formatOptionsOf(this.#config, choices), ports)
+    format(buildFormatOptions(this.#config, choices), ports)
   }
 
   start(): Promise<void> {

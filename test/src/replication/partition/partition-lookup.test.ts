@@ -6,7 +6,7 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import type { Api, Encodable, Fields } from '#protocol/schema.js'
-import { shardLogOf } from '#src/broker/coordinators/partition-shard-log.js'
+import { createShardLog } from '#src/broker/coordinators/partition-shard-log.js'
 import { writeTxnMarkers } from '#src/handlers/write-txn-markers.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
@@ -104,7 +104,7 @@ const lookups: Record<string, readonly [(cold: Cold) => Promise<unknown>, unknow
     0,
   ],
   'the records of a coordinator': [
-    async ({ partition }) => (await shardLogOf(partition(0), () => T).read(3, 1)).length > 40_000,
+    async ({ partition }) => (await createShardLog(partition(0), () => T).read(3, 1)).length > 40_000,
     true,
   ],
 }
@@ -185,7 +185,7 @@ test('retention and checkpoints of one directory go on while the other is stalle
 
 test('a coordinator takes commands while producers fill the queue, until its own appends pile up', async () => {
   const { clock, stalling, partition } = await coldBroker({ maxMessageBytes: 40_000_000, segmentBytes: 1 << 30 })
-  const shardLog = shardLogOf(partition(0), () => T)
+  const shardLog = createShardLog(partition(0), () => T)
   await shardLog.prepare!()
   stalling.stall('/one')
   partition(0).appendFromCoordinator(batchOf(['x'.repeat(34_000_000)]), T)

@@ -5,7 +5,7 @@ import { clusterProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { format } from '#src/metadata/format/bootstrap.js'
-import { formatOptionsOf } from '#src/metadata/format/node-format.js'
+import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import { type Logger, silentLogger } from '#src/runtime/logger.js'
 import { nodeProviderSources } from '#src/runtime/node/system-properties.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
@@ -50,7 +50,7 @@ export async function ownNodes(
     if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
     const ports = { ...embeddedPorts(true), logger }
     const choices = { clusterId: 'MkU3OEVBNTcwNTJENDM2Qg', quorum: { kind: 'static' }, ignoreFormatted: true } as const
-    format(formatOptionsOf(loaded.config, choices), {
+    format(buildFormatOptions(loaded.config, choices), {
       disk: ports.disk,
       wallTime: Date.now,
       uuid: () => ports.random.uuid(),

@@ -2,10 +2,10 @@ import { isPause, type Steps } from '../../base/slices.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { throttledPartitions } from '../../planner/throttles.js'
 import { isReassigning } from '../cluster-view.js'
-import { keyOf } from './state.js'
+import { partitionKey } from './state.js'
 
 /** A cheap summary of the replicas in the metadata. The balancer uses it to decide whether it needs a plan. */
-export interface Census {
+export interface ReplicaSummary {
   /** The number of replicas on each node. Nodes without replicas are omitted. */
   readonly replicas: ReadonlyMap<number, number>
   /** The nodes that have a replica. Ignores out-of-sync replicas that are being removed, or added by the balancer. */
@@ -18,7 +18,7 @@ export interface Census {
 }
 
 /** Summarizes the replicas of all topics, in slices. `own` has the keys of the partitions that the balancer moves. */
-export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps<Census> {
+export function* summarizeReplicas(image: MetadataImage, own: ReadonlySet<string>): Steps<ReplicaSummary> {
   const replicas = new Map<number, number>()
   const holders = new Set<number>()
   const lagging = new Set<number>()
@@ -28,7 +28,7 @@ export function* censusOf(image: MetadataImage, own: ReadonlySet<string>): Steps
   for (const { name, partitions } of [...image.topics.all()]) {
     for (let index = 0; index < partitions.length; index++) {
       const partition = partitions[index]!
-      const isOwn = isReassigning(partition) && own.has(keyOf({ topic: name, partition: index }))
+      const isOwn = isReassigning(partition) && own.has(partitionKey({ topic: name, partition: index }))
       for (const id of partition.replicas) {
         replicas.set(id, (replicas.get(id) ?? 0) + 1)
         if (!partition.isr.includes(id) && !partition.addingReplicas.includes(id)) lagging.add(id)

@@ -7,32 +7,32 @@ import { topicConfigOf } from '../../config/topic-config.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
 import { isActiveBroker, isCordoned, isReassigning } from '../cluster-view.js'
-import { keyOf, targetOf } from './state.js'
+import { partitionKey, targetOf } from './state.js'
 
 export type DirectoryReport = DescribeLogDirsResponse['results'][number]
 /** The reported log directories of each node. Nodes that did not respond are omitted. */
 export type Reports = ReadonlyMap<number, readonly DirectoryReport[]>
 
-export interface Survey {
+export interface LayoutInput {
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly reports: Reports
   /** Whether no other node responded. Only then are nodes without a report assumed to have free space. */
-  readonly isBlind: boolean
+  readonly areOthersSilent: boolean
 }
 
 const CLOSED: readonly DirectoryLayout[] = [{ path: '', isOnline: true, isCordoned: true, space: null }]
 
-export function nodesOf({ image: { cluster }, reports, isBlind }: Survey): NodeLayout[] {
+export function buildNodeLayouts({ image: { cluster }, reports, areOthersSilent }: LayoutInput): NodeLayout[] {
   return Array.from(cluster.brokers.values(), ({ id, rack }) => {
     const isClosed = isCordoned(cluster, id)
-    const reported = reports.get(id)?.map(report => directoryLayoutOf(report, isClosed))
-    const directories = reported ?? (isBlind && !isClosed ? [] : CLOSED)
+    const reported = reports.get(id)?.map(report => toDirectoryLayout(report, isClosed))
+    const directories = reported ?? (areOthersSilent && !isClosed ? [] : CLOSED)
     return { id, rack, isUp: isActiveBroker(cluster, id), directories }
   })
 }
 
-function directoryLayoutOf(report: DirectoryReport, isClosed: boolean): DirectoryLayout {
+function toDirectoryLayout(report: DirectoryReport, isClosed: boolean): DirectoryLayout {
   const { logDir: path, errorCode, totalBytes = -1, usableBytes: freeBytes = -1 } = report
   const space = totalBytes > 0 && freeBytes >= 0 ? { totalBytes, freeBytes } : null
   return { path, isOnline: errorCode === ErrorCode.NONE, isCordoned: isClosed || report.isCordoned === true, space }
@@ -44,7 +44,7 @@ export function isAbove({ space }: Pick<DirectoryLayout, 'space'>, percent: numb
 }
 
 /** Finds the directories of a partition's current and future replica in one node's report. */
-export function placesOf(reports: readonly DirectoryReport[], topic: string, partition: number) {
+export function findReplicaDirectories(reports: readonly DirectoryReport[], topic: string, partition: number) {
   const pathOf = (isFuture: boolean) =>
     reports.find(({ topics }) =>
       topics.some(
@@ -61,12 +61,12 @@ interface Draft extends PartitionLayout {
   readonly directories: (string | null)[]
 }
 
-export function minIsrOf({ image, config }: Survey, topic: string): number {
+export function minIsrOf({ image, config }: LayoutInput, topic: string): number {
   return topicConfigOf(config, image.configs.of(ResourceType.TOPIC, topic)).minInsyncReplicas
 }
 
 /** Builds the layout of a partition from the metadata alone, without its size and directories. */
-export function draftOf(topic: string, partition: number, image: PartitionImage, minIsr: number): Draft {
+export function buildPartitionLayout(topic: string, partition: number, image: PartitionImage, minIsr: number): Draft {
   const replicas = targetOf(image)
   const leader = image.leader === NO_LEADER ? null : image.leader
   const directories = replicas.map(() => null)
@@ -74,7 +74,7 @@ export function draftOf(topic: string, partition: number, image: PartitionImage,
   return { topic, partition, replicas, directories, leader, isr: image.isr, minIsr, bytes: 0, isMoving }
 }
 
-export interface Surveyed {
+export interface ReportedLayout {
   readonly layout: Layout
   /** The keys of the partitions that are moving between the directories of a node. */
   readonly copying: readonly string[]
@@ -84,16 +84,19 @@ export interface Surveyed {
  * Builds the planner's layout of the cluster, in slices. It captures the topics at the start, so later records do not
  * affect it. The partitions in `pinned` are marked as moving, so that the planner leaves them alone.
  */
-export function* layoutOf(survey: Survey, pinned: Iterable<{ topic: string; partition: number }>): Steps<Surveyed> {
-  const nodes = nodesOf(survey)
+export function* buildLayout(
+  input: LayoutInput,
+  pinned: Iterable<{ topic: string; partition: number }>,
+): Steps<ReportedLayout> {
+  const nodes = buildNodeLayouts(input)
   const partitions: Draft[] = []
   const byTopic = new Map<string, Draft[]>()
-  for (const topic of [...survey.image.topics.all()]) {
-    const minIsr = minIsrOf(survey, topic.name)
+  for (const topic of [...input.image.topics.all()]) {
+    const minIsr = minIsrOf(input, topic.name)
     const drafts: Draft[] = []
     byTopic.set(topic.name, drafts)
     for (const partition of topic.partitions) {
-      const draft = draftOf(topic.name, drafts.length, partition, minIsr)
+      const draft = buildPartitionLayout(topic.name, drafts.length, partition, minIsr)
       drafts.push(draft)
       if (isPause(partitions.push(draft))) yield
     }
@@ -101,7 +104,7 @@ export function* layoutOf(survey: Survey, pinned: Iterable<{ topic: string; part
   }
   const copying: string[] = []
   let seen = 0
-  for (const [id, directories] of survey.reports) {
+  for (const [id, directories] of input.reports) {
     for (const { logDir, topics } of directories) {
       for (const { name, partitions: logs } of topics) {
         const drafts = byTopic.get(name)
@@ -114,7 +117,7 @@ export function* layoutOf(survey: Survey, pinned: Iterable<{ topic: string; part
           if (isFutureKey || draft.directories[at] === null) draft.directories[at] = logDir
           if (!isFutureKey) continue
           draft.isMoving = true
-          copying.push(keyOf(draft))
+          copying.push(partitionKey(draft))
         }
       }
     }
