@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { exec } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
+import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { startBroker } from 'ottla'
+import { runWorker } from './worker.js'
+
+const run = promisify(exec)
+
+/** Runs the jobs on two workers that share one partition. Resolves when each job is accepted or rejected. */
+async function runJobs(jobs, handle) {
+  const kafka = await startBroker({ topics: { jobs: 1 } })
+  // By default, a new share group skips the jobs that were added before its first fetch.
+  await run(`npx ottla configs set -b ${kafka.bootstrapServers} --group workers share.auto.offset.reset=earliest`)
+
+  const stop = new AbortController()
+  const workers = ['anna', 'ben'].map(clientId =>
+    runWorker({ brokers: kafka.brokers, clientId, signal: stop.signal, handle }),
+  )
+  try {
+    await kafka.produce('jobs', jobs)
+    await kafka.consumed('workers', { timeout: '20s' })
+  } finally {
+    stop.abort()
+    await Promise.all(workers)
+    await kafka.close()
+  }
+}
+
+test('a slow job does not block the next one', async () => {
+  const events = new EventEmitter()
+  const quickIsDone = once(events, 'quick')
+  const done = []
+
+  await runJobs(['slow', 'quick'], async job => {
+    if (job === 'slow') await quickIsDone
+    done.push(job)
+    events.emit(job)
+  })
+
+  assert.deepEqual(done, ['quick', 'slow'])
+})
+
+test('a job that fails is tried up to three times', async () => {
+  const attempts = { good: 0, flaky: 0, broken: 0 }
+
+  await runJobs(['good', 'flaky', 'broken'], job => {
+    attempts[job]++
+    if (job === 'broken' || (job === 'flaky' && attempts.flaky === 1)) throw new Error('the job failed')
+  })
+
+  assert.deepEqual(attempts, { good: 1, flaky: 2, broken: 3 })
+})
