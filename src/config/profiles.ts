@@ -20,7 +20,7 @@ export const singleNodeProfile: Readonly<Record<string, string>> = {
   'transaction.state.log.min.isr': '1',
 }
 
-/** Shortens the waits of clients in tests and with `--dev`. See docs/testing/faults.md. */
+/** Shortens the waits of clients in tests and with `--dev`. See docs/testing/speed.md. */
 export const noWaitingProfile: Readonly<Record<string, string>> = {
   'consumer.fetch.max.wait.ms': '100',
   'group.disconnect.timeout.ms': '500',

@@ -4,7 +4,7 @@
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
  * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
- * npm run bench -- testing [options]     writes the table of docs/testing/brokers.md
+ * npm run bench -- testing [options]     writes the table of docs/internals/performance.md
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions

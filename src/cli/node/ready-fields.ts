@@ -2,10 +2,7 @@ import { resolve } from 'node:path'
 import type { BoundListener } from '../../broker/network/identity.js'
 import type { ProcessNode } from './process-node.js'
 
-/**
- * The fields of the JSON log line of a node that is ready, for the program that started it (docs/testing/http-
- * controls.md).
- */
+/** Returns the fields of the log line that says that a node is ready. See docs/reference/http-api.md. */
 export function readyFields({ broker, urls }: ProcessNode): Record<string, unknown> {
   const forClients = broker.listeners.find(({ kind }) => kind === 'broker')
   return {

@@ -10,7 +10,7 @@ import { machine, writeTable } from './page.js'
 
 /*
  * npm run bench -- testing [--rounds N] [--only-ottla]: measures what tests wait for, on an embedded Ottla and on Apache
- * Kafka in turn, and writes the table of docs/testing/brokers.md. --only-ottla only prints.
+ * Kafka in turn, and writes the table of docs/internals/performance.md. --only-ottla only prints.
  */
 
 /** The runs of Ottla are short, so each round has several. */

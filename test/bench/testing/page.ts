@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 
-const PAGE = 'docs/testing/brokers.md'
+const PAGE = 'docs/internals/performance.md'
 
 /** Replaces the text between `<!-- marker -->` and `<!-- /marker -->` in the page. */
 export function writeTable(marker: string, table: string, page = PAGE): void {

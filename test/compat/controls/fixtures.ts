@@ -1,7 +1,7 @@
-/** Runs the fixtures for pytest and JUnit exactly as docs/testing/http-controls.md prints them, in a project that has Ottla. */
+/** Runs the pytest fixture of examples/ and the JUnit fixture of docs/testing/http-controls.md, as they are written. */
 
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../support/wait.js'
 import { pythonPackages } from '../cache.js'
@@ -50,8 +50,9 @@ function projectIn(directory: string) {
 export const fixtureChecks: Checks = {
   'the fixture for pytest, whose node also ends when pytest is killed': async ({ directory }) => {
     const { options, assertNoData } = projectIn(directory)
+    cpSync('examples/pytest', directory, { recursive: true })
     const python = await pytestPython()
-    assert.match((await runOrThrow(python, ['-m', 'pytest', 'test_orders.py'], options)).stdout, /\b2 passed/)
+    assert.match((await runOrThrow(python, ['-m', 'pytest', 'test_orders.py'], options)).stdout, /\b3 passed/)
     assertNoData()
     writeFileSync(join(directory, 'test_crash.py'), CRASHING_TEST)
     const crashed = await run(python, ['-m', 'pytest', 'test_crash.py'], options)

@@ -5,20 +5,17 @@ import { join } from 'node:path'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { succeeds, systemPackages } from '../cache.js'
-import { kafkaClasspath } from '../java.js'
 import { run, runOrThrow } from '../process.js'
-import { confluentPython } from '../suites/confluent.js'
-import { JAVA_FLAGS } from './faults.js'
 import { loadKafkajs } from './kafkajs.js'
 import { type Checks, OTTLA, type StartedNodes } from './started-node.js'
 
 /**
  * The code blocks of a page by language. Fails if the page has others, which would not be tested. Blocks that begin with
- * the name of a Python or Java file are left to fixtures.ts.
+ * the name of a Java file are left to fixtures.ts.
  */
 function examplesOf<Language extends string>(page: string, languages: Language[]): Record<Language, string> {
   const blocks = [...readFileSync(`docs/testing/${page}`, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].filter(
-    ([, , code]) => !/^(#|\/\/) \w+\.(py|java)\n/.test(code!),
+    ([, , code]) => !/^\/\/ \w+\.java\n/.test(code!),
   )
   assert.deepEqual(
     blocks.map(([, language]) => language),
@@ -27,7 +24,7 @@ function examplesOf<Language extends string>(page: string, languages: Language[]
   return Object.fromEntries(blocks.map(([, language, code]) => [language, code]))
 }
 
-const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'json', 'text', 'js', 'yml'])
+const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'js', 'json', 'yml', 'text'])
 const flagsOf = (command: string): string[] =>
   /^npx ottla start (.*)/.exec(command)![1]!.replace(' --http 9404', '').split(' ')
 
@@ -39,20 +36,12 @@ export function saved({ directory }: StartedNodes, name: string, text: string): 
 export const pageChecks: Checks = {
   'the examples for controls over HTTP': async nodes => {
     await systemPackages([{ packages: ['curl'], present: () => succeeds('curl', ['--version']) }])
-    const examples = examplesOf('http-controls.md', ['sh', 'console', 'python', 'java'])
-    const { url, bootstrap } = await nodes.single(flagsOf(examples.sh))
-    const here = (code: string) =>
-      code.replaceAll('localhost:9404', new URL(url).host).replaceAll('localhost:9092', bootstrap)
+    const examples = examplesOf('http-controls.md', ['sh', 'console'])
+    const { url } = await nodes.single(flagsOf(examples.sh))
+    const here = (code: string) => code.replaceAll('localhost:9404', new URL(url).host)
     for (const [, command, output] of here(examples.console).matchAll(/^\$ (.*)\n(.*\n)/gm)) {
       assert.equal((await runOrThrow('sh', ['-c', command!])).stdout, output)
     }
-    await runOrThrow(await confluentPython(), ['-c', here(examples.python)])
-    await runOrThrow('java', [
-      ...JAVA_FLAGS,
-      '-cp',
-      await kafkaClasspath(),
-      saved(nodes, 'Example.java', here(examples.java)),
-    ])
   },
   'the examples for seeds; the controls are off by default': async nodes => {
     const { yaml, sh, text, js } = seedExamples()

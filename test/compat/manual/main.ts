@@ -12,17 +12,19 @@ import { workersStep } from './workers.js'
 /*
  * npm run compat -- manual [PART]... [--write]: tests the packed package as the manual describes it. A part is a page,
  * whose examples are run; `confluent`: the recipe for Confluent's client, which is compiled at the first run; or
- * `workers`: many test files in parallel. --write puts their table into docs/testing/brokers.md.
+ * `workers`: many test files in parallel. --write puts their table into docs/internals/performance.md.
  */
 
 const needsConfluent = ({ code }: Example): boolean => code.includes(CONFLUENT_CLIENT)
-/** The pages, and which of their examples run here. `compat -- readme` runs the quick-starts of the README. */
+/** The pages, and which of their examples run here. `compat -- tutorials` runs the test of the README. */
 const PAGES: Readonly<Record<string, (example: Example) => boolean>> = {
-  'docs/testing/brokers.md': example => !needsConfluent(example),
+  'docs/testing/runners.md': () => true,
+  'docs/testing/brokers.md': () => true,
+  'docs/testing/speed.md': () => true,
+  'docs/testing/schemas.md': example => !needsConfluent(example),
   'docs/testing/faults.md': () => true,
   'docs/reference/errors.md': () => true,
   'docs/use/transactions.md': () => true,
-  'README.md': ({ section, code }) => /\btest/i.test(section) || /'ottla(\/\w+)?'/.test(code),
 }
 const PARTS = [...Object.keys(PAGES), 'confluent', 'workers']
 
@@ -40,7 +42,7 @@ export async function manualMain(args: readonly string[]): Promise<number> {
       if (part === 'workers') return [workersStep(createProject, values.write)]
       const project = createProject(basename(part, '.md'))
       if (part === 'confluent') await addConfluentClient(project)
-      const page = part === 'confluent' ? 'docs/testing/brokers.md' : part
+      const page = part === 'confluent' ? 'docs/testing/schemas.md' : part
       return exampleSteps(page, examplesOf(readFileSync(page, 'utf8')).filter(PAGES[part] ?? needsConfluent), project)
     }
     const steps: Step[] = []

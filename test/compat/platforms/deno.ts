@@ -5,7 +5,7 @@ import { describeEnd, run, runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
-/** The permissions that docs/testing/brokers.md names. */
+/** The permissions that docs/reference/platforms.md names. */
 const PERMISSIONS = ['--allow-net', '--allow-read', '--allow-write', '--allow-env', '--allow-sys']
 
 export const deno: Runtime = {

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { answers } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
 import { describeEnd, run } from '../process.js'
 import { type CheckResult, check, type SuiteContext } from '../suite.js'
-import { kafkajsPackages } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
 
 /*
@@ -24,7 +23,6 @@ const INSTALLED = ['package.json', 'node_modules', 'dist', 'config']
 /** `npm run compat -- readme`. Returns the exit status. */
 export async function readmeMain(): Promise<number> {
   await kcatSuite.install()
-  const packages = await kafkajsPackages()
   for (const port of [NODE_PORT, ...CLUSTER_PORTS]) {
     if (await answers(port)) throw new Error(`port ${port} is in use, but the README's commands need it`)
   }
@@ -43,7 +41,6 @@ export async function readmeMain(): Promise<number> {
   }
   try {
     await withCommand(context, folder, ['start'], [NODE_PORT], async () => {
-      await check(context, 'the kafkajs quick-start reads its records', () => kafkajsQuickStart(packages))
       await check(context, 'the kcat quick-start reads the records', kcatQuickStart)
     })
     await withCommand(context, folder, ['run', 'cluster'], CLUSTER_PORTS, async () => {})
@@ -110,17 +107,8 @@ function blockOf(marker: string): string {
   return block[1]!
 }
 
-async function kafkajsQuickStart(packages: string): Promise<void> {
-  writeFileSync(join(packages, 'quick-start.mjs'), blockOf('quick-start: kafkajs'))
-  const env = { KAFKAJS_NO_PARTITIONER_WARNING: '1' }
-  const finished = await run(process.execPath, ['quick-start.mjs'], { cwd: packages, env, timeoutMs: 60_000 })
-  assert.equal(finished.code, 0, describeEnd(finished))
-  assert.match(finished.stdout, /^0 0 Felice: Dearest, what a morning$/m)
-}
-
 async function kcatQuickStart(): Promise<void> {
   const finished = await run('sh', ['-e', '-c', blockOf('quick-start: kcat')], { timeoutMs: 60_000 })
   assert.equal(finished.code, 0, describeEnd(finished))
-  assert.match(finished.stdout, /^0 0 Felice: Dearest, what a morning$/m)
-  assert.match(finished.stdout, /^0 1 Milena: I am dirty, endlessly dirty$/m)
+  assert.match(finished.stdout, /^0 0 Milena: Good night$/m)
 }

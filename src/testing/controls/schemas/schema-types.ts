@@ -1,4 +1,4 @@
-/** The public types for formats and schemas. See docs/testing/seed.md. */
+/** The public types for formats and schemas. See docs/reference/api.md. */
 
 /** 'schema' is the topic's subject. The others are the formats of `ottla consume`. */
 export type ContentFormat =
