@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { test } from 'node:test'
 import { RELEASE_COMMITS } from './releases/commits.js'
+import { headingAnchor } from './support/markdown.js'
 
 const PATH = /`((?:protocol|storage|src|test|config|docs|web)\/[\w./-]*)`/g
 const FOLDERS = ['config', 'deploy', 'docker', 'docs', 'examples', 'protocol', 'src', 'storage', 'test', 'web']
@@ -92,9 +93,6 @@ test('each suite is in the manual and in .ci/run --long, and the nightly workflo
 /** Headings as GitHub turns them into anchors. */
 function anchorsOf(text: string): string[] {
   return [...text.replace(/^```[\s\S]*?^```/gm, '').matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
-    heading!
-      .toLowerCase()
-      .replace(/[^\w\- ]/g, '')
-      .replaceAll(' ', '-'),
+    headingAnchor(heading!),
   )
 }

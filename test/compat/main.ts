@@ -15,6 +15,7 @@ import { controlsMain } from './controls/main.js'
 import { diskMain } from './disk/main.js'
 import { dockerMain } from './docker/main.js'
 import { doctorMain } from './doctor/main.js'
+import { examplesMain } from './examples/main.js'
 import { groupsMain } from './groups/main.js'
 import { kubernetesMain } from './kubernetes/main.js'
 import { lifecycleMain } from './lifecycle/main.js'
@@ -46,6 +47,7 @@ import { telemetryMain } from './telemetry/main.js'
 import { tieredClusterMain } from './tiered/cluster/main.js'
 import { tieredMain } from './tiered/main.js'
 import { toolsMain } from './tools/main.js'
+import { tutorialsMain } from './tutorials/main.js'
 import { upstreamMain } from './upstream/main.js'
 
 const suites: readonly Suite[] = [
@@ -69,6 +71,7 @@ npm run compat -- controls    injects the same faults from JavaScript, Python an
 npm run compat -- disk        exchanges data directories between Ottla and Apache Kafka
 npm run compat -- docker      tests the container image, Docker Compose and Testcontainers
 npm run compat -- doctor      tests ottla doctor with Apache Kafka and with containers
+npm run compat -- examples    runs the projects in examples/
 npm run compat -- groups      tests all group types: tools, migration, directories, mixed clusters, failures
 npm run compat -- install     installs the package into projects with test runners and TypeScript, on each Node.js
 npm run compat -- kubernetes  tests the Helm chart on a real API server and kubelets
@@ -96,6 +99,7 @@ npm run compat -- streams     tests a Kafka Streams application while nodes fail
 npm run compat -- tiered      compares tiered storage with that of Apache Kafka
 npm run compat -- tiered-cluster  tests a tiered topic with clients while three nodes and an S3 server fail
 npm run compat -- tools       tests Kafka's tools for clusters with three nodes of Ottla
+npm run compat -- tutorials   follows the README's test and the tutorials in empty folders
 npm run compat -- upstream    runs the clients' own test suites and compares the results with Apache Kafka
 
 The first form tests a broker with real clients and Apache Kafka's tools. By default it starts an Ottla.
@@ -252,6 +256,8 @@ const areas: Readonly<Record<string, (args: readonly string[]) => Promise<number
   tiered: tieredMain,
   'tiered-cluster': tieredClusterMain,
   tools: toolsMain,
+  tutorials: tutorialsMain,
+  examples: examplesMain,
   upstream: upstreamMain,
 }
 

@@ -3,6 +3,7 @@ export const versions = {
   kafkajs: '2.2.4',
   kafkajsSnappy: '1.1.0',
   kafkajsRegistry: '4.1.0',
+  kafkats: '0.12.0',
   confluentRegistry: '1.10.1',
   confluentJavascript: '1.11.1',
   lz4Napi: '2.10.0',

@@ -6,13 +6,14 @@ import { runOrThrow } from '../process.js'
 import { versions } from '../versions.js'
 
 const NEST_VERSION = '11.1.6'
-const PACKAGES = {
+export const PACKAGES: Readonly<Record<string, string>> = {
   ...tools,
   '@nestjs/common': NEST_VERSION,
   '@nestjs/core': NEST_VERSION,
   '@nestjs/microservices': NEST_VERSION,
   '@nestjs/testing': NEST_VERSION,
   '@kafkajs/confluent-schema-registry': versions.kafkajsRegistry,
+  '@kafkats/client': versions.kafkats,
   kafkajs: versions.kafkajs,
   'reflect-metadata': '0.2.2',
   rxjs: '7.8.2',
@@ -46,6 +47,8 @@ export interface Project {
   readonly folder: string
   /** The path of its Node.js. */
   readonly node: string
+  /** The variables that its commands get in addition to those of this process. Undefined removes a variable. */
+  readonly env: Readonly<Record<string, string | undefined>>
   /** Runs a command in the folder. Rejects with its output if it fails. */
   run(command: readonly string[], env?: Readonly<Record<string, string>>): Promise<void>
 }
@@ -63,6 +66,7 @@ export function projectIn(folder: string, node: string): Project {
   return {
     folder,
     node,
+    env: common,
     run: async ([program, ...args], env = {}) => {
       await runOrThrow(program!, args, { cwd: folder, env: { ...common, ...env }, timeoutMs: COMMAND_MS_MAX })
     },
