@@ -1,11 +1,8 @@
 import { DEPTH_MAX, DocumentError, type ParsedDocument } from './document.js'
-import { JsonScanner } from './json-scanner.js'
+import { compact, JsonScanner } from './json-scanner.js'
 import type { Path } from './place.js'
 
-const QUOTE = 0x22
-const BACKSLASH = 0x5c
-
-/** Whether the value at a path is wanted as its JSON text. `first` is its first character. Null stays null. */
+/** Whether to keep the value at a path as JSON text. `first` is its first character. It is not asked for null. */
 export type IsVerbatim = (path: Path, first: string | undefined) => boolean
 
 /** Called for each value of the result before any is built. It may throw to refuse a document that is too large. */
@@ -24,20 +21,6 @@ export function parseJsonDocument(text: string, isVerbatim: IsVerbatim, onValue?
   }
 }
 
-/** Removes the white space outside the strings of valid JSON. */
-function compact(json: string): string {
-  const bytes = Buffer.from(json)
-  let length = 0
-  let isInString = false
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at]!
-    if (byte === QUOTE) isInString = !isInString
-    if (isInString || byte > 0x20) bytes[length++] = byte
-    if (byte === BACKSLASH) bytes[length++] = bytes[++at]!
-  }
-  return bytes.toString('utf8', 0, length)
-}
-
 /** Checks the syntax, finds the offset of one path, and quotes verbatim values. */
 class DocumentChecker {
   readonly #scanner: JsonScanner
@@ -47,7 +30,7 @@ class DocumentChecker {
   readonly #path: (string | number)[] = []
   #found = 0
   #isInVerbatim = false
-  /** `quotedText` for the text before `#quotedUntil`. */
+  /** The part of `quotedText` that is built so far. It covers the input up to `#quotedUntil`. */
   #quoted = ''
   #quotedUntil = 0
 
@@ -80,10 +63,12 @@ class DocumentChecker {
     this.#isInVerbatim = isInside || isVerbatim
     if (this.#scanner.take('{')) this.#items('}', depth, isOnPath)
     else if (this.#scanner.take('[')) this.#items(']', depth, isOnPath)
-    else if (!this.#string() && !this.#literal()) throw this.#expected('a value')
+    else if (!this.#string() && !this.#scanner.takeNumber() && this.#scanner.readConstant() === undefined)
+      throw this.#expected('a value')
     this.#isInVerbatim = isInside
     if (!isVerbatim) return
-    const string = JSON.stringify(compact(this.#scanner.since(start)))
+    // The round trip through UTF-8 replaces unpaired surrogates by U+FFFD.
+    const string = JSON.stringify(Buffer.from(compact(this.#scanner.since(start))).toString())
     this.#quoted += this.#scanner.text.slice(this.#quotedUntil, start) + string
     this.#quotedUntil = this.#scanner.at
   }
@@ -118,11 +103,6 @@ class DocumentChecker {
     if (this.#scanner.peek() !== '"') return false
     if (!this.#scanner.takeString()) throw this.#expected('a closing quote or an escape such as \\n')
     return true
-  }
-
-  #literal(): boolean {
-    const scanner = this.#scanner
-    return scanner.takeNumber() || scanner.take('true') || scanner.take('false') || scanner.take('null')
   }
 
   #expected(what: string): DocumentError {

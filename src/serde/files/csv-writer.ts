@@ -1,4 +1,6 @@
 /** Records as rows of CSV. The default columns hold all that an import needs to write the same records. */
+
+import { stringOf } from '../../base/json-scanner.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
 import { type FieldPath, fieldText, parseFieldPath } from '../fields.js'
@@ -6,7 +8,7 @@ import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'
 import { cellOf } from './cells.js'
 import { exportedPart, type Member } from './exported-part.js'
-import { objectOf, stringOf } from './json-parts.js'
+import { objectOf } from './json-parts.js'
 import { headerMembers } from './json-writer.js'
 
 /** `encoding` has the fields of a JSON record that have no column, such as valueSchemaId. */

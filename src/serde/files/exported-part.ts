@@ -1,9 +1,9 @@
+import { compact } from '../../base/json-scanner.js'
 import { printable } from '../../runtime/text.js'
 import { isNumberFormat } from '../numbers.js'
 import { bufferOf, plainBytes } from '../plain.js'
 import { inputOf, type RecordCodec } from '../record-codec.js'
 import type { Content, Part, RecordBytes } from '../types.js'
-import { compact } from './json-parts.js'
 import { decodesTo, hashOf, idHeaderOf, storedBytes, unlessUnfit } from './stored-schema.js'
 
 /** A field of a JSON record, with its JSON text. */

@@ -1,10 +1,12 @@
 /** Reads a record that json-writer.ts, `kcat -J` or a person wrote. Errors quote no values, which may be secret. */
+
+import { compact, itemsOf, stringOf } from '../../base/json-scanner.js'
 import { listed, shown, suggestion } from '../../base/place.js'
 import { unicodeProblem } from '../formats/exact-values.js'
 import { FormatError } from '../formats/format.js'
 import { plainBytes } from '../plain.js'
 import { type Part, PLAIN_FORMATS, type RecordBytes } from '../types.js'
-import { compact, itemsOf, membersOf, stringOf } from './json-parts.js'
+import { membersOf } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
 import { inField, type Marks, type PartInput, type RecordInput } from './record-input.js'
 import { timestampOf } from './times.js'

@@ -26,6 +26,9 @@ export interface JsonPiece {
  * Cuts a stream into JSON values: JSON Lines, values that span lines, and the items of lists of any size. It follows
  * only strings and brackets. A value with a missing quote or bracket ends with its line where that can be seen, so
  * that one bad line does not take the others with it.
+ *
+ * It cannot use `JsonScanner`, which needs a whole, decoded text and stops at the first mistake. The splitter works on
+ * bytes that may not be UTF-8, and resumes at any byte of a chunk.
  */
 export class JsonSplitter {
   /** The line of the next byte. */

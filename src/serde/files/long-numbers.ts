@@ -2,8 +2,9 @@
  * JavaScript, jq before 1.7 and many other tools read all numbers of JSON as doubles, and so change 64-bit ids without
  * a word. An export repeats such numbers as strings, from which an import sees that they were rounded.
  */
+
+import { compact } from '../../base/json-scanner.js'
 import { FormatError } from '../formats/format.js'
-import { compact } from './json-parts.js'
 
 const MANY_DIGITS = /\d[\d.]{15}/
 const NUMBER = /-?\d[\d.]*(e[+-]?\d+)?/gi

@@ -38,18 +38,14 @@ export interface JsonSyntax {
   readonly uniqueKeys?: boolean
 }
 
-const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,9})?/y
+const SHORT_EXPONENT = /[eE][+-]?\d{1,9}/y
 const NUMBER_LENGTH_MAX = 1000
 const EXCERPT_LENGTH_MAX = 500
-const SHORT_STRING_MAX = 64
-const SPACE = 0x20
-const QUOTE = 0x22
-const BACKSLASH = 0x5c
 
 /** Whether the parser accepts the length and the exponent of this number. */
 export function isReadableNumber(text: string): boolean {
-  NUMBER.lastIndex = 0
-  return text.length <= NUMBER_LENGTH_MAX && NUMBER.exec(text)?.[0] === text
+  const scanner = new JsonScanner(text)
+  return text.length <= NUMBER_LENGTH_MAX && scanner.takeNumber(SHORT_EXPONENT) && scanner.at === text.length
 }
 
 /** Of duplicate keys, the last value counts, at the position of the first. Texts can share a `budget`. */
@@ -63,7 +59,7 @@ class Parser {
   readonly #budget: Budget
 
   constructor(text: string, syntax: JsonSyntax, budget: Budget) {
-    this.#scanner = new JsonScanner(budget.text(text), { hasComments: syntax.comments === true })
+    this.#scanner = new JsonScanner(budget.text(text), syntax.comments)
     this.#syntax = syntax
     this.#budget = budget
     this.#scanner.at = text.startsWith('\ufeff') ? 1 : 0
@@ -81,11 +77,11 @@ class Parser {
     if (first === '"') return this.#string()
     if (first === '{') return this.#budget.nested(() => this.#object())
     if (first === '[') return this.#budget.nested(() => this.#array())
-    if (first === 't' && this.#scanner.take('true')) return true
-    if (first === 'f' && this.#scanner.take('false')) return false
-    if (first === 'n' && this.#scanner.take('null')) return null
     const start = this.#scanner.at
-    if (!this.#scanner.takeNumber(NUMBER)) this.#fail('a value')
+    if (!this.#scanner.takeNumber(SHORT_EXPONENT)) {
+      const constant = this.#scanner.readConstant()
+      return constant === undefined ? this.#fail('a value') : constant
+    }
     const number = this.#scanner.since(start)
     if (number.length > NUMBER_LENGTH_MAX) this.#fail(`a number of at most ${NUMBER_LENGTH_MAX} characters`)
     return new JsonNumber(number)
@@ -115,17 +111,9 @@ class Parser {
   }
 
   #string(): string {
-    const { at: start, text } = this.#scanner
-    // Most strings are short and have no escapes. For them, this loop is faster than the scanner and JSON.parse.
-    for (let at = start + 1; at < start + SHORT_STRING_MAX; at++) {
-      const code = text.charCodeAt(at)
-      if (code === QUOTE) {
-        this.#scanner.at = at + 1
-        return text.slice(start + 1, at)
-      }
-      if (code === BACKSLASH || !(code >= SPACE)) break
-    }
-    if (this.#scanner.takeString()) return JSON.parse(this.#scanner.since(start))
+    const start = this.#scanner.at
+    const string = this.#scanner.readString()
+    if (string !== undefined) return string
     this.#scanner.at = start
     return this.#fail('a closed string with valid escapes and no control characters')
   }

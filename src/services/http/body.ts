@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream'
 import { DocumentError } from '../../base/document.js'
 import { HttpError } from '../../base/http.js'
 import { type IsVerbatim, parseJsonDocument } from '../../base/json-document.js'
+import { countOutsideStrings } from '../../base/json-scanner.js'
 import { decodeText } from '../../config/text-file.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 
@@ -31,7 +32,8 @@ export class RequestBody {
 
   async json(): Promise<unknown> {
     const text = decodeText(await this.bytes())
-    if (text.length > VALUES_MAX && valueCount(text) > VALUES_MAX) throw tooMany(VALUES_MAX, 'values')
+    if (text.length > VALUES_MAX && countOutsideStrings(text, precedesValue, VALUES_MAX) > VALUES_MAX)
+      throw tooMany(VALUES_MAX, 'values')
     try {
       return text.trim() === '' ? undefined : JSON.parse(text)
     } catch (error) {
@@ -88,17 +90,9 @@ export function recordsBodyOf(bytes: Buffer, isVerbatim: IsVerbatim): unknown {
   }
 }
 
-/** Returns an upper bound, because each value in a list or an object follows a bracket or a comma. */
-function valueCount(json: string): number {
-  let count = 0
-  let isInString = false
-  for (let at = 0; at < json.length && count <= VALUES_MAX; at++) {
-    const character = json[at]
-    if (character === '"') isInString = !isInString
-    else if (character === '\\') at++
-    else if (!isInString && (character === ',' || character === '[' || character === '{')) count++
-  }
-  return count
+/** Each value in a list or an object follows one of these characters, so their count bounds the number of values. */
+function precedesValue(character: string): boolean {
+  return character === ',' || character === '[' || character === '{'
 }
 
 function tooMany(limit: number, what: string): HttpError {

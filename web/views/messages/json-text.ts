@@ -1,4 +1,7 @@
-/** Works on the text of JSON. JSON.parse would round large numbers, drop repeated names and reorder numeric ones. */
+/**
+ * Works on the text of JSON. JSON.parse would round large numbers, drop repeated names and reorder numeric ones. The
+ * server's `JsonScanner` does not suit: the page also shows truncated and invalid text, and has no code of the server.
+ */
 
 const INDENT_MAX = 24
 const LITERAL = /[^\s"{}[\],:]+|\s+|./y

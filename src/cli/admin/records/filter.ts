@@ -1,5 +1,5 @@
+import { compact } from '../../../base/json-scanner.js'
 import { usage } from '../../../kafka-client/failure.js'
-import { compact } from '../../../serde/files/json-parts.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { bufferOf, plainText } from '../../../serde/plain.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'

@@ -1,3 +1,4 @@
+import { countOutsideStrings } from '../../../base/json-scanner.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 export type JsonObject = Readonly<Record<string, unknown>>
@@ -19,12 +20,9 @@ export function parseObject(text: string): JsonObject | null {
   }
 }
 
-/** Matches the strings in JSON text. A string that is the name of a member is matched together with its colon. */
-const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"(?:\s*:)?/g
-
 /** Whether an object in valid JSON text has two members with the same name. JSON.parse would keep the last one. */
 export function hasRepeatedMember(text: string): boolean {
-  let unseen = (text.match(JSON_STRING) ?? []).filter(string => string.endsWith(':')).length
+  let unseen = countOutsideStrings(text, character => character === ':')
   const pending: unknown[] = [JSON.parse(text)]
   while (pending.length > 0) {
     const value = pending.pop()
