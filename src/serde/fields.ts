@@ -49,7 +49,7 @@ export function parseFieldPath(given: string): FieldPath {
   return { text, root, steps }
 }
 
-/** A field may also have the name from its .proto file: `customer_id` finds `customerId`. */
+/** Looks up a field by name, or by its name in the .proto file: `customer_id` finds `customerId`. */
 export function memberNamed<T>(members: ReadonlyMap<string, T>, name: string): T | undefined {
   const member = members.get(name)
   if (member !== undefined || !name.includes('_')) return member
@@ -105,7 +105,7 @@ function shownOf(record: PlacedRecord, codec: RecordCodec, root: Root): Json {
   return last.shown.get(root) as Json
 }
 
-/** A header that a record has more than once is a list. */
+/** Converts the headers to a JSON object. The values of a repeated header become a list. */
 function headersOf({ headers }: PlacedRecord): Json {
   const lists = new Map<string, Json[]>()
   for (const { key, value } of headers) {
@@ -123,7 +123,7 @@ function jsonOf(content: Content | null): Json {
   try {
     return parseJson(text)
   } catch (error) {
-    // The text is beyond the limits of the parser, so it has no fields.
+    // Text that exceeds the limits of the parser is treated as a plain string.
     if (error instanceof FormatError) return text
     throw error
   }

@@ -10,7 +10,7 @@ const ID_PREFIX_BYTES = 5
 const GUID_PREFIX_BYTES = 17
 export const ID_HEADERS: Readonly<Record<Part, string>> = { key: '__key_schema_id', value: '__value_schema_id' }
 
-/** A number or a GUID. */
+/** Identifies a schema in a registry, by number or by GUID. */
 export type SchemaId = number | string
 
 export function schemaIdOf(bytes: Uint8Array): SchemaId | null {

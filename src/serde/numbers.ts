@@ -16,7 +16,7 @@ export function isNumberFormat(format: string): format is NumberFormat {
   return Object.hasOwn(NUMBER_BYTES, format)
 }
 
-/** `bytes` must have the size of the format. */
+/** Decodes a number. `bytes` must have exactly the size of the format. */
 export function readNumber(bytes: Buffer, format: NumberFormat): bigint | number {
   if (format === 'double') return bytes.readDoubleBE()
   if (format === 'float') return shortestFloat(bytes.readFloatBE())

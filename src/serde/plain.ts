@@ -7,12 +7,12 @@ import type { Value } from './formats/values.js'
 import { isNumberFormat, NUMBER_BYTES, numberBytes, numberText, readNumber } from './numbers.js'
 import type { Content, Decoding, PlainFormat } from './types.js'
 
-/** If only a part of a text is shown, or the text is longer than this, its beginning decides whether it is JSON. */
+/** Truncated text, and text above this length, counts as JSON if it begins like JSON. It is not parsed. */
 const CHECKED_LENGTH_MAX = 256 * 1024
 const JSON_START = /^\s*("|\{\s*"|\[\s*([[{"]|[\w.+-]+\s*,))/
 const CONTAINER_START = /^\s*[[{]/
 export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
-/** Control characters other than white space, and the escape of colored logs. */
+/** Control characters that indicate binary data. White space and ESC, which colored logs use, are left out. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/
 
@@ -20,24 +20,24 @@ export function bufferOf(bytes: Uint8Array): Buffer {
   return bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
-/** `text` is the bytes, or their beginning, as UTF-8. */
+/** Whether the bytes are binary data rather than text. `text` is their UTF-8 decoding, or a prefix of it. */
 export function isBinary(bytes: Buffer, text: string): boolean {
   return BINARY.test(text) || (text.includes('\ufffd') && !isUtf8(bytes))
 }
 
-/** The format of bytes that look like a whole number of ordinary size. Text, random bytes and doubles rarely do. */
+/** Guesses from the size and the leading bytes whether the data is a serialized int or long. */
 function guessedNumber(bytes: Uint8Array): 'integer' | 'long' | undefined {
   if (bytes.length === 4) return bytes[0] === 0 ? 'integer' : undefined
   return bytes.length === 8 && bytes[0] === bytes[1] && (bytes[0] === 0 || bytes[0] === 0xff) ? 'long' : undefined
 }
 
-/** The content in at most `length` characters. Bytes that do not have the chosen format come with a problem. */
+/** Decodes bytes to at most `length` characters. Sets `problem` if they do not have the chosen format. */
 export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinity): Content {
   const size = bytes.length
   if (decoding === 'bytes' || decoding === 'hex') return encodedContent(bytes, 'bytes', length)
   if (decoding === 'base64') return encodedContent(bytes, 'base64', length)
   if (isNumberFormat(decoding)) {
-    // A NaN has many forms, and text keeps only the usual one.
+    // NaN has many bit patterns. Only the standard one survives as text, so other NaNs are shown as bytes.
     const shown = size === NUMBER_BYTES[decoding] ? numberText(readNumber(bytes, decoding)) : undefined
     if (shown === 'NaN' && !numberBytes(shown, decoding).equals(bytes)) {
       return { ...encodedContent(bytes, 'bytes', length), problem: 'It is an unusual NaN.' }
@@ -69,7 +69,7 @@ export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinit
   )
 }
 
-/** The text in which a search looks. It is that of `plainContent`, but binary data stays UTF-8 and is not parsed. */
+/** Returns the text to search in. Unlike `plainContent`, it reads binary data as UTF-8 and validates no JSON. */
 export function plainText(bytes: Buffer, decoding: Decoding): string {
   const isCoded = isNumberFormat(decoding) || decoding === 'base64' || (decoding === 'auto' && guessedNumber(bytes))
   if (isCoded) return plainContent(bytes, decoding).text
@@ -83,10 +83,7 @@ function encodedContent(bytes: Buffer, format: 'bytes' | 'base64', length: numbe
   return { format, text, size, ...(size > shown && { isCut: true }) }
 }
 
-/**
- * JSON text with characters in place of their escapes: Python and others escape all that is not ASCII. Invisible
- * characters keep their escapes.
- */
+/** Replaces Unicode escapes in JSON, as Python writes them, by their characters. Invisible ones stay escaped. */
 function unescaped(json: string): string {
   if (!json.includes('\\u')) return json
   return json.replace(/\\\\|\\u(d[89ab][\da-f]{2})\\u(d[c-f][\da-f]{2})|\\u([\da-f]{4})/gi, (all, high, low, code) => {
@@ -98,12 +95,12 @@ function unescaped(json: string): string {
 
 export function cut(content: Content, length: number): Content {
   if (content.text.length <= length) return content
-  // A copy, because a slice would keep the whole text in memory.
+  // Copy the text, because a slice would keep the whole string in memory.
   const text = Buffer.from(content.text.slice(0, length).replace(/[\ud800-\udbff]$/, '')).toString()
   return { ...content, text, isCut: true }
 }
 
-/** Stands for bytes that do not have the format that was chosen or that they seem to have. */
+/** The result of decoding bytes that are invalid in the chosen or detected format. */
 export class Undecodable {
   readonly reason: string
 
@@ -112,7 +109,7 @@ export class Undecodable {
   }
 }
 
-/** What `plainContent` shows, as a value. An object that has all `fields` may lack its others. */
+/** Decodes bytes to a typed value for filters. If an object has all `fields`, other fields may be omitted. */
 export function plainValue(bytes: Buffer, decoding: Decoding, fields?: ReadonlySet<string>): Value | Undecodable {
   const first = bytes[0]
   // Filters read mostly JSON, so it is parsed at once, without the checks of `plainContent`.
@@ -137,7 +134,7 @@ function jsonValue(text: string, fields?: ReadonlySet<string>): Value | Undecoda
   }
 }
 
-/** Throws FormatError. */
+/** Encodes text in a format without a schema. Throws FormatError if the text does not fit the format. */
 export function plainBytes(text: string, format: PlainFormat): Buffer {
   if (isNumberFormat(format)) return numberBytes(text, format)
   if (format === 'bytes' || format === 'hex' || format === 'base64') {
@@ -145,7 +142,7 @@ export function plainBytes(text: string, format: PlainFormat): Buffer {
   }
   if (format === 'uuid') {
     if (!UUID.test(text.trim())) throw new FormatError('expected a UUID such as 123e4567-e89b-12d3-a456-426614174000')
-    // Java writes small letters. Capitals would make another key, in another partition.
+    // Write lower case, as Java does. Upper case would be a different key, and could go to another partition.
     return Buffer.from(text.trim().toLowerCase())
   }
   const problem = format === 'json' ? jsonProblem(text) : null
@@ -155,7 +152,7 @@ export function plainBytes(text: string, format: PlainFormat): Buffer {
   return Buffer.from(format === 'json' ? text.replace(/^\ufeff/, '') : text)
 }
 
-/** Null for valid JSON. */
+/** Returns the syntax error of a JSON text, or null if the text is valid. */
 function jsonProblem(text: string): string | null {
   try {
     JSON.parse(text.replace(/^\ufeff/, ''))
@@ -165,7 +162,7 @@ function jsonProblem(text: string): string | null {
   }
 }
 
-/** Buffer.from skips what it cannot read, so the text is checked too. */
+/** Decodes hexadecimal or Base64 text. It validates the text, because Buffer.from ignores invalid characters. */
 function binaryOf(text: string, format: 'hex' | 'base64'): Buffer {
   const bytes = Buffer.from(text, format)
   if (format === 'hex') {

@@ -7,7 +7,7 @@ import { OwnSchemaIds } from './registry/own-schema-ids.js'
 import type { SchemaLookup } from './registry/schema-lookup.js'
 import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types.js'
 
-/** Larger content is not decoded with a schema, which bounds the time and the memory of one record. */
+/** The largest key or value that is decoded with a schema. This bounds the time and memory for one record. */
 export const PARSED_BYTES_MAX = 4 * 1024 * 1024
 const REASON_LENGTH_MAX = 400
 /** The size of a long or a double. Many of these numbers begin like a schema id. */
@@ -17,12 +17,12 @@ const NUMBER_BYTES = 8
  * topic's subjects are looked up.
  */
 const UNKNOWN_IDS_MAX = 100
-/** `forgetFailures` also drops the schemas that were found if there are more than this. */
+/** `forgetFailures` clears the cache of schemas if it has more entries than this. */
 const KEPT_SCHEMAS_MAX = 1000
 
-/** What the user has chosen for the keys or the values of a topic. */
+/** The user's options for encoding and decoding the keys or the values of a topic. */
 export interface PartChoice {
-  /** 'auto' by default. It applies to reading; an input names its own format. */
+  /** The format for reading; 'auto' by default. For writing, each input names its own format. */
   readonly decoding?: Decoding | undefined
   /** A schema from a file, which replaces the registry. Payloads with and without a schema id are read. */
   readonly schema?: ParsedSchema | undefined
@@ -39,7 +39,7 @@ export interface CodecOptions {
   readonly value?: PartChoice | undefined
 }
 
-/** A way to read a key or a value with a schema. */
+/** A payload without its id prefix, and the schema that decodes it. */
 interface Reading {
   readonly schema: ParsedSchema
   readonly payload: Uint8Array
@@ -56,11 +56,11 @@ interface Reading {
  */
 export class RecordCodec {
   readonly topic: string
-  /** The first reason why a key or value that seems to have a schema was read without it. */
+  /** The first error from decoding with a schema. That key or value was shown without the schema instead. */
   problem: string | undefined
   readonly #lookup: SchemaLookup
   readonly #choices: Readonly<Record<Part, PartChoice>>
-  /** A text is the reason why there is no schema. */
+  /** For each id that was looked up, the schema or the error message. */
   readonly #schemas = {
     key: new Map<SchemaId, ParsedSchema | string>(),
     value: new Map<SchemaId, ParsedSchema | string>(),
@@ -93,13 +93,13 @@ export class RecordCodec {
     return key && value ? Promise.all([key, value]) : (key ?? value)
   }
 
-  /** Why the registry gives no responses. Until `forgetFailures`, it is not asked again. */
+  /** The error that shows the registry to be down, or null. No request is sent again until `forgetFailures`. */
   get outage(): HttpError | null {
     const { failure } = this.#lookup
     return failure instanceof HttpError && failure.status >= 500 ? failure : null
   }
 
-  /** Makes `load` ask the registry again for what it did not get. A reader that follows a topic calls it at times. */
+  /** Lets `load` retry failed lookups. A consumer that follows a topic calls this periodically. */
   forgetFailures(): void {
     this.#lookup.renew()
     for (const part of ['key', 'value'] as const) {
@@ -111,7 +111,7 @@ export class RecordCodec {
     }
   }
 
-  /** The key or value in at most `length` characters, after `load`. Content that cannot be decoded has a problem. */
+  /** Decodes the key or value to at most `length` characters, and sets `problem` on failure. Call `load` first. */
   content(record: RecordBytes, part: Part, length = Infinity): Content | null {
     const bytes = record[part]
     if (bytes === null) return null
@@ -125,8 +125,8 @@ export class RecordCodec {
   }
 
   /**
-   * What `content` shows, with its types, after `load`. A caller that needs only some top-level `fields` passes the
-   * same unchanged set for each record, and may get a value without the others.
+   * Decodes the key or value to a typed value. Call `load` first. If `fields` is given, other top-level fields may be
+   * omitted. Pass the same unchanged set for each record.
    */
   value(record: RecordBytes, part: Part, fields?: ReadonlySet<string>): Value | Undecodable {
     const bytes = record[part]
@@ -136,7 +136,7 @@ export class RecordCodec {
     return typeof result === 'object' ? result.value : new Undecodable(result)
   }
 
-  /** The text in which a search looks, after `load`. Without a schema, this is much faster than `content`. */
+  /** Returns the text to search in. Call `load` first. Without a schema, this is much faster than `content`. */
   text(record: RecordBytes, part: Part): string | null {
     const bytes = record[part]
     if (bytes === null) return null
@@ -161,7 +161,7 @@ export class RecordCodec {
     }
   }
 
-  /** Finds out for `lacksSchema` whether the topic has subjects. A failure leaves that unknown. */
+  /** Asks the registry whether the topic has subjects, for `lacksSchema`. Errors of the registry are ignored. */
   async loadSubjects(): Promise<void> {
     for (const part of ['key', 'value'] as const) {
       if ((await this.schemaOf(part).catch(reasonOf)) === null) this.#withoutSchema.add(part)
@@ -186,7 +186,7 @@ export class RecordCodec {
     return own.list().reverse()
   }
 
-  /** Rejects with FormatError if the registry does not give the schema. */
+  /** Returns the schema with this id. Rejects with FormatError if the lookup fails. */
   async schemaById(id: SchemaId, part: Part): Promise<ParsedSchema> {
     if (!this.#schemas[part].has(id)) await this.#find(id, part)
     const found = this.#schemas[part].get(id)!
@@ -194,7 +194,7 @@ export class RecordCodec {
     return found
   }
 
-  /** Rejects with FormatError if the input does not fit, and with HttpError if the registry gives no schema. */
+  /** Encodes a key or value. Rejects with FormatError for invalid input, and with HttpError if a lookup fails. */
   async encode(input: ContentInput, part: Part): Promise<Uint8Array> {
     const { format, text, schemaId = this.#choices[part].schemaId } = input
     if (format !== 'schema') return plainBytes(text, format)
@@ -210,7 +210,7 @@ export class RecordCodec {
     return payload.subarray(choice.schema.indexesOf?.(message).length ?? 0)
   }
 
-  /** Each schema is looked up once, so all records of an import get the same version. */
+  /** Looks up the schema for writing. The result is cached, so all records of an import use the same version. */
   #writer({ subject: given, schemaId }: ContentInput, part: Part) {
     const subject = given ?? this.subjectOf(part)
     const name = `${schemaId}/${subject}`
@@ -243,7 +243,7 @@ export class RecordCodec {
     if (typeof found === 'string') this.#unknownIds[part]++
   }
 
-  /** The long 25200129 is also a valid payload of schema 1, if that has one number. Only the subjects can tell. */
+  /** Whether the bytes could be a plain long or double. The long 25200129 looks like a payload of schema 1. */
   #mayBeNumber(record: RecordBytes, part: Part): boolean {
     return record[part]!.length === NUMBER_BYTES && this.decodingOf(part) === 'auto' && !headerOf(record, part)
   }
@@ -258,7 +258,7 @@ export class RecordCodec {
     return decoding === 'auto' && id === 0 ? null : id
   }
 
-  /** The result of `use`, or why the schema failed, or undefined if no schema applies. */
+  /** Calls `use` with the record's schema. Returns its result, an error message, or undefined without a schema. */
   #withSchema<T extends object>(record: RecordBytes, part: Part, use: (reading: Reading) => T): T | string | undefined {
     const decoding = this.decodingOf(part)
     if (decoding !== 'auto' && decoding !== 'schema') return undefined
@@ -310,7 +310,7 @@ export class RecordCodec {
   }
 }
 
-/** What writes this content again. */
+/** Converts decoded content to the input for `encode`. */
 export function inputOf({ format, text, schemaId, message }: Content): ContentInput {
   const hasSchema = format === 'AVRO' || format === 'JSON' || format === 'PROTOBUF'
   return hasSchema ? { format: 'schema', text, schemaId, message } : { format, text }

@@ -13,9 +13,9 @@ import { checkFolder, type FindUses, inFile, jsonIn, type SchemaSource, SourceFi
 export interface SchemaFileOptions {
   /** Folders in which imports and named types are searched first, like protoc's `--proto_path`. */
   readonly importPaths?: readonly string[] | undefined
-  /** By default, the extension and the content of the file decide. */
+  /** The format of the schema. By default, it is detected from the extension and the content of the file. */
   readonly type?: SchemaType | undefined
-  /** Replaces the search for files: the direct and indirect references, each after those that it uses. */
+  /** All direct and indirect references, in dependency order. If they are given, no files are searched. */
   readonly references?: readonly ResolvedReference[] | undefined
 }
 
@@ -28,7 +28,7 @@ export interface FileReference extends ResolvedReference {
 export interface SchemaFile {
   readonly type: SchemaType
   readonly text: string
-  /** Direct and indirect references, each after those that it uses. Built-in Protobuf files are not among them. */
+  /** All direct and indirect references, in dependency order, except for built-in Protobuf files. */
   readonly references: readonly FileReference[]
   /** The names of the direct references. */
   readonly uses: readonly string[]
@@ -45,7 +45,7 @@ const FINDERS: Record<SchemaType, () => Promise<Finder>> = {
 const AVRO_TYPES = ['record', 'enum', 'fixed', 'error', 'map', 'int', 'long', 'float', 'double', 'bytes']
 const JSON_KEYWORDS = /^(\$(schema|id|ref|defs)|type|properties|items|enum|const|(all|any|one)Of|definitions|required)$/
 
-/** Rejects with FormatError, whose message begins with the file that is at fault. */
+/** Reads and parses a schema file. Rejects with FormatError, whose message begins with the faulty file. */
 export async function readSchemaFile(path: string, options: SchemaFileOptions = {}): Promise<SchemaFile> {
   const files = new SourceFiles()
   const root = await files.read(path)
@@ -70,7 +70,7 @@ async function readSource(root: SchemaSource, files: SourceFiles, options: Schem
   try {
     return { type, text: root.text, references, uses, schema: format.parse(root.text, { references }) }
   } catch (error) {
-    // The parser does not tell which text is at fault. It is the first one that fails with those before it.
+    // The parser does not say which file is invalid. Parse the references one by one to find it.
     for (const [index, reference] of type === 'JSON' ? [] : references.entries()) {
       inFile(reference, () => format.parse(reference.text, { references: references.slice(0, index) }))
     }
@@ -91,7 +91,7 @@ function collect(root: SchemaSource, type: SchemaType, find: FindUses, reference
       if (earlier !== undefined && earlier !== source.path) {
         throw new FormatError(`${file.path}: "${name}" stands for two files, ${earlier} and ${source.path}`)
       }
-      // JSON schemas may refer to each other.
+      // Cycles are an error, except among JSON schemas.
       if (chain.includes(source) && type !== 'JSON') {
         const cycle = [...chain.slice(chain.indexOf(source)), source].map(({ path }) => path)
         throw new FormatError(`${file.path}: the files use each other: ${cycle.join(' -> ')}`)
@@ -117,7 +117,7 @@ function typeOf(file: SchemaSource): SchemaType {
   if (typeof json === 'string' || Array.isArray(json)) return 'AVRO'
   if (AVRO_TYPES.includes(textOf(json, 'type') ?? '') || textOf(json, 'items') !== undefined) return 'AVRO'
   if (memberOf(json, 'logicalType') !== undefined) return 'AVRO'
-  // Any JSON object is a valid JSON schema, so a file of data would allow all values.
+  // Require a keyword of JSON Schema. Otherwise a data file would pass as a schema that allows everything.
   if (json instanceof Map && (json.size === 0 || [...json.keys()].some(key => JSON_KEYWORDS.test(key)))) return 'JSON'
   const hint = textOf(json, 'schema') === undefined ? '' : '; save only the text in its member "schema"'
   throw new FormatError(`${file.path}: it is JSON, but neither an Avro schema nor a JSON Schema${hint}`)

@@ -1,11 +1,11 @@
-/** The words in which commands, the console and the test controls talk about keys and values. */
+/** The types for keys and values that the commands, the console and the test controls share. */
 
 export type Part = 'key' | 'value'
 
-/** What Kafka's ShortSerializer, IntegerSerializer, LongSerializer, FloatSerializer and DoubleSerializer write. */
+/** The formats of Kafka's serializers for numbers, such as LongSerializer. */
 export type NumberFormat = 'short' | 'integer' | 'long' | 'float' | 'double'
 
-/** The formats without a schema. 'hex' is another name for 'bytes'. 'uuid' is that of Kafka's UUIDSerializer. */
+/** The formats without a schema. 'hex' is an alias of 'bytes', and 'uuid' matches Kafka's UUIDSerializer. */
 export type PlainFormat = 'text' | 'json' | 'bytes' | 'hex' | 'base64' | 'uuid' | NumberFormat
 
 export const PLAIN_FORMATS = [
@@ -25,24 +25,24 @@ export const PLAIN_FORMATS = [
 /** How to read bytes. 'auto' tries a schema, a whole number, JSON, text and bytes in this order. */
 export type Decoding = 'auto' | 'schema' | PlainFormat
 
-/** A key or a value as people read it. `inputOf` turns it into what gives the same content again. */
+/** A decoded key or value, for display. `inputOf` converts it to the input for encoding. */
 export interface Content {
   readonly format: Exclude<PlainFormat, 'hex'> | 'AVRO' | 'JSON' | 'PROTOBUF'
-  /** Hexadecimal for 'bytes', JSON for a schema. */
+  /** The decoded text: hexadecimal for the format 'bytes', and JSON for content with a schema. */
   readonly text: string
   /** The size of the stored bytes. */
   readonly size: number
-  /** `text` is only the beginning. */
+  /** Whether `text` was truncated. */
   readonly isCut?: boolean | undefined
-  /** Absent if the bytes do not begin with the id: it is in a header, or the schema is from a file. */
+  /** The schema id with which the bytes begin. Absent if they have no such prefix. */
   readonly schemaId?: number | undefined
   /** The name of the Protobuf message. */
   readonly message?: string | undefined
-  /** Why the bytes are not shown in the format that was chosen or that they seem to have. */
+  /** The reason why decoding in the chosen or detected format failed. */
   readonly problem?: string | undefined
 }
 
-/** A schema is given by `schemaId`, or as the latest version of `subject`, which by default is that of the topic. */
+/** A key or value to encode. Its schema is `schemaId`, or else the latest of `subject` or the topic's subject. */
 export interface ContentInput {
   readonly format: 'schema' | PlainFormat
   readonly text: string
@@ -51,14 +51,14 @@ export interface ContentInput {
   readonly message?: string | undefined
 }
 
-/** What the codec needs of a record. A header may name the schema. */
+/** The parts of a record that the codec reads. Headers are included because one may hold the schema id. */
 export interface RecordBytes {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
 }
 
-/** A record with its place in a topic. A negative timestamp means that it has none. */
+/** A record with its position in a topic. The timestamp is negative if the record has none. */
 export interface PlacedRecord extends RecordBytes {
   readonly topic: string
   readonly partition: number

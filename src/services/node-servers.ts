@@ -21,7 +21,7 @@ export class NodeServers {
   #registryUrl: string | null = null
   #console: HttpServer | null = null
 
-  /** The port `onRun` of the node. */
+  /** Pass this as the node's `onRun` hook, which is called when the node starts or stops. */
   readonly onRun = (broker: Broker): void => this.#registry?.onRun(broker)
 
   get urls() {
@@ -36,7 +36,7 @@ export class NodeServers {
     return server && { request: (method, path, body) => server.call(caller, method, path, body) }
   }
 
-  /** Rejects with a message for the user, and then leaves nothing open. */
+  /** Starts the configured servers. On failure, it closes them all and rejects with a message for the user. */
   async start(options: ServiceOptions, loadControls: LoadRoutes | null): Promise<void> {
     try {
       await this.#startMonitoring(options, loadControls)
@@ -47,7 +47,7 @@ export class NodeServers {
     }
   }
 
-  /** The node has started and has applied its seed. */
+  /** Call this when the node has started and has applied its seed. */
   ready(): void {
     this.#monitoring?.ready()
   }

@@ -11,12 +11,12 @@ import { printable } from '../../runtime/text.js'
 import { FormatError } from '../formats/format.js'
 import { isJson } from './json-parts.js'
 
-/** Excel cuts a cell at 32,767 characters. A JSON string that was cut is invalid, so an import notices that. */
+/** Longer text is written as a JSON string, so that an import notices if Excel cuts it at 32,767 characters. */
 const UNQUOTED_LENGTH_MAX = 32_000
-/** Where semicolons separate the cells, a spreadsheet splits text at them, and each piece may be a formula. */
+/** Matches a semicolon before a formula. Some spreadsheets split the cell there, and would run the formula. */
 const INNER_FORMULA = /;(?=[\s"\\]*[=+\-@＝＋－＠])/g
 const NEEDS_QUOTES = /^$|^['"\s]|\s$/
-/** Spreadsheets show larger numbers with an exponent, and save what they show. */
+/** Integers that need no protection. Spreadsheets save larger ones with an exponent, which loses digits. */
 const SMALL_INTEGER = /^(0|[1-9]\d{0,10})$/
 const UTC_TIME_OR_UUID = /^(\d{4}-\d\d-\d\dT[\d:.]+Z|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/
 const TEXT_START = /^[\p{L}[{]/u
@@ -35,7 +35,7 @@ export function cellOf(text: string | null): string {
   return TEXT_START.test(text) && !TRUTH.test(text) && !DATE_OR_AMOUNT.test(text) ? text : `'${text}`
 }
 
-/** Some spreadsheets drop the apostrophe, which does no harm. Throws FormatError. */
+/** The reverse of `cellOf`, even if a spreadsheet has dropped the apostrophe. Throws FormatError. */
 export function textOfCell(cell: string): string | null {
   if (cell === '') return null
   if (cell[0] !== '"') return cell[0] === "'" ? cell.slice(1) : cell

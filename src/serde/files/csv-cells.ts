@@ -1,4 +1,4 @@
-/** Gives the cells of a column their JSON type: that of the schema's field, or else that of the first rows. */
+/** Converts CSV cells to JSON. The type of a column comes from the schema, or is inferred from the first rows. */
 import { shown } from '../../base/place.js'
 import type { FieldType } from '../formats/format.js'
 import { type DecimalMark, numberOf, numberWith, provenMark, refuseRounded } from './csv-numbers.js'
@@ -8,14 +8,14 @@ import { isJson } from './json-parts.js'
 /** Returns JSON, or undefined to leave the field out. Throws FormatError. */
 export type CellReader = (cell: string) => string | undefined
 
-/** More digits than these do not survive in a double, which many consumers use for all numbers of JSON. */
+/** Longer numbers stay text, because many consumers read JSON numbers as doubles and would round them. */
 const DIGITS_MAX = 15
 const SIMPLE_INTEGER = /^-?(0|[1-9]\d{0,14})$/
 const BOOLEAN = /^(true|false)$/i
 const TRUE = /^(true|yes|1|wahr|vrai)$/i
 const FALSE = /^(false|no|0|falsch|faux)$/i
 
-/** Whether the cell is a number that stays the same without a schema. 007, +49, 1e5 and long ids are text. */
+/** Whether the cell can become a JSON number without losing anything. 007, +49, 1e5 and long ids cannot. */
 function isPlainNumber(cell: string, mark: DecimalMark): boolean {
   if (!/^[\u2212-]?(0(?!\d)|[1-9])[^e]*$/i.test(cell)) return false
   const number = numberWith(mark, cell)
@@ -33,11 +33,11 @@ export function areNumbers(cells: readonly string[]): boolean {
   return cells.length > 0 && cells.every(isNumber)
 }
 
-/** `sample` has the filled cells of the first rows. A later cell that is no number or boolean stays text. */
+/** Creates the reader of a column whose type is inferred from `sample`. Cells of another type stay text. */
 export function untypedReader(sample: readonly string[], mark: DecimalMark | undefined, note: Note): CellReader {
   const hasNumbers = areNumbers(sample)
   const others = sample.filter(cell => !areNumbers([cell]))
-  // One cell such as n/a changes the type of a whole column. For ids and codes such as 007, users expect that.
+  // Warn if a few cells such as n/a turn a numeric column into text. Codes such as 007 need no warning.
   const odd = others.length <= sample.length / 2 ? others.find(cell => /\D/.test(cell)) : undefined
   if (!hasNumbers && odd !== undefined) note(`is read as text, because ${shown(odd)} is no plain number`)
   let isMixed = false
@@ -56,7 +56,7 @@ export function untypedReader(sample: readonly string[], mark: DecimalMark | und
   }
 }
 
-/** A cell that does not have the form of its type is passed on as text, and the schema says what it expects. */
+/** Creates the reader of a column with a schema type. An invalid cell stays text, for the encoder to report. */
 export function typedReader({ kind, isNullable }: FieldType, mark: DecimalMark | undefined): CellReader {
   return given => {
     const cell = given.trim()

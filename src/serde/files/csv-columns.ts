@@ -23,7 +23,7 @@ export interface ColumnOptions {
 
 export interface Table {
   readonly delimiter: string
-  /** A column without a name is empty. */
+  /** The column names from the header. An unnamed column has the empty string. */
   readonly names: readonly string[]
   /** The first rows. */
   readonly rows: readonly (readonly string[])[]
@@ -42,17 +42,17 @@ interface Leaf {
   readonly read: CellReader
 }
 
-/** The columns of a key or value by their names, or the one column that has all of it. */
+/** An object in the key or value. Each member is a column or a nested object. */
 interface Branch {
   readonly members: Map<string, Branch | Leaf>
   readonly isNullable: boolean
 }
 
-/** Smaller numbers would be times before March 1973. They are seconds, or the day numbers of a spreadsheet. */
+/** The smallest accepted timestamp (March 1973). Smaller numbers are probably seconds or spreadsheet days. */
 const TIMESTAMP_MIN = 1e11
 const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
-/** Throws FormatError, and so does the function that it returns. */
+/** Returns a function that converts a row to a record. Both functions throw FormatError for invalid input. */
 export function rowReader(table: Table, options: ColumnOptions): (cells: readonly string[]) => RecordInput {
   const { keyColumn, timestampColumn, textColumns = [] } = options
   const { names } = table
@@ -78,7 +78,7 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
     name === undefined ? columns.find(one => one.root === root && one.steps.length === 0)?.index : names.indexOf(name)
   const partReader = (part: Part, index: number | undefined) => {
     const own = fields.filter(({ root }) => root === part)
-    // An export may have the whole value beside some of its fields.
+    // A column with the whole key or value takes precedence over the columns of its fields.
     if (index !== undefined || own.length === 0) return (cells: readonly string[]) => wholePart(names, cells, index)
     const tree = treeOf(own, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
     return (cells: readonly string[]): PartInput => ({ kind: 'json', text: jsonOf(tree, cells) })
@@ -104,7 +104,7 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
   }
 }
 
-/** The columns of a header such as `key,value` or `timestamp,value.amount`, which an export of chosen fields has. */
+/** Parses a header of field paths, such as `timestamp,value.amount`. Returns undefined for any other header. */
 function recordPaths(names: readonly string[]): Column[] | undefined {
   const columns: Column[] = []
   for (const [index, name] of names.entries()) {
@@ -129,7 +129,7 @@ function valuePaths(names: readonly string[], options: ColumnOptions): Column[] 
     const isDotted = !name.split('.').includes('') && typeAt(options, 'value', [name]) === undefined
     const steps = isDotted ? name.split('.') : [name]
     const isChosen = name === options.keyColumn || name === options.timestampColumn
-    // The key and the time are fields of the value too, unless its schema has no place for them.
+    // The key column and the timestamp column also go into the value, unless its schema has no such field.
     const isLeftOut = isChosen && schema !== null && typeAt(options, 'value', steps) === undefined
     return name === '' || isLeftOut ? [] : [{ index, name, root: 'value', steps }]
   })
@@ -147,7 +147,7 @@ function typeAt(options: ColumnOptions, part: Part, steps: readonly string[]): F
   return schema?.fieldType(steps, message)
 }
 
-/** The decimal mark that the first rows prove, or else the point if commas separate the cells. */
+/** Infers the decimal mark from the first rows. If they are ambiguous, a comma-separated file uses the point. */
 function markOf(
   { delimiter }: Table,
   fields: readonly Column[],
@@ -218,7 +218,7 @@ function wholePart(names: readonly string[], cells: readonly string[], index: nu
   return { kind: 'text', text: cells[index]! }
 }
 
-/** A person may have written such a file too, so only the marks that an export would have set are removed. */
+/** Removes the quotes or the apostrophe of `cellOf`, but only if an export would have written this very cell. */
 function unprotected(cell: string): string {
   const text = /^['"]/.test(cell) ? unlessUnfit(() => textOfCell(cell)) : undefined
   return typeof text === 'string' && cellOf(text) === cell ? text : cell

@@ -28,14 +28,14 @@ const NOT_A_NAME = /^[+-]?\d[\d.,:/ TZ+-]*$/
 const TOTAL = /^((grand |sub)?totals?|sum|summe|gesamt):?$/i
 const OTHER_HEADER = 'If the header is on another line, add --header-line'
 
-/** Throws FormatError for a mistake in the header. */
+/** Reads CSV input as entries. Throws FormatError if the header is invalid. */
 export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
   const head = new Pending()
   let reader: CsvReader | undefined
   for await (const chunk of input) {
     let bytes = chunk
     if (reader === undefined) {
-      // An export needs no sample, so its rows may come slowly.
+      // The layout of an export is known, so its rows are read at once, without waiting for a full sample.
       const isExport = head.length === 0 && chunk.subarray(0, EXPORT_HEADER.length).equals(EXPORT_HEADER)
       head.add(chunk)
       if (!isExport && head.length <= SAMPLE_BYTES) continue
@@ -105,7 +105,7 @@ class CsvReader {
   }
 
   #isBlank({ bytes }: CsvRow): boolean {
-    // Only the rare row without a letter or digit of ASCII is split here.
+    // Fast path: a row with an ASCII letter or digit is not blank.
     if (bytes.some(byte => (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a))) return false
     const cells = cellsOf(bytes.toString(), this.#delimiter)
     return typeof cells !== 'string' && isBlank(cells)

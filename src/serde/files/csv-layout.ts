@@ -4,7 +4,7 @@ import { FormatError } from '../formats/format.js'
 import { type CsvRow, CsvSplitter, cellsOf } from './csv-splitter.js'
 
 const DELIMITERS = [',', ';', '\t', '|']
-/** Excel's way to name the delimiter. */
+/** Matches a first line such as `sep=;`, with which Excel declares the delimiter. */
 const SEPARATOR_LINE = /^"?sep=(.)"?[,;\t]*(?:\r|\n|$)/i
 
 export interface LayoutOptions {
@@ -13,7 +13,7 @@ export interface LayoutOptions {
 }
 
 export interface SampleRow extends CsvRow {
-  /** Empty if the quotes of the row are wrong. */
+  /** The cells of the row, or an empty list if its quotes are invalid. */
   readonly cells: readonly string[]
 }
 
@@ -21,12 +21,12 @@ export interface CsvLayout {
   readonly delimiter: string
   /** The rows above the header that have text. */
   readonly titles: readonly SampleRow[]
-  /** Undefined for a file without any text. */
+  /** The header row, or undefined if the file is blank. */
   readonly header: SampleRow | undefined
   readonly rows: readonly SampleRow[]
 }
 
-/** `isWhole`: the sample is the whole input. Throws FormatError. */
+/** Detects the layout from a sample, which is the entire input if `isWhole`. Throws FormatError. */
 export function layoutOf(sample: Buffer, isWhole: boolean, options: LayoutOptions): CsvLayout {
   const named = SEPARATOR_LINE.exec(sample.toString('latin1', 0, 200))?.[1]
   const firstLine = options.headerLine ?? (named === undefined ? 1 : 2)
@@ -51,12 +51,12 @@ export function layoutOf(sample: Buffer, isWhole: boolean, options: LayoutOption
   throw new FormatError(`the delimiter may be ${names}; name it with --delimiter`)
 }
 
-/** A file that DOS wrote may end with Ctrl-Z. */
+/** Whether all cells are blank. The Ctrl-Z at the end of a DOS file counts as blank. */
 export function isBlank(cells: readonly string[]): boolean {
   return cells.every(cell => cell.trim() === '' || cell === '\x1a')
 }
 
-/** A title is a comment, or has text in only one cell while a table with more columns follows. */
+/** Finds the header row. It skips comments, and titles: rows with one filled cell above a wider table. */
 function headerIndex(rows: readonly SampleRow[]): number {
   const isWide = ({ cells }: SampleRow) => cells.filter(cell => cell.trim() !== '').length > 1
   const isComment = ({ cells }: SampleRow) =>
@@ -70,7 +70,7 @@ function headerIndex(rows: readonly SampleRow[]): number {
   )
 }
 
-/** The number of rows with the most common number of cells. The right delimiter also fits the header. */
+/** Rates a delimiter by the most rows of equal width. It adds half a point if the header has that width. */
 function scoreOf({ header, rows }: CsvLayout): number {
   if (header === undefined || header.cells.length < 2) return 0
   const widths = [header, ...rows].map(({ cells }) => cells.length).filter(width => width > 1)

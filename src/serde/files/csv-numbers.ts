@@ -7,10 +7,10 @@ const PATTERNS: Readonly<Record<DecimalMark, RegExp>> = {
   '.': /^([+\u2212-]?)(\d*|[1-9]\d{0,2}(?:[,'’ \u00a0\u202f]\d{3})+)(?:\.(\d+))?([eE][+-]?\d{1,3})?$/,
   ',': /^([+\u2212-]?)(\d*|[1-9]\d{0,2}(?:[.'’ \u00a0\u202f]\d{3})+)(?:,(\d+))?([eE][+-]?\d{1,3})?$/,
 }
-/** What Excel makes of a whole number with twelve or more digits. */
+/** Matches text such as 1.23457E+18, which Excel saves for an integer of twelve or more digits. */
 const ROUNDED = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|[2-9]\d)$/
 
-/** The number as JSON, with all its digits. */
+/** Converts a cell with this decimal mark to a JSON number. Returns undefined if the cell is no number. */
 export function numberWith(mark: DecimalMark, cell: string): string | undefined {
   const [, sign, whole = '', fraction, exponent = ''] = PATTERNS[mark].exec(cell) ?? []
   if (whole === '' && fraction === undefined) return undefined
@@ -18,15 +18,15 @@ export function numberWith(mark: DecimalMark, cell: string): string | undefined 
   return `${sign && sign !== '+' ? '-' : ''}${digits}${fraction === undefined ? '' : `.${fraction}`}${exponent}`
 }
 
-/** The mark that a cell such as 12,50 proves. 1,250 proves nothing. */
+/** Returns the decimal mark of a cell if it is unambiguous, as in 12,50 but not in 1,250. */
 export function provenMark(cell: string): DecimalMark | undefined {
   const marks = (['.', ','] as const).filter(mark => numberWith(mark, cell) !== undefined)
   return marks.length === 1 && cell.includes(marks[0]!) ? marks[0] : undefined
 }
 
 /**
- * The number as JSON, or undefined for other text. Without a known mark, it throws FormatError if the mark matters.
- * With one, it throws for a number that has the other mark.
+ * Converts a cell to a JSON number, or returns undefined if it is no number. Throws FormatError if the cell uses
+ * another decimal mark than `mark`, or if `mark` is unknown and the cell is ambiguous.
  */
 export function numberOf(cell: string, mark: DecimalMark | undefined): string | undefined {
   const own = mark && numberWith(mark, cell)
@@ -40,7 +40,7 @@ export function numberOf(cell: string, mark: DecimalMark | undefined): string | 
   throw new FormatError(`${cell} may be ${withPoint} or ${withComma}; add --decimal-mark point or --decimal-mark comma`)
 }
 
-/** Throws FormatError for an id that has lost its digits. */
+/** Throws FormatError if the cell looks like a long id that a spreadsheet has rounded. */
 export function refuseRounded(cell: string): void {
   if (ROUNDED.test(cell)) {
     throw new FormatError(`${cell} seems to be a long number that a spreadsheet has rounded; save the column as text`)

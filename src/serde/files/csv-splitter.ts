@@ -12,7 +12,7 @@ export interface CsvRow {
   readonly lastLine: number
 }
 
-/** 'closed' follows a quote in a quoted cell, which either ends the cell or is the first of two. */
+/** The position in a cell. 'closed' is after a quote that ends the cell, unless a second quote follows. */
 type State = 'start' | 'plain' | 'quoted' | 'closed'
 
 /** Cuts a stream into the rows of RFC 4180. Lines end with LF, CRLF or CR. A quote in a plain cell is text. */
@@ -66,7 +66,7 @@ export class CsvSplitter {
   }
 }
 
-/** The cells of a row, or what is wrong with its quotes. Spaces around a quoted cell are not part of it. */
+/** Splits a row into cells, or returns an error message. Spaces around a quoted cell are dropped. */
 export function cellsOf(row: string, delimiter: string): string[] | string {
   if (!row.includes('"')) return row.split(delimiter)
   const cells: string[] = []

@@ -11,12 +11,12 @@ import { exportedPart, type Member } from './exported-part.js'
 import { objectOf } from './json-parts.js'
 import { headerMembers } from './json-writer.js'
 
-/** `encoding` has the fields of a JSON record that have no column, such as valueSchemaId. */
+/** The default columns. `encoding` holds further fields as JSON, such as valueSchemaId. */
 export const RECORD_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers', 'encoding']
 /** The first millisecond of the year 10000, from which ISO times need a sign. */
 const ISO_MS_END = 253_402_300_800_000
 
-/** Returns lines without their ends. */
+/** Formats records as CSV rows, without line endings. */
 export class CsvWriter {
   /** The first line. Put U+FEFF before it in a file, because Excel otherwise does not read UTF-8. */
   readonly header: string
@@ -28,7 +28,7 @@ export class CsvWriter {
     this.header = rowOf(columns.length === 0 ? RECORD_COLUMNS : columns)
   }
 
-  /** Call `codec.loadSubjects` once, and `codec.load` for each record. */
+  /** Formats one record. First call `codec.loadSubjects` once, and `codec.load` for this record. */
   row(record: PlacedRecord, codec: RecordCodec): string {
     return rowOf(this.#paths?.map(path => textOfField(fieldText(record, codec, path))) ?? recordTexts(record, codec))
   }
@@ -61,6 +61,6 @@ function textOfField(json: string | null): string | null {
 
 function rowOf(texts: readonly (string | null)[]): string {
   const cells = texts.map(cellOf).map(cell => (/[",;|]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
-  // Readers skip a blank line.
+  // Write an empty row as "", because readers skip blank lines.
   return cells.join(',') || '""'
 }

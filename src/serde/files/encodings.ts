@@ -1,4 +1,4 @@
-/** Converts input to UTF-8. Invalid UTF-8 passes, because lines need not be text and the readers can name the line. */
+/** Converts input to UTF-8. Invalid UTF-8 is passed on: a reader accepts it as binary, or reports its line. */
 import { isUtf8 } from 'node:buffer'
 import { FormatError } from '../formats/format.js'
 import type { Chunks } from './entries.js'
@@ -17,19 +17,19 @@ const ARCHIVES = [
   ['1f8b', 'compressed with gzip; unpack it'],
   ['28b52ffd', 'compressed with zstd; unpack it'],
 ] as const
-/** The bytes 0x80 to 0x9f. Some versions of Node.js decode Windows-1252 as if it were Latin-1. */
+/** The characters for the bytes 0x80 to 0x9f, which some versions of Node.js wrongly decode as Latin-1. */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
 export const NAME_THE_ENCODING = 'name its encoding, as in --encoding windows-1252'
 
-/** Throws FormatError. */
+/** Decodes UTF-8. Throws FormatError if the bytes are invalid. */
 export function utf8Text(bytes: Buffer): string {
   if (!isUtf8(bytes)) throw new FormatError(`the input is not UTF-8; ${NAME_THE_ENCODING}`)
   return bytes.toString()
 }
 
 /**
- * Removes a byte-order mark, which takes precedence over `encoding`. If the input `isText`, its zero bytes show UTF-16
- * without a mark. Throws FormatError.
+ * Converts a stream to UTF-8. A byte-order mark is removed, and takes precedence over `encoding`. Without either,
+ * UTF-16 is detected by its zero bytes if `isText` is set. Throws FormatError.
  */
 export async function* asUtf8(input: Chunks, encoding: string | undefined, isText: boolean): AsyncGenerator<Buffer> {
   let head = Buffer.alloc(0)
@@ -44,7 +44,7 @@ export async function* asUtf8(input: Chunks, encoding: string | undefined, isTex
     if (convert !== undefined) yield convert(chunk)
     else {
       head = Buffer.concat([head, chunk])
-      // A short line that someone types must not wait for the next.
+      // Start early if no byte-order mark is possible, so that a short line from a terminal is not delayed.
       if (head.length >= HEAD_BYTES || (!isText && !MARKS.some(([, mark]) => mark.startsWith(head.toString('hex')))))
         yield start()
     }
@@ -60,7 +60,7 @@ function guessed(hex: string): string {
   return /^..00/.test(hex) ? 'utf-16le' : hex.startsWith('00') ? 'utf-16be' : 'utf-8'
 }
 
-/** A call without a chunk ends the input. */
+/** Converts a chunk to UTF-8. Call it without a chunk at the end of the input. */
 type Converter = (chunk?: Buffer) => Buffer
 
 function converterOf(encoding: string): Converter {

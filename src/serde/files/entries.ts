@@ -1,4 +1,4 @@
-/** What the readers of all input formats have in common. */
+/** Types and helpers for the readers of all input formats. */
 import { FormatError } from '../formats/format.js'
 import type { RecordInput } from './record-input.js'
 
@@ -10,18 +10,18 @@ export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>
 /** Tells the user about a choice that a reader has made, or about input that may be a mistake. */
 export type Note = (message: string) => void
 
-/** The place of one record in the input. It is read only on request, so that an import can start after a bad line. */
+/** The lines of one record in the input. They are parsed on demand, so that an import can skip invalid lines. */
 export interface Entry {
   readonly line: number
   readonly lastLine: number
-  /** Throws FormatError. */
+  /** Parses the record. Throws FormatError if it is invalid. */
   read(): RecordInput
 }
 
-/** The entries that each chunk completes. */
+/** A stream of entries, with one list for each chunk of input. */
 export type Entries = AsyncGenerator<readonly Entry[]>
 
-/** An entry for a place from which the input cannot be divided into records. */
+/** Creates an entry whose `read` throws. It covers the rest of an input that cannot be split into records. */
 export function brokenEntry(line: number, message: string): Entry {
   return {
     line,

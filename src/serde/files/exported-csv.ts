@@ -6,7 +6,7 @@ import { isJson, membersOf } from './json-parts.js'
 import { recordOfMembers } from './json-record.js'
 import { inField, type PartInput, type RecordInput } from './record-input.js'
 
-/** The user may have moved columns, and removed some or added some. `names` are in small letters. */
+/** Whether these lower-case column names are an export's, even if columns were moved, added or removed. */
 export function isExportedCsv(names: readonly string[]): boolean {
   return (
     ['value', 'encoding'].every(name => names.includes(name)) &&
@@ -15,7 +15,7 @@ export function isExportedCsv(names: readonly string[]): boolean {
   )
 }
 
-/** Throws FormatError. */
+/** Parses one row of an export. Throws FormatError if it is invalid. */
 export function recordOfExportedRow(names: readonly string[], cells: readonly string[]): RecordInput {
   const texts = new Map(
     RECORD_COLUMNS.map(name => [name, inField(name, () => textOfCell(cells[names.indexOf(name)] ?? ''))]),

@@ -14,11 +14,11 @@ export interface ExportedPart {
   /** 'base64' is for bytes that have no readable form. */
   readonly kind: 'text' | 'json' | 'base64'
   readonly text: string
-  /** The fields from which an import learns how to write the text, such as valueSchemaId. */
+  /** Extra fields that tell an import how to encode the text, such as valueSchemaId. */
   readonly marks: readonly Member[]
 }
 
-/** Call `codec.load` first. An import of the result gives the stored bytes, whatever they are. */
+/** Exports a key or value so that an import restores its exact bytes. Call `codec.load` first. */
 export function exportedPart(record: RecordBytes, codec: RecordCodec, part: Part): ExportedPart | null {
   const content = codec.content(record, part)
   if (content === null) return null
@@ -26,7 +26,7 @@ export function exportedPart(record: RecordBytes, codec: RecordCodec, part: Part
     inputOf(content).format === 'schema'
       ? withSchema(record, codec, part, content)
       : withoutSchema(record, codec, part, content)
-  // In a file, null is always a tombstone.
+  // Content that decodes to JSON null is exported as Base64, because null in a file means a tombstone.
   if (exported !== undefined && !(exported.kind === 'json' && exported.text === 'null')) return exported
   return { kind: 'base64', text: bufferOf(record[part]!).toString('base64'), marks: [] }
 }
@@ -37,7 +37,7 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
   const schema = codec.schemaIn(record, part)!
   const stored = { schema, message, schemaId, header: idHeaderOf(record.headers, part) }
   const isNamed = schemaId !== undefined || stored.header !== undefined
-  // The payload begins with a GUID, or the record has two ids. A file has no fields for these.
+  // Fall back to Base64 if the payload begins with a GUID or the record has two ids. Files cannot express that.
   if (isNamed ? schemaId !== undefined && stored.header !== undefined : !codec.choiceOf(part).schema) return undefined
   const text = printable(compact(content.text))
   const marks: Member[] = [schemaId === undefined ? [`${part}Format`, '"schema"'] : [`${part}SchemaId`, `${schemaId}`]]
@@ -60,7 +60,7 @@ function withoutSchema(
   const { format } = inputOf(content)
   const isGuess = codec.decodingOf(part) === 'auto'
   if (format === 'schema' || (format === 'bytes' && (isGuess || content.problem !== undefined))) return undefined
-  // Text and JSON need no mark, unless an import into the same topic would take them for content with a schema.
+  // Omit the format of text and JSON, unless an import into the same topic would then apply a schema.
   const isObvious =
     isGuess && (format === 'text' || format === 'json') && codec.lacksSchema(part) && !idHeaderOf(record.headers, part)
   const marks: Member[] = isObvious ? [] : [[`${part}Format`, `"${format}"`]]

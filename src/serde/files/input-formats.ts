@@ -14,7 +14,7 @@ export interface InputOptions extends LineOptions, CsvOptions {
 
 const EXPORT_START = new RegExp(`^${RECORD_COLUMNS}[\\r\\n]`)
 
-/** Throws FormatError for a mistake that does not belong to one record. */
+/** Reads the input as entries. Throws FormatError for errors of the whole input, such as its encoding. */
 export function entriesOf(input: Chunks, options: InputOptions): Entries {
   const { format } = options
   const chunks = asUtf8(input, options.encoding, format !== 'lines')
@@ -26,7 +26,7 @@ export function entriesOf(input: Chunks, options: InputOptions): Entries {
   return format === 'csv' ? csvEntries(chunks, options) : jsonEntries(chunks, { ...options, format })
 }
 
-/** Input that begins with the header of `consume --csv` is an export, also without the name of a file. */
+/** Reads the input as lines, or as a CSV export if it begins with the header of `consume --csv`. */
 async function* linesOrExport(chunks: AsyncGenerator<Buffer>, options: InputOptions): Entries {
   const first = await chunks.next()
   if (first.done) return

@@ -12,9 +12,9 @@ import type { RecordInput } from './record-input.js'
 import { unlessUnfit } from './stored-schema.js'
 
 export interface JsonOptions {
-  /** In 'jsonl' a list is one value, and in the others it has values. Exported records are recognized in all. */
+  /** With 'jsonl', a top-level array is one record. Otherwise each item is a record. */
   readonly format: 'json' | 'jsonl' | 'records'
-  /** Whether the user has named the encoding. */
+  /** The encoding, if the user has named one. */
   readonly encoding?: string | undefined
   readonly note: Note
 }
@@ -39,7 +39,7 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
   }
 }
 
-/** Undefined for invalid JSON, so that the next value decides if the import starts after this one. */
+/** Whether a value is an exported record. Returns undefined for invalid JSON, so that the next value decides. */
 function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefined {
   const text = bytes.toString()
   if (!isJson(text)) return undefined
@@ -59,7 +59,7 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
 
 function valueIn(piece: JsonPiece): RecordInput {
   const text = checked(utf8Text(piece.bytes), piece)
-  // A line keeps its bytes, as it does in the format 'lines'.
+  // A value on a line of its own is kept unchanged. Other values lose their white space.
   const isLine = piece.line === piece.lastLine && !piece.isInList
   return { key: null, value: { kind: 'json', text: isLine ? text : compact(text) }, headers: NO_HEADERS }
 }

@@ -15,7 +15,7 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Throws DocumentError, which has the position of the mistake and quotes nothing. */
+/** Validates JSON. Throws DocumentError, which has the position of the mistake but does not quote the text. */
 export function checkJson(text: string): void {
   if (isJson(text)) return
   parseJsonDocument(text, () => false)

@@ -23,7 +23,7 @@ const FIELDS = new Set([
   ...['Base64', ...MARKS].flatMap(suffix => [`key${suffix}`, `value${suffix}`]),
   ...['headersBase64', 'headerOrder', 'topic', 'offset'],
 ])
-/** The names of kcat with ours. Null is for a field that an import does not need. */
+/** Maps kcat's field names to ours, or to null if an import ignores the field. */
 const KCAT_FIELDS = new Map([
   ['payload', 'value'],
   ['ts', 'timestamp'],
@@ -45,8 +45,8 @@ export function isExportedRecord(members: Members): boolean {
 }
 
 /**
- * `json` must be valid. kcat prints bytes that are not UTF-8 as they are, so the caller passes such a line with one
- * character for each byte, and sets `isLatin1`. Throws FormatError.
+ * Parses a record from valid JSON. Throws FormatError. kcat prints binary data unescaped, so a line may not be UTF-8.
+ * The caller then decodes the line as Latin-1 and sets `isLatin1`.
  */
 export function recordOfJson(json: string, isLatin1 = false): RecordInput {
   if (!/^\s*\{/.test(json)) throw new FormatError('a record must be a JSON object such as {"key":"a","value":"b"}')
@@ -54,7 +54,7 @@ export function recordOfJson(json: string, isLatin1 = false): RecordInput {
   return recordOfMembers(members.has('payload') ? fromKcat(members, isLatin1) : members)
 }
 
-/** Throws FormatError. */
+/** Builds a record from its JSON fields. Throws FormatError if one is unknown or invalid. */
 export function recordOfMembers(given: Members): RecordInput {
   const members = withoutEmptyFields(given)
   let hasMarks = false
@@ -80,7 +80,7 @@ export function recordOfMembers(given: Members): RecordInput {
   }
 }
 
-/** Tools that hold records in a table, such as pandas, write null for each field that only other records have. */
+/** Drops optional fields that are null. Tools such as pandas add them if any other record has the field. */
 function withoutEmptyFields(members: Members): Members {
   let kept: Map<string, string> | undefined
   for (const [name, json] of members) {
@@ -100,7 +100,7 @@ function fromKcat(given: Members, isLatin1: boolean): Members {
     }
     const ours = KCAT_FIELDS.get(name)
     if (ours && given.has(ours)) throw new FormatError(`${name} and ${ours} cannot be combined`)
-    // Old versions print the time 0 for a record without one.
+    // Skip missing timestamps. Old versions of kcat print 0 for them, so check the timestamp type too.
     if (ours === null || (name === 'ts' && (given.get('tstype') === '"unknown"' || json === '-1'))) continue
     members.set(ours ?? name, json)
   }
@@ -171,7 +171,7 @@ function headersOf(members: Members): readonly Header[] {
   return field(members, 'headerOrder', json => inOrder(headers, json)) ?? headers
 }
 
-/** Names and values as JSON. In an object, a list repeats a header. kcat prints a list in which the two alternate. */
+/** Parses headers into pairs of JSON texts, from an object or from kcat's list `[name, value, name, …]`. */
 function pairsOf(json: string): (readonly [string, string])[] {
   if (json[0] === '{') {
     return [...membersOf(json)].flatMap(([name, values]) =>
@@ -193,7 +193,7 @@ function headerBytes(json: string): Buffer | null {
   return Buffer.from(text)
 }
 
-/** Someone may have edited the headers but not their order. Headers that the order does not name come last. */
+/** Sorts the headers by the list `headerOrder`. Headers that are not in the list come last. */
 function inOrder(headers: readonly Header[], json: string): Header[] {
   const names = textsOf(json)
   const places = new Map<string | undefined, number[]>()

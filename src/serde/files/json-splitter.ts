@@ -47,7 +47,7 @@ export class JsonSplitter {
   /** The last byte of the current value that is not white space or inside a string. */
   #token = 0
 
-  /** `opensLists`: the items of a list at the top are the values. */
+  /** With `opensLists`, each item of a top-level list is returned as a separate value. */
   constructor(opensLists: boolean) {
     this.#opensLists = opensLists
   }
@@ -72,14 +72,14 @@ export class JsonSplitter {
     return pieces
   }
 
-  /** Returns the value that the end of the input completes. In a list that is not closed, it may have been cut. */
+  /** Ends the input and returns the last value. In an unclosed list it is dropped, because it may be truncated. */
   end(): JsonPiece[] {
     return this.firstLine === 0 || this.isInList ? [] : [this.#piece(Buffer.alloc(0))]
   }
 
   #begins(byte: number): boolean {
     if (BETWEEN_VALUES.has(byte)) return false
-    // People who copy items out of a list leave the commas after them.
+    // Skip commas in a list, and also after an object, because it may have been copied from a list.
     if (byte === COMMA && (this.isInList || this.#token === CLOSE)) return false
     if (this.isInList ? byte === LIST_CLOSE : byte === LIST_OPEN && this.#opensLists) {
       this.isInList = !this.isInList

@@ -38,7 +38,7 @@ function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part)
   ]
 }
 
-/** The fields `headers` and `headersBase64`. They group by name, so `headerOrder` follows if that changes the order. */
+/** Exports the headers, grouped by name. Adds the field `headerOrder` if grouping changes their order. */
 export function headerMembers(headers: RecordBytes['headers']): Member[] {
   if (headers.length === 0) return []
   const groups = groupBy(headers, ({ key }) => key)
@@ -46,7 +46,7 @@ export function headerMembers(headers: RecordBytes['headers']): Member[] {
   for (const [name, group] of groups) {
     const values = group.map(({ value }) => value)
     const [field, content] = encoded('headers', values)
-    // Without a prototype, because a header may be named __proto__.
+    // The object has no prototype, because a header may be named __proto__.
     fields[field] = Object.assign(fields[field] ?? Object.create(null), { [name]: content })
   }
   const members = Object.entries(fields).map(([field, names]): Member => [field, JSON.stringify(names)])

@@ -19,14 +19,14 @@ const NO_HEADERS: RecordInput['headers'] = []
 
 export interface LineOptions {
   readonly keySeparator?: string | undefined
-  /** Whether the user has named the format, and so needs no hint at the others. */
+  /** Whether the user has chosen the format. If so, no other format is suggested. */
   readonly isChosen?: boolean
   readonly note: Note
   /** Whether keys or values are written as they are. Otherwise they must be text. */
   readonly isVerbatim: (part: Part) => boolean
 }
 
-/** Throws FormatError. */
+/** Returns the bytes unchanged if `isVerbatim`, or else as text. Throws FormatError if text is not UTF-8. */
 export function inputOfBytes(bytes: Buffer, isVerbatim: boolean): PartInput {
   return isVerbatim ? bytes : { kind: 'text', text: utf8Text(bytes) }
 }
@@ -61,7 +61,7 @@ export async function* lineEntries(input: Chunks, { keySeparator, note, isVerbat
   }
 }
 
-/** A separator that is white space, such as a tab, stands between an empty key and an empty value. */
+/** Whether a line is blank. A line with the key separator is not, even if the separator is a tab or a space. */
 function isBlank(line: Buffer, separator: Buffer | null): boolean {
   return line.every(byte => byte === 0x20 || byte === 0x09) && !(separator !== null && line.includes(separator))
 }

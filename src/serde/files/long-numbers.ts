@@ -1,6 +1,6 @@
 /**
- * JavaScript, jq before 1.7 and many other tools read all numbers of JSON as doubles, and so change 64-bit ids without
- * a word. An export repeats such numbers as strings, from which an import sees that they were rounded.
+ * JavaScript, jq before 1.7 and many other tools read JSON numbers as doubles, and so silently change 64-bit ids. An
+ * export repeats such numbers as strings, which lets an import detect the rounding.
  */
 
 import { compact } from '../../base/json-scanner.js'
@@ -9,13 +9,13 @@ import { FormatError } from '../formats/format.js'
 const MANY_DIGITS = /\d[\d.]{15}/
 const NUMBER = /-?\d[\d.]*(e[+-]?\d+)?/gi
 
-/** The numbers of a JSON text that would come back from a double with other digits. */
+/** Finds the numbers in a JSON text that a double cannot hold without changing their digits. */
 export function longNumbersOf(json: string): string[] {
   if (!MANY_DIGITS.test(json)) return []
   return [...numbersOf(json)].filter(text => MANY_DIGITS.test(text) && digitsOf(text) !== digitsOf(`${Number(text)}`))
 }
 
-/** Throws FormatError if one of `exported` has given way to the double that is nearest to it. */
+/** Throws FormatError if one of the `exported` numbers appears in the JSON only in rounded form. */
 export function refuseRoundedNumbers(json: string, exported: readonly string[]): void {
   const numbers = numbersOf(json)
   const doubles = new Set([...numbers].filter(text => longNumbersOf(text).length === 0).map(Number))

@@ -32,7 +32,7 @@ export class RecordEncoder {
   readonly #defaults: Readonly<Record<Part, ParsedSchema | null>>
   readonly #warn: (message: string) => void
   readonly #warned = new Set<string>()
-  /** By the part and the hash of a schema. */
+  /** The ids that exported schemas have in this registry, keyed by `part/hash`. */
   readonly #movedIds = new Map<string, Promise<number | undefined>>()
 
   private constructor(codec: RecordCodec, defaults: Record<Part, ParsedSchema | null>, warn: (text: string) => void) {
@@ -41,7 +41,7 @@ export class RecordEncoder {
     this.#warn = warn
   }
 
-  /** Rejects with HttpError if the registry does not tell whether the topic has schemas. */
+  /** Looks up the topic's schemas and creates an encoder. Rejects with HttpError if the lookup fails. */
   static async open(codec: RecordCodec, warn: (message: string) => void = () => {}): Promise<RecordEncoder> {
     const schemaOf = async (part: Part) => {
       if (chosenFormat(codec, part) !== undefined) return null
@@ -58,12 +58,12 @@ export class RecordEncoder {
     return this.#defaults[part]
   }
 
-  /** Whether such input is written as it is. */
+  /** Whether input that names neither a schema nor a format is written unchanged. */
   isVerbatim(part: Part): boolean {
     return this.#defaults[part] === null && (chosenFormat(this.#codec, part) ?? 'text') === 'text'
   }
 
-  /** Returns no promise for bytes that need no check. Rejects with FormatError, which names the key or the value. */
+  /** Encodes a record, synchronously if its bytes stay unchanged. Rejects with FormatError for invalid input. */
   encode(input: RecordInput): RecordBytes | Promise<RecordBytes> {
     const { key, value, headers } = input
     const isKeyDone = key === null || (key instanceof Uint8Array && this.isVerbatim('key'))
@@ -75,14 +75,14 @@ export class RecordEncoder {
     const record = { key: null as Uint8Array | null, value: null as Uint8Array | null, headers: input.headers }
     for (const part of PARTS) {
       if (input[part] === null) continue
-      // A deserializer would prefer the old id in the header to the new one before the payload.
+      // Remove the header with the old schema id, because a deserializer would prefer it to the new id.
       if (this.#isForced(part)) record.headers = record.headers.filter(({ key }) => key !== ID_HEADERS[part])
       try {
         const bytes = this.#encode(input[part], part, idHeaderOf(record.headers, part))
         record[part] = bytes instanceof Uint8Array ? bytes : await bytes
       } catch (error) {
         if (!(error instanceof FormatError || error instanceof HttpError)) throw error
-        // The caller names the line of the file, and a second line number would seem to contradict it.
+        // Drop "line 1" from the message, because the caller adds the line number in the file.
         throw new FormatError(`${part}: ${error.message.replace(/^(Invalid JSON at )line 1, column/, '$1character')}`)
       }
     }
@@ -100,7 +100,7 @@ export class RecordEncoder {
     if (BINARY_FORMATS.includes(format)) return this.#unchanged(plainBytes(text, format as PlainFormat), part)
     const namesSchema = format === 'schema' || (input.schemaId ?? input.subject ?? input.message) !== undefined
     const chosen = chosenFormat(this.#codec, part)
-    // Without a codec, `consume --json` and kcat print a payload as text whenever its bytes allow that.
+    // Detect an already encoded payload. `consume --json` without a codec, and kcat, may print one as a string.
     const isPayload = kind === 'string' && !namesSchema && !format && (text[0] === '\0' || header !== undefined)
     if (isPayload && chosen === undefined) return this.#unchanged(plainBytes(text, 'text'), part)
     if (this.#isForced(part)) return this.#withDefault(input, part)
@@ -194,7 +194,7 @@ export class RecordEncoder {
     return `Register the record's schema in the subject ${subject}, or choose a ${part} subject to encode it anew`
   }
 
-  /** Ids belong to one registry. In another, the topic's subjects may have the exported schema with another id. */
+  /** Translates an exported schema id to the id in this registry, by comparing the hashes of the schemas. */
   async #idHere(id: number, hash: string | undefined, part: Part): Promise<number> {
     const { schema, schemaId } = this.#codec.choiceOf(part)
     if (hash === undefined) return id
@@ -233,7 +233,7 @@ function chosenFormat(codec: RecordCodec, part: Part): PlainFormat | undefined {
 }
 
 function plain({ kind, text, format: own, original }: TextInput, format: PlainFormat): Uint8Array {
-  // With the record's own format 'json', a string is the JSON value, and does not contain one.
+  // If the record itself names the format 'json', a string is written as a JSON string, with its quotes.
   const content = kind === 'string' && own === 'json' ? JSON.stringify(text) : text
   const bytes = plainBytes(content, format)
   if (original === undefined || (format !== 'json' && format !== 'text')) return bytes

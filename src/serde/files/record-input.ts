@@ -2,14 +2,14 @@
 import { FormatError } from '../formats/format.js'
 import type { ContentInput, RecordBytes } from '../types.js'
 
-/** What a file may say about the encoding of a key or value. */
+/** The optional fields of an input record that say how to encode its key or value. */
 export interface Marks {
   readonly format?: ContentInput['format'] | undefined
   readonly subject?: string | undefined
   readonly schemaId?: number | undefined
   readonly schemaHash?: string | undefined
   readonly message?: string | undefined
-  /** The stored bytes. They count only while the text is what they decode to. */
+  /** The exported bytes. They are written again unless the text was edited. */
   readonly original?: Uint8Array | undefined
 }
 
@@ -19,7 +19,7 @@ export interface TextInput extends Marks {
   readonly text: string
 }
 
-/** Bytes are written as they are. */
+/** A key or value from a file: text to encode, bytes to write unchanged, or null. */
 export type PartInput = TextInput | Uint8Array | null
 
 export interface RecordInput {

@@ -1,4 +1,4 @@
-/** What an export and an import must agree on, so that the readable form of a key or value gives its bytes again. */
+/** Encoding with a schema, shared by export and import so that a round trip gives the same bytes. */
 import { createHash } from 'node:crypto'
 import { FormatError, type ParsedSchema } from '../formats/format.js'
 import { framed, ID_HEADERS, prefixBytesOf, schemaIdOf } from '../framing.js'
@@ -18,7 +18,7 @@ const HASH_LENGTH = 8
 const NOTHING = new Uint8Array(0)
 const hashes = new WeakMap<ParsedSchema, string>()
 
-/** Ids belong to one registry. With this hash, an import sees whether an id still means the same schema. */
+/** Returns a short hash of a schema. An import uses it to check that an id still means the same schema. */
 export function hashOf(schema: ParsedSchema): string {
   let hash = hashes.get(schema)
   if (hash === undefined) {
@@ -35,7 +35,7 @@ export function idHeaderOf(headers: RecordBytes['headers'], part: Part): Uint8Ar
   return header && schemaIdOf(header) !== null ? header : undefined
 }
 
-/** Throws FormatError. */
+/** Encodes JSON to the bytes of a key or value, with the id prefix if there is one. Throws FormatError. */
 export function storedBytes(stored: StoredSchema, json: string): Buffer {
   const payload = bufferOf(stored.schema.encode(json, stored.message))
   if (stored.schemaId !== undefined) return framed(stored.schemaId, payload)
@@ -55,12 +55,12 @@ export function decodesTo(stored: StoredSchema, bytes: Uint8Array, json: string)
   return isSameJson(decoded.json, json)
 }
 
-/** Without an id before it, a Protobuf payload does not begin with the indexes of its message either. */
+/** Returns the Protobuf message indexes, which a payload lacks if it has no id prefix. */
 function omittedIndexes({ schema, message, header }: StoredSchema): Uint8Array {
   return header?.subarray(prefixBytesOf(schemaIdOf(header)!)) ?? schema.indexesOf?.(message) ?? NOTHING
 }
 
-/** Undefined if `work` throws FormatError. */
+/** Returns the result of `work`, or undefined if it throws FormatError. */
 export function unlessUnfit<T>(work: () => T): T | undefined {
   try {
     return work()

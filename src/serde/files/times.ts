@@ -3,7 +3,7 @@ import { FormatError } from '../formats/format.js'
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i
 
-/** Milliseconds since 1970, from their digits or from ISO 8601. A time without a zone is in UTC. */
+/** Parses milliseconds since 1970, or an ISO 8601 time. A time without a zone is in UTC. */
 export function timestampOf(text: string): number {
   const ms = /^\d+$/.test(text) ? Number(text) : isoMs(text)
   if (Number.isSafeInteger(ms) && ms >= 0) return ms
@@ -12,7 +12,7 @@ export function timestampOf(text: string): number {
 
 function isoMs(text: string): number {
   const [, day, minute = '00:00', second = '00', fraction = '', zone = 'Z'] = TIME.exec(text) ?? []
-  // JavaScript takes February 30 for a day in March.
+  // Refuse days that do not exist. JavaScript would turn February 30 into a day in March.
   if (day === undefined || dateOf(day).getUTCDate() !== Number(day.slice(-2))) return Number.NaN
   const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : '00'}` : 'Z'
   return dateOf(`${day}T${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}${offset}`).getTime()

@@ -17,7 +17,7 @@ export function operate(operator: Arithmetic, left: Operand, right: Operand, sco
   scope.spend(10)
   if (isTemporal(one) && isTemporal(other) && (operator === '+' || operator === '-')) {
     const nanos = operator === '+' ? one.nanos + other.nanos : one.nanos - other.nanos
-    // The result is a time if exactly one time is left after the addition or subtraction.
+    // Time minus time is a duration, time plus duration is a time, and time plus time is an error.
     const times = Number(one instanceof Instant) + (operator === '+' ? 1 : -1) * Number(other instanceof Instant)
     if (times === 0) return new Duration(nanos)
     if (times === 1) return new Instant(nanos)
@@ -37,7 +37,7 @@ function isTemporal(operand: Operand | undefined): operand is Instant | Duration
   return operand instanceof Instant || operand instanceof Duration
 }
 
-/** The steps are spent first, so the result cannot take more memory than the budget allows. */
+/** Concatenates strings, bytes or lists. It charges the budget first, which bounds the size of the result. */
 function join(left: Operand, right: Operand, scope: Scope): Operand | undefined {
   if (typeof left === 'string' && typeof right === 'string') {
     scope.spend((left.length + right.length) / CHARACTERS_PER_STEP)

@@ -1,6 +1,6 @@
 /**
- * Comparisons. People copy what they see, and JSON shows numbers, times and bytes as text, so a text counts as what it
- * spells. Operands that cannot be compared give Unknown, where CEL's `==` would be false and hide the mistake.
+ * Comparisons. A string is converted to the number, time or bytes that it represents, because users copy values from
+ * JSON. Operands that cannot be compared give Unknown. CEL's `==` would return false and hide the mistake.
  */
 import { Instant } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
@@ -39,7 +39,7 @@ export function equal(left: Operand, right: Operand, scope: Scope): boolean | Un
   return order instanceof Unknown ? order : order === 0
 }
 
-/** Equality that does not follow from an order. Undefined if `left` has no such rule for `right`. */
+/** Tests equality if `left` is a boolean, time, bytes, list or map. Returns undefined if no rule applies. */
 function equalSpecially(left: Operand, right: Operand, scope: Scope): boolean | Unknown | undefined {
   if (typeof left === 'boolean') return right === 'true' || right === 'false' ? String(left) === right : undefined
   if (left instanceof Instant && typeof right === 'string') {
@@ -70,7 +70,7 @@ function equalMembers<Key>(
   return unknown ?? true
 }
 
-/** Bytes equal each way to show them: hexadecimal, Base64, UTF-8, and the numbers of Kafka's serializers. */
+/** Compares bytes with a string as hexadecimal, Base64 or UTF-8, or with a number as Kafka serializes it. */
 function equalBytes(bytes: Buffer, other: Operand, scope: Scope): boolean | undefined {
   scope.spend(20 + bytes.length / CHARACTERS_PER_STEP)
   if (typeof other === 'string') {
@@ -87,7 +87,7 @@ function equalBytes(bytes: Buffer, other: Operand, scope: Scope): boolean | unde
   return formats?.some(format => compareNumerics(readNumber(bytes, format), other, scope) === 0)
 }
 
-/** `item in container`. */
+/** Evaluates `item in container`. */
 export function isIn(item: Operand, container: Operand, scope: Scope): boolean | Unknown {
   if (container instanceof Map && (typeof item === 'string' || typeof item === 'bigint')) {
     return container.has(keyOf(item, scope))
@@ -108,13 +108,13 @@ export function isIn(item: Operand, container: Operand, scope: Scope): boolean |
   return isComparable ? false : (unknown ?? false)
 }
 
-/** The keys of all maps are text, as in JSON. */
+/** Converts an operand to a map key. All keys are strings, as in JSON. */
 export function keyOf(key: string | bigint, scope: Scope): string {
   scope.spend(typeof key === 'string' ? key.length / CHARACTERS_PER_STEP : stepsOf(key))
   return typeof key === 'string' || BigInt.asIntN(65, key) === key ? String(key) : ''
 }
 
-/** Negative, zero or positive; NaN if one of the operands is NaN. */
+/** Orders two operands: negative if the left is smaller, 0 if they are equal, and NaN if either is NaN. */
 export function compare(leftGiven: Operand, rightGiven: Operand, scope: Scope): number | Unknown {
   const left = unwrapped(leftGiven)
   const right = unwrapped(rightGiven)
@@ -124,7 +124,7 @@ export function compare(leftGiven: Operand, rightGiven: Operand, scope: Scope): 
   if (one instanceof Instant && other instanceof Instant) return orderOf(one.nanos, other.nanos)
   if (one instanceof Duration && other instanceof Duration) return orderOf(one.nanos, other.nanos)
   if (typeof left === 'string' && typeof right === 'string') {
-    // The order of characters is right for a time and "2025-01", but not for a time and "31.01.2025".
+    // Compare as strings, unless a time meets a date that is not ISO 8601, such as "31.01.2025".
     const beside = one instanceof Instant ? right : other instanceof Instant ? left : ''
     if (!/^\d/.test(beside) || ISO_START.test(beside)) return orderOf(left, right)
   }
@@ -137,7 +137,7 @@ export function compare(leftGiven: Operand, rightGiven: Operand, scope: Scope): 
     scope.spend(5 + left.length / CHARACTERS_PER_STEP)
     return Buffer.compare(left, right)
   }
-  // JSON has no numbers for these, so they are shown as text.
+  // JSON shows NaN and the infinities as strings, so accept those strings as numbers.
   if (isNumeric(left) && isNotFinite(right)) return compareNumerics(left, Number(right), scope)
   if (isNotFinite(left) && isNumeric(right)) return compareNumerics(Number(left), right, scope)
   scope.spend(MISFIT_STEPS)

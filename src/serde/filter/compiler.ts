@@ -1,4 +1,4 @@
-/** Turns the syntax tree into closures. No text of the user becomes code. */
+/** Compiles the syntax tree to closures. The user's text is never evaluated as JavaScript. */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { closestName } from '../../config/closest-name.js'
 import { wallTime } from '../../runtime/node/real-time.js'
@@ -58,7 +58,7 @@ function not(result: boolean | Unknown): boolean | Unknown {
   return result instanceof Unknown ? result : !result
 }
 
-/** Methods throw FormatError for mistakes that no record is needed to find. */
+/** Compiles one filter. Its methods throw FormatError for mistakes that are found at compile time. */
 export class Compiler {
   readonly #syntax: Syntax
   readonly #scope: Scope
@@ -149,7 +149,7 @@ export class Compiler {
     const { args: value } = node
     if (typeof value === 'object') return value === null || value instanceof Uint8Array ? value : value.value
     if (typeof value !== 'number') return value
-    // The parser has rounded the number to a double.
+    // Read the number from its token again, because the parser has rounded it to a double.
     const exact = numberOfText(this.#syntax.tokenOf(node))
     if (exact === undefined) throw this.#syntax.mistake(node, 'the number has too many digits')
     return exact
@@ -172,7 +172,7 @@ export class Compiler {
     throw this.#syntax.mistake(node, `unknown name '${name}'`, hint)
   }
 
-  /** The container of a member. If the filter only takes named fields of the value, the others need no decoding. */
+  /** Compiles `a` in `a.b`. It notes which fields of the value are used, so that only those are decoded. */
   #owner(node: ASTNode, keyOf: Evaluate | undefined): Evaluate {
     const scope = this.#scope
     const fields = scope.valueFields
@@ -220,7 +220,7 @@ export class Compiler {
     }
   }
 
-  /** `a == null` also holds for a field of null, and needs no decoding of a whole key or value. */
+  /** Compiles `a == null` and `a != null`. Testing the whole key or value needs no decoding. */
   #nullTest({ op, args }: NodeOf<keyof typeof OPERATIONS>): Evaluate | undefined {
     const at = args.findIndex(side => side.op === 'value' && side.args === null)
     if (at < 0 || (op !== '==' && op !== '!=')) return undefined
@@ -241,7 +241,7 @@ export class Compiler {
     }
   }
 
-  /** An operator or a function with one or two operands. A problem gets the text of the node before it. */
+  /** Compiles an operator or function with one or two operands. Error messages begin with its source text. */
   #apply(node: ASTNode, operandNodes: readonly ASTNode[], operation: Operation): Evaluate {
     const operands = operandNodes.map(operand => this.#compile(operand))
     const [leftOf, rightOf = () => null] = operands as [Evaluate, Evaluate?]
@@ -357,7 +357,7 @@ function choice(condition: Evaluate<boolean | Unknown>, whenTrue: Evaluate, when
   }
 }
 
-/** `items` are keys and values in turn. */
+/** Builds a map from a list in which keys and values alternate. */
 function mapOf(items: readonly Operand[], scope: Scope): Result {
   const map = new Map<string, Operand>()
   for (let at = 0; at < items.length; at += 2) {

@@ -11,7 +11,7 @@ export type Arithmetic = '+' | '-' | '*' | '/' | '%'
 
 /** The limit for the digits and for the exponent of a number, which bounds the time of each operation. */
 export const DIGITS_MAX = 1000
-/** A quotient is cut off this many digits after those that its operands have. */
+/** Division keeps this many decimal places, plus one for each digit of the divisor. */
 const QUOTIENT_DIGITS = 40
 const LIMIT = 10n ** BigInt(DIGITS_MAX)
 const NEGATIVE_LIMIT = -LIMIT
@@ -37,7 +37,7 @@ export function numberOfText(text: string): bigint | ExactDecimal | undefined {
   return new ExactDecimal(unscaled, fraction.length - Number(exponent ?? 0))
 }
 
-/** Undefined for NaN, for the infinities and beyond DIGITS_MAX. */
+/** Converts a number to an exact decimal. Returns undefined if it is not finite or exceeds DIGITS_MAX. */
 function exactOf(number: Numeric): ExactDecimal | undefined {
   const value = typeof number === 'number' ? numberOfText(String(number)) : number
   const exact = typeof value === 'bigint' ? new ExactDecimal(value, 0) : value
@@ -61,7 +61,7 @@ export function orderOf<T extends bigint | number | string>(left: T, right: T): 
   return left < right ? -1 : left > right ? 1 : left === right ? 0 : Number.NaN
 }
 
-/** -1, 0 or 1; NaN if one of the numbers is NaN; undefined beyond DIGITS_MAX. */
+/** Returns -1, 0 or 1 for the order, NaN if either number is NaN, and undefined if one exceeds DIGITS_MAX. */
 export function compareNumbers(left: Numeric, right: Numeric): number | undefined {
   if (typeof left === typeof right && typeof left !== 'object') return orderOf(left, right as bigint | number)
   if (typeof left === 'number' && !Number.isFinite(left)) return Math.sign(left)
@@ -72,7 +72,7 @@ export function compareNumbers(left: Numeric, right: Numeric): number | undefine
   return orderOf(scaledTo(scale, one), scaledTo(scale, other))
 }
 
-/** The result, or why there is none. */
+/** Applies an arithmetic operator. Returns the result, or an error message. */
 export function calculate(operator: Arithmetic, left: Numeric, right: Numeric): Numeric | string {
   const [one, other] = [exactOf(left), exactOf(right)]
   if (one === undefined || other === undefined) return `a number is not finite or has more than ${DIGITS_MAX} digits`
@@ -107,7 +107,7 @@ export function truncated(number: Numeric, shift = 0): bigint | undefined {
   return exact.scale > shift ? exact.unscaled / power(exact.scale - shift) : scaledTo(shift, exact)
 }
 
-/** Undefined beyond DIGITS_MAX. */
+/** Formats a number. Returns undefined if it exceeds DIGITS_MAX. */
 export function numericText(number: Numeric): string | undefined {
   if (typeof number === 'number') return String(number)
   const exact = exactOf(number)

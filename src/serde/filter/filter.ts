@@ -8,18 +8,18 @@ import { Patterns } from './patterns.js'
 import { Scope } from './scope.js'
 import { Syntax } from './syntax.js'
 
-/** A hint is made once for each reason in each topic, and only for this many. */
+/** The most hints that a filter computes and caches. There is one for each pair of topic and error. */
 const HINTS_MAX = 100
 
 export interface RecordFilter {
   /**
-   * Whether the record matches, after `codec.load(record)`. A text is the reason why the filter cannot tell: the record
-   * does not match, and the caller counts and reports it. A tombstone or a null gives no such reason.
+   * Tests a record, after `codec.load(record)`. Returns an error message if the filter cannot be evaluated; the caller
+   * reports it and treats the record as not matching. Tombstones and nulls cause no error.
    */
   test(record: PlacedRecord, codec: RecordCodec): boolean | string
 }
 
-/** Rejects with FormatError, which has the position of the mistake and a hint. */
+/** Compiles a filter. Rejects with FormatError, which has the position of the mistake and a hint. */
 export async function compileFilter(source: string): Promise<RecordFilter> {
   const syntax = new Syntax(source)
   const patterns = new Patterns(source.includes('matches') ? (await import('re2js')).RE2JS : undefined)

@@ -14,7 +14,7 @@ interface Builtin {
   run(scope: Scope, first: Operand, second: Operand): Result
 }
 
-/** The seconds of the year 5138. CEL counts in seconds, but Kafka and most records count in milliseconds. */
+/** `timestamp(n)` reads numbers below this (the year 5138) as seconds, and larger ones as milliseconds. */
 const SECONDS_MAX = 10n ** 11n
 
 export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map<string, Builtin>([
@@ -52,7 +52,7 @@ function expected(kind: string, operand: Operand, hint = ''): Unknown {
   return misfit(`expected ${kind}, not ${described(operand)}${hint}`, operand)
 }
 
-/** A text, or a number or time as it is shown. */
+/** Converts a string, number or time to the text that the user sees. */
 export function shownText(scope: Scope, given: Operand): string | Unknown {
   const operand = unwrapped(given)
   if (typeof operand === 'string') return operand
@@ -98,7 +98,7 @@ function ofBytes(encoding: 'hex' | 'base64'): Builtin {
 function ofNumber(convert: (number: Numeric) => Numeric | undefined): Builtin {
   const run = (scope: Scope, operand: Operand) => {
     const meaning = typeof operand === 'string' ? scope.meaningOf(operand) : operand
-    // As in CEL, the number of a time or duration is its seconds.
+    // As in CEL, a time or duration converts to seconds.
     const number = operand instanceof Instant || operand instanceof Duration ? secondsOf(operand) : meaning
     if (!isNumeric(number)) return expected('a number', operand)
     scope.spend(stepsOf(number))

@@ -12,7 +12,7 @@ export const MACROS: ReadonlyMap<string, Macro> = new Map<string, Macro>([
   ['map', collect],
 ])
 
-/** Like a chain of || or &&: one decisive item outweighs the unknown ones. */
+/** Evaluates `exists` or `all`. One item whose condition equals `decisive` decides, even if others are unknown. */
 function search(items: Iterable<Operand>, condition: Condition, decisive: boolean): Result {
   let unknown: Unknown | undefined
   for (const item of items) {
@@ -28,7 +28,7 @@ function existsOne(items: Iterable<Operand>, condition: Condition): Result {
   return found instanceof Unknown ? found : found.length === 1
 }
 
-/** A null in one item must not hide the others: its condition counts as false, and its result as null. */
+/** Evaluates `filter` or `map`. If a null makes a condition or result unknown, it counts as false or null. */
 function collect(items: Iterable<Operand>, condition: Condition, transform: (item: Operand) => Result) {
   const results: Operand[] = []
   for (const item of items) {

@@ -10,7 +10,7 @@ const NAMES_SHOWN_MAX = 12
 const NAMES_COMPARED_MAX = 200
 const NAME_LENGTH_MAX = 64
 
-/** Undefined if the container has no such member. */
+/** Returns a member of a list or object, or undefined if there is no such member. */
 export function lookUp(container: Operand, key: Operand, scope: Scope): Operand | undefined {
   if (Array.isArray(container)) return typeof key === 'bigint' ? container[Number(key)] : undefined
   // Avro shows bytes as {"hex": "ff"} or {"text": "a"}.
@@ -42,7 +42,7 @@ export function missingMember(owner: string, container: Operand, key: Operand): 
 function hintFor(key: Operand, container: Map<string, Operand>): string {
   const names: string[] = []
   for (const name of container.keys()) if (names.push(name.slice(0, NAME_LENGTH_MAX)) === NAMES_COMPARED_MAX) break
-  // Every short name is similar to every other.
+  // Suggest nothing for very short names, because they all resemble each other.
   const closest = typeof key === 'string' && key.length > 2 ? closestName(key.slice(0, NAME_LENGTH_MAX), names) : null
   if (closest !== null) return `; did you mean ${quoted(closest)}?`
   return `, only ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${names.length > NAMES_SHOWN_MAX ? ', …' : ''}`

@@ -1,4 +1,4 @@
-/** What the parts of a filter evaluate to. */
+/** The values to which the expressions of a filter evaluate. */
 import { ExactDecimal, Instant, type Value } from '../formats/values.js'
 
 export class Duration {
@@ -17,9 +17,9 @@ export type Operand = Value | Duration | Operand[] | Map<string, Operand>
  * decoding ten records.
  */
 export class Unknown {
-  /** Null if the cause is a null, such as a tombstone. That is ordinary, so it is not reported. */
+  /** The error message. It is null if the cause is a null value, such as a tombstone, which is not reported. */
   readonly reason: string | null
-  /** Makes a continuation of the reason that takes too long to be made for each record. */
+  /** Computes advice to append to `reason`. It is lazy because it is too slow to run for each record. */
   readonly hint: (() => string) | undefined
 
   constructor(reason: string | null, hint?: () => string) {
@@ -30,10 +30,10 @@ export class Unknown {
 
 export type Result = Operand | Unknown
 
-/** A field of null. It equals null, and any other use of it is unknown. */
+/** The result of `a.b` if `a` is null. It equals null, and any other operation on it is unknown. */
 export const ABSENT = new Unknown(null)
 
-/** The one of two unknown results that is worth reporting. */
+/** Chooses which of two unknown results to report: the first one, unless it has no error message. */
 export function worse(first: Unknown | undefined, second: Unknown): Unknown {
   return first === undefined || first.reason === null ? second : first
 }
@@ -71,7 +71,7 @@ const KINDS = {
 
 const EXCERPT_LENGTH_MAX = 40
 
-/** An operand in the words of a message. */
+/** Describes an operand for an error message. */
 export function described(operand: Operand): string {
   return typeof operand === 'string' ? `the text ${quoted(operand)}` : KINDS[typeOf(operand)]
 }
@@ -82,7 +82,7 @@ export function quoted(text: string): string {
 
 const WRAPPERS = ['string', 'int', 'long', 'float', 'double', 'boolean', 'bytes', 'hex', 'text']
 
-/** The content of `{"string": "a"}` and `{"hex": "ff"}`, as which Avro shows the branch of a union and bytes. */
+/** Unwraps `{"string": "a"}` and `{"hex": "ff"}`, which is how Avro unions and bytes are shown. */
 export function unwrapped(operand: Operand): Operand {
   if (!(operand instanceof Map) || operand.size !== 1) return operand
   const [name, content] = operand.entries().next().value as [string, Operand]

@@ -3,10 +3,10 @@ import { shownText } from './functions.js'
 import { type Operand, Unknown } from './operands.js'
 import type { Scope } from './scope.js'
 
-/** These bound the time to compile all patterns of a filter. */
+/** Limits for all patterns of a filter together, which bound the time to compile them. */
 const LENGTH_MAX = 1000
 const PROGRAM_SIZE_MAX = 5000
-/** To ignore case, re2js visits each character of a range, which takes milliseconds for one that ends this high. */
+/** Matches a character range that may be large. re2js takes milliseconds to make one case-insensitive. */
 const WIDE_RANGE = /-(?:[^\0-\u07ff]|\\x\{)/gu
 const WIDE_RANGES_MAX = 6
 const OPERATIONS_PER_STEP = 8
@@ -25,7 +25,7 @@ export class Patterns {
     this.#engine = engine
   }
 
-  /** A text is the reason why the pattern is refused. */
+  /** Compiles a pattern. Returns an error message if it is invalid or exceeds a limit. */
   matcher(source: string): Matcher | string {
     this.#length += source.length
     if (this.#length > LENGTH_MAX) return `the patterns have more than ${LENGTH_MAX} characters`

@@ -7,7 +7,7 @@ import { type Numeric, numberOfText } from './decimals.js'
 import { type Duration, type Operand, type Result, Unknown } from './operands.js'
 import { durationOfText, NANOS_PER_MS, timeOfText } from './times.js'
 
-/** A step is about one operator. This many take some tens of milliseconds. */
+/** The budget for one record, some tens of milliseconds. One step is about one operator. */
 const STEPS_MAX = 1_000_000
 export const CHARACTERS_PER_STEP = 8
 const MEANING_STEPS = 40
@@ -18,7 +18,7 @@ export type Meaning = Numeric | Instant | Duration | undefined
 export class Scope {
   /** The variables of the macros, from the outermost to the innermost. */
   readonly locals: Operand[] = []
-  /** The fields of the value that the filter names. Undefined if it uses the value in another way too. */
+  /** The top-level fields of the value that the filter reads. Undefined if it needs the whole value. */
   valueFields: Set<string> | undefined = new Set()
   record!: PlacedRecord
   #codec!: RecordCodec
@@ -27,7 +27,7 @@ export class Scope {
   #value: Result | undefined
   #headers: Map<string, Operand> | undefined
   readonly #repeatedHeaders = new WeakSet<Operand[]>()
-  /** The meanings of the texts in the filter itself, which are the same for each record. */
+  /** Caches the number, time or duration that each string literal of the filter represents. */
   readonly #literals = new Map<string, { readonly meaning: Meaning }>()
 
   begin(record: PlacedRecord, codec: RecordCodec): void {
@@ -58,7 +58,7 @@ export class Scope {
     return timestamp < 0 ? null : new Instant(BigInt(timestamp) * NANOS_PER_MS)
   }
 
-  /** A header that a record has more than once is a list. */
+  /** Returns the decoded headers by name. The values of a repeated header become a list. */
   headers(): Map<string, Operand> {
     if (this.#headers !== undefined) return this.#headers
     const headers = new Map<string, Operand>()
@@ -86,7 +86,7 @@ export class Scope {
     this.#literals.set(text, { meaning: meaningOf(text) })
   }
 
-  /** The number, time or duration that a text spells. */
+  /** Parses a string as a number, time or duration. Returns undefined if it is none of them. */
   meaningOf(text: string): Meaning {
     this.spend(MEANING_STEPS + text.length)
     const literal = this.#literals.get(text)
@@ -100,7 +100,7 @@ export class Scope {
 }
 
 function meaningOf(text: string): Meaning {
-  // All of them begin with a digit, a sign or a point.
+  // Fast path: numbers, times and durations begin with a digit, a sign or a point.
   if (!(text.charCodeAt(0) <= 0x39)) return undefined
   return numberOfText(text) ?? timeOfText(text) ?? durationOfText(text)
 }

@@ -7,11 +7,11 @@ const LIMITS = { maxAstNodes: 2000, maxDepth: 50, maxListElements: 2000 }
 const EXCERPT_LENGTH_MAX = 80
 
 const STRING = /[bB]?(?:"""(?:\\.|[^\\])*?"""|'{3}(?:\\.|[^\\])*?'{3}|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*')/
-/** Comments, days, words with the dot before them, comparisons, and spaces. */
+/** Matches tokens other than strings: comments, dates, words with any leading dot, comparisons and spaces. */
 const OTHER = /\/\/[^\n]*|\d{4}-\d\d-\d\d|(?:\.\s*)?\w+|[!<>=~]+|[^\S\r\n]/
 const TOKEN = new RegExp(`${STRING.source}|${OTHER.source}`, 'gs')
 
-/** What SQL, Python and JavaScript write. */
+/** Operators of SQL, Python and JavaScript, with their equivalents in CEL. */
 const SPELLINGS = new Map([
   ['and', '&&'],
   ['or', '||'],
@@ -47,7 +47,7 @@ export class Syntax {
   /** For each position in `#cel`, the position in the source. */
   readonly #positions: number[] = []
 
-  /** Throws FormatError. */
+  /** Parses a filter. Throws FormatError if its syntax is invalid. */
   constructor(source: string) {
     if (source.length > LENGTH_MAX) throw new FormatError(`the filter has more than ${LENGTH_MAX} characters`)
     if (source.trim() === '') throw new FormatError('the filter is empty. An example: value.status == "FAILED"')
@@ -116,14 +116,14 @@ export class Syntax {
 }
 
 function spellingOf(token: string, at: number): string {
-  // CEL would subtract the month and the day from the year.
+  // Refuse a date without quotes, because CEL would read 2025-01-31 as a subtraction.
   if (/^\d{4}-/.test(token)) throw mistakeAt(at, 'a day or time needs quotes', `Write "${token}"`)
-  // In CEL, ! binds more tightly than ==, so replacing the word would change the meaning.
+  // `not` is refused instead of translated to `!`, which in CEL binds more tightly than `==`.
   if (/^not$/i.test(token)) throw mistakeAt(at, `unexpected '${token}'`, 'Write !(condition), or use !=')
   if (token.includes('~') && /^[!<>=~]/.test(token)) throw mistakeAt(at, `unexpected '${token}'`, REGEX_HINT)
   // Text that is copied from a web page may have no-break spaces.
   if (/^\s$/.test(token)) return ' '
-  // The parser takes each character of a literal for one byte, but CEL defines UTF-8.
+  // Escape non-ASCII characters in a bytes literal as UTF-8. The parser would read each as a single byte.
   if (/^b["']/i.test(token)) return token.replace(/[^\0-\x7f]+/g, text => escapedBytes(Buffer.from(text)))
   return SPELLINGS.get(token.toLowerCase()) ?? token
 }
@@ -132,7 +132,7 @@ function escapedBytes(bytes: Buffer): string {
   return bytes.toString('hex').replace(/../g, '\\x$&')
 }
 
-/** The range of a node leaves out the parentheses at its ends, as in `a + b) * c`. */
+/** Adds the outer parentheses that the source range of a node lacks, as in `a + b) * c`. */
 function balanced(text: string): string {
   let depth = 0
   let lowest = 0

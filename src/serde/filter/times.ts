@@ -12,9 +12,9 @@ const UNITS: Units = new Map([
   ['us', 1000],
   ...[...TIME_UNITS].map(([unit, ms]) => [unit, ms * 1e6] as const),
 ])
-/** The text may come from a record, so the work for it is bounded. */
+/** Longer text is not parsed as a duration. This bounds the work for strings from records. */
 const DURATION_LENGTH_MAX = 256
-/** The milliseconds of the years 1973 to 5138. Seconds and microseconds of our days are outside of this range. */
+/** The years 1973 to 5138. A current time in seconds or microseconds, read as milliseconds, falls outside. */
 const PLAUSIBLE_NANOS = { min: 10n ** 17n, max: 10n ** 20n }
 
 /** Whether a text that `timeOfText` accepts has no time of day. */
@@ -22,7 +22,7 @@ export function isDay(text: string): boolean {
   return text.length === 10
 }
 
-/** ISO 8601, also with a space for the T. A time without a zone is in UTC, and a day stands for its beginning. */
+/** Parses an ISO 8601 time; a space may replace the T. The defaults are UTC and midnight. */
 export function timeOfText(text: string): Instant | undefined {
   if (text[4] !== '-') return undefined
   const zoned = timeCount({ name: 'timestamp', digits: 9 }, text)
@@ -30,14 +30,14 @@ export function timeOfText(text: string): Instant | undefined {
   return typeof nanos === 'string' ? undefined : new Instant(BigInt(nanos))
 }
 
-/** Undefined if the number is more likely in another unit. */
+/** Converts milliseconds since 1970 to a time. Returns undefined if the number is probably in another unit. */
 export function timeOfMillis(number: Numeric): Instant | undefined {
   const nanos = truncated(number, 6) ?? -1n
   const isPlausible = nanos === 0n || (nanos >= PLAUSIBLE_NANOS.min && nanos < PLAUSIBLE_NANOS.max)
   return isPlausible ? new Instant(nanos) : undefined
 }
 
-/** CEL's durations such as "1h30m" and "1.5s", also with min, d and w. A time of day is the duration since midnight. */
+/** Parses a duration such as "1h30m" or "7d". A time of day counts as the duration since midnight. */
 export function durationOfText(text: string): Duration | undefined {
   const sinceMidnight = text[1] === ':' || text[2] === ':' ? timeCount({ name: 'time', digits: 9 }, text) : ''
   if (typeof sinceMidnight !== 'string') return new Duration(BigInt(sinceMidnight))
@@ -47,7 +47,7 @@ export function durationOfText(text: string): Duration | undefined {
   return new Duration(text[0] === '-' ? -nanos : nanos)
 }
 
-/** An invalid date if the time is beyond the range of JavaScript. */
+/** Converts an instant to a Date, which is invalid if the instant is outside of JavaScript's range. */
 export function dateOfTime({ nanos }: Instant): ReturnType<typeof dateOf> {
   return dateOf(Number((nanos < 0n ? nanos - NANOS_PER_MS + 1n : nanos) / NANOS_PER_MS))
 }

@@ -7,7 +7,7 @@ const STEPS_MAX = 1_000_000
 export const REASONS_MAX = 100
 const CHARACTERS_PER_STEP = 32
 
-/** The steps of all budgets during `briefly`. They take a few milliseconds. */
+/** The step limit of `briefly`, for all budgets together. It amounts to a few milliseconds. */
 const BRIEF_STEPS = 20_000
 
 export const NOT_BRIEF = Symbol('not brief')
@@ -26,13 +26,13 @@ export function briefly<T>(work: () => T): T | typeof NOT_BRIEF {
   }
 }
 
-/** Announces work whose steps nobody counts. */
+/** Aborts an enclosing call of `briefly`. Call this before work whose steps cannot be counted. */
 export function leaveBriefWork(): void {
   spendBriefly(BRIEF_STEPS + 1)
 }
 
 function spendBriefly(steps: number): void {
-  // Storing Infinity again would allocate a number for each step.
+  // Outside of `briefly`, skip the subtraction, which would allocate a number for each step.
   if (briefStepsLeft === Infinity) return
   briefStepsLeft -= steps
   if (briefStepsLeft < 0) throw new Error('the work is not brief')
@@ -61,7 +61,7 @@ export class Budget {
     }
   }
 
-  /** Counts a text that the work creates or scans, and returns it. */
+  /** Charges the budget for creating or scanning a text, and returns the text. */
   text(text: string): string {
     this.spend(text.length / CHARACTERS_PER_STEP)
     return text

@@ -1,4 +1,4 @@
-/** Converts JSON values for Avro and Protobuf, and says so if the type of a field would change them. */
+/** Converts JSON values for Avro and Protobuf, and detects values that the type of a field would change. */
 import { decimalOf, shortestFloat } from './java-numbers.js'
 import { isReadableNumber, type Json, JsonNumber } from './json-text.js'
 
@@ -13,7 +13,7 @@ export function numberInText(text: string): JsonNumber | undefined {
   return isReadableNumber(json) ? new JsonNumber(json) : undefined
 }
 
-/** A number, or the number that a text spells. */
+/** Returns a JSON number as it is, or parses a string as a number. */
 export function numberOf(value: Json): JsonNumber | undefined {
   if (typeof value === 'string') return numberInText(value)
   return value instanceof JsonNumber ? value : undefined
@@ -31,8 +31,8 @@ export function scaledInteger(number: JsonNumber, scale: number, digitsMax: numb
 type FloatKind = 'float' | 'double'
 
 /**
- * Why a floating-point type cannot take a number, if it cannot. A number with a fraction is rounded, as in every
- * serializer. A whole number is often an id, so it must not change. Nor may a number become zero or infinite.
+ * Returns an error message if a float or double cannot hold the number. A fraction may be rounded, as in every
+ * serializer. An integer must stay exact, because it is often an id. No number may become zero or infinite.
  */
 export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
   const stored = storedAs(kind, number)
@@ -65,7 +65,7 @@ function shortestText(kind: FloatKind, stored: number): string {
   return String(kind === 'float' ? shortestFloat(stored) : stored)
 }
 
-/** Why UTF-8 cannot hold a text, if it cannot. Encoders would write U+FFFD instead. */
+/** Returns an error message if the text has an unpaired surrogate, which UTF-8 cannot encode. */
 export function unicodeProblem(text: string): string | undefined {
   return /\p{Surrogate}/u.test(text) ? 'the text has half of a surrogate pair' : undefined
 }

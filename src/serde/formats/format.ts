@@ -1,4 +1,4 @@
-/** What the registry and the codec need from Avro, JSON Schema and Protobuf. A format is loaded on first use. */
+/** The common interface of Avro, JSON Schema and Protobuf. Each format is loaded on first use. */
 import type { Value } from './values.js'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
@@ -10,17 +10,17 @@ export class FormatError extends Error {
 }
 
 export interface ResolvedReference {
-  /** The name by which the schema refers to it: a type name, a URL or a file name. */
+  /** The name of the reference in the schema: a type name, a URL or a file name. */
   readonly name: string
   readonly text: string
 }
 
 export interface ParseOptions {
-  /** Direct and indirect references, each name once, each after the references that it uses itself. */
+  /** All direct and indirect references, in dependency order and without duplicates. */
   readonly references?: readonly ResolvedReference[]
   /** Adds the checks that Confluent makes only for a new schema with `normalize`, such as that of Avro defaults. */
   readonly strict?: boolean
-  /** For stored and imported schemas: a JSON schema only has to be JSON until it is compared or encodes a value. */
+  /** Relaxes the checks, for stored and imported schemas. A JSON schema is then validated only when it is used. */
   readonly lenient?: boolean
 }
 
@@ -39,13 +39,13 @@ export interface TagChange {
   readonly remove: readonly string[]
 }
 
-/** The words for the two schemas in the reasons of an incompatibility. */
+/** Tells the messages about incompatibilities which schema to call 'new' and which 'old'. */
 export interface Roles {
   readonly reader: 'new' | 'old'
   readonly writer: 'new' | 'old'
 }
 
-/** What a field takes, for input without types such as CSV. */
+/** The kind of value that a field accepts. It guides the conversion of untyped input such as CSV. */
 export interface FieldType {
   /** A symbol is text of a fixed form, such as a date or the name in an enum. A structure is a list or an object. */
   readonly kind: 'text' | 'symbol' | 'integer' | 'decimal' | 'float' | 'boolean' | 'structure'
@@ -66,7 +66,7 @@ export interface ParsedSchema {
   normalized(): string
   /** Avro: a text that is equal for schemas that differ only in the order of properties or in the use of references. */
   identity?(): string
-  /** The text for the `format` parameter (`resolved`, `serialized`, `ignore_extensions`). Others give `text`. */
+  /** Prints the schema as `resolved`, `serialized` or `ignore_extensions`. An unknown format returns `text`. */
   formatted(format: string): string
   /** The tags in the text, as the changes that would add them. */
   inlineTags(): TagChange[]
@@ -74,13 +74,13 @@ export interface ParsedSchema {
   withTags(changes: readonly TagChange[]): string
   /** Confluent's messages on why this schema cannot read data of `writer`; empty if it can. */
   incompatibilities(writer: ParsedSchema, roles: Roles): string[]
-  /** `payload` follows the magic byte and the schema id. In Protobuf it starts with the message indexes. */
+  /** Decodes the bytes after the schema id to JSON. In Protobuf, they start with the message indexes. */
   decode(payload: Uint8Array): DecodedPayload
-  /** What `decode` prints, with its types. If it has all `fields` at its top, it may lack the others, to save time. */
+  /** Decodes a payload to a typed value. If it has all top-level `fields`, other fields may be omitted. */
   read(payload: Uint8Array, fields?: ReadonlySet<string>): Value
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
   encode(json: string, message?: string): Uint8Array
-  /** The type of the field with these names from the top down. Undefined if the schema does not give it one. */
+  /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */
   fieldType(path: readonly string[], message?: string): FieldType | undefined
   /** Protobuf: the indexes with which a payload of this message begins. */
   indexesOf?(message?: string): Uint8Array
@@ -92,7 +92,7 @@ export interface Format {
   parse(text: string, options?: ParseOptions): ParsedSchema
 }
 
-/** The only incompatibility between schemas of two formats. */
+/** The reason that is reported if two schemas have different formats. */
 export const DIFFERENT_TYPE = 'Incompatible because of different schema type'
 
 const LOADERS: Record<SchemaType, () => Promise<Format>> = {

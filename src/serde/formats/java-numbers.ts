@@ -15,7 +15,7 @@ export function plainDecimal(unscaled: bigint, scale: number): string {
   return scale === 0 ? digits : `${digits.slice(0, -scale)}.${digits.slice(-scale)}`
 }
 
-/** `Double.toString`: `1.0`, `0.001`, `1.0E7`. */
+/** Formats a number like Java's `Double.toString`: `1.0`, `0.001`, `1.0E7`. */
 export function doubleText(value: number): string {
   if (!Number.isFinite(value)) return String(value)
   if (value < 0 || Object.is(value, -0)) return `-${doubleText(-value)}`
@@ -36,19 +36,17 @@ export function shortestFloat(value: number): number {
   return float
 }
 
-/** In Avro schemas, a number with a fraction or an exponent is a double. */
+/** Formats a number of an Avro schema. With a fraction or an exponent, it is printed as a Java double. */
 export function spellAsDouble(number: JsonNumber): string {
   if (number.isInteger) return number.text === '-0' ? '0' : number.text
   return Number.isFinite(number.value) ? doubleText(number.value) : `"${number.value}"`
 }
 
-/**
- * In JSON schemas, a number with a fraction or an exponent is a `BigDecimal`, which keeps all digits: `1.50`, `1E+3`.
- */
+/** Formats a number of a JSON schema like Java's `BigDecimal`, which keeps all digits: `1.50`, `1E+3`. */
 export function spellAsDecimal(number: JsonNumber): string {
   if (number.isInteger) return spellAsDouble(number)
   const text = bigDecimalText(number)
-  // Java's spelling can be too long for the parser, which must be able to read a stored schema again.
+  // Keep the original text if Java's form exceeds our parser's limits, so that the stored schema stays readable.
   return isReadableNumber(text) ? text : number.text
 }
 

@@ -59,7 +59,7 @@ export class SchemaJobs {
     return outcomeOf(job, this.#parser(await loadFormat(job.schema.type)))
   }
 
-  /** Gives up after a few milliseconds of counted work, and returns null. */
+  /** Runs a job, but gives up and returns null if it needs more than a few milliseconds of work. */
   async runBriefly(job: SchemaJob): Promise<SchemaOutcome | null> {
     const parse = this.#parser(await loadFormat(job.schema.type))
     const outcome = briefly(() => outcomeOf(job, parse))

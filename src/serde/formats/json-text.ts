@@ -29,7 +29,7 @@ export class JsonNumber {
 export type JsonObject = Map<string, Json>
 export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
 
-/** Differences from plain JSON. Confluent's parsers accept the first two in schemas. */
+/** Options of the parser. Confluent accepts comments and trailing text in schemas. */
 export interface JsonSyntax {
   readonly comments?: boolean
   /** Ignores the text after the first value. */
@@ -48,7 +48,7 @@ export function isReadableNumber(text: string): boolean {
   return text.length <= NUMBER_LENGTH_MAX && scanner.takeNumber(SHORT_EXPONENT) && scanner.at === text.length
 }
 
-/** Of duplicate keys, the last value counts, at the position of the first. Texts can share a `budget`. */
+/** Parses JSON, or throws FormatError. A repeated key keeps its first position and its last value. */
 export function parseJson(text: string, syntax: JsonSyntax = {}, budget = new Budget('The JSON text')): Json {
   return new Parser(text, syntax, budget).document()
 }

@@ -1,4 +1,4 @@
-/** Reads JSON with exact numbers in one pass. A filter does this for each record, so it avoids all other work. */
+/** Parses JSON to typed values with exact numbers. Filters do this for each record, so speed matters. */
 import { JsonScanner } from '../../base/json-scanner.js'
 import { FormatError } from './format.js'
 import { ExactDecimal, type Value } from './values.js'
@@ -20,20 +20,20 @@ const POINT = 0x2e
 const ZERO = 0x30
 
 /**
- * Undefined if the text is not JSON. Throws FormatError beyond the limits. An object that has all `fields` comes
- * without its other fields.
+ * Parses a text, or returns undefined if it is not JSON. Throws FormatError if it exceeds a limit. If the top-level
+ * object has all `fields`, its other fields are omitted.
  */
 export function valueOfJsonText(text: string, fields?: ReadonlySet<string>): Value | undefined {
   const value = new Reader(text, fields).document()
   return fields !== undefined && value instanceof Map && value.size < fields.size ? valueOfJsonText(text) : value
 }
 
-/** Each method returns undefined for invalid JSON, and null for what it only checks. */
+/** Builds the values. Each method returns undefined for invalid JSON, and null for a value that it skips. */
 class Reader {
   readonly #scanner: JsonScanner
   #values = 0
   readonly #fields: ReadonlySet<string> | undefined
-  /** The current field is not one of `#fields`. */
+  /** Whether the current value is validated but not built, because its field is not in `#fields`. */
   #onlyChecks = false
 
   constructor(text: string, fields: ReadonlySet<string> | undefined) {

@@ -12,13 +12,13 @@ interface Entry<Value> {
   readonly length: number
 }
 
-/** Keeps what was made of the schemas that were used last. */
+/** An LRU cache of values that were derived from schema texts. */
 export class TextCache<Value> {
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry<Value>>()
   #length = 0
 
-  /** Finds only a schema that has passed at least these checks. */
+  /** Returns the cached value, if its schema has passed at least this level of checks. */
   get(key: string, checks: number): Value | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.checks < checks) return undefined
@@ -27,7 +27,7 @@ export class TextCache<Value> {
     return entry.value
   }
 
-  /** Returns the value. */
+  /** Adds a value, evicts the oldest entries beyond the limits, and returns the value. */
   set(key: string, checks: number, length: number, value: Value): Value {
     if (!this.#entries.delete(key)) this.#length += length
     this.#entries.set(key, { value, checks, length })

@@ -1,4 +1,4 @@
-/** Avro has no imports. A type that a file only names is searched in the `.avsc` files around it. */
+/** Avro has no imports, so types that a file uses but does not define are searched in nearby `.avsc` files. */
 import { basename, dirname } from 'node:path'
 import { PRIMITIVES } from '../formats/avro/types.js'
 import { FormatError } from '../formats/format.js'
@@ -55,7 +55,7 @@ export function avroNames(root: SchemaSource, importPaths: readonly string[], fi
   }
 }
 
-/** Of several definitions that differ, only the file with the name of the type can be preferred. */
+/** Chooses among files that define a type, and prefers one named after it. Throws if the choice is ambiguous. */
 function chosen(
   name: string,
   found: readonly { source: SchemaSource; json: Json }[],

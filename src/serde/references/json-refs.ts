@@ -8,12 +8,12 @@ import { type FindUses, jsonIn, type SchemaSource, type SourceFiles, type Use } 
 const BASE = 'schema://registry/'
 /** The values of these keywords are data, in which `$ref` has no meaning. */
 const DATA_KEYWORDS = ['const', 'enum', 'default', 'examples']
-/** The members of these keywords have any names. */
+/** The keys under these keywords are names that the user chose, not keywords. */
 const NAMING_KEYWORDS = ['properties', 'patternProperties', 'definitions', '$defs', 'dependencies', 'dependentSchemas']
 
 export function jsonRefs(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
   const rootBase = urlOf(idOf(jsonIn(root)) ?? '', BASE)
-  /** The parser finds a reference by this URL, on which `a.json` and `../a.json` may agree. */
+  /** The file for each resolved URL. It detects collisions: `a.json` and `../a.json` may resolve to one URL. */
   const byUrl = new Map<string, SchemaSource>()
 
   const withId = async (url: string, folders: readonly string[]) => {

@@ -9,7 +9,7 @@ import { type FindUses, inFile, type SchemaSource, type SourceFiles, type Use } 
 
 export function protoImports(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
   const spend = budget(TOKENS_MAX, 'The schema with its imports', 'tokens')
-  /** As in protoc, a file or a root that was found once serves the imports of all files. */
+  /** The files and import roots found so far. As in protoc, they apply to the imports of all files. */
   const known = new Map<string, SchemaSource>()
   const roots = new Set<string>()
   return async file => {

@@ -1,6 +1,6 @@
 import { basename, join, resolve } from 'node:path'
 
-/** For the folder `src/com/acme` and the package `com.acme`, this is `src`. Empty if the names differ. */
+/** Returns the root of a package: `src` for `com.acme` in `src/com/acme`. Empty if the folders do not match. */
 export function packageRoot(folder: string, name: string): string[] {
   let root = folder
   for (const part of name.split('.').reverse()) {
@@ -10,7 +10,7 @@ export function packageRoot(folder: string, name: string): string[] {
   return [root]
 }
 
-/** The folders that contain `folder` by way of a subfolder with this name, nearest first. */
+/** Returns the parent of each folder called `name` in the path of `folder`, nearest first. */
 export function rootsAbove(folder: string, name: string): string[] {
   const roots: string[] = []
   for (let inner = folder; basename(resolve(inner)) !== ''; inner = join(inner, '..')) {

@@ -1,4 +1,4 @@
-/** The texts of schema files. Limits bound what one schema can make the program read. */
+/** Reads schema files, with limits on their number and size. */
 import { opendir, readFile, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText } from '../../config/text-file.js'
@@ -8,7 +8,7 @@ import { type Json, parseJson } from '../formats/json-text.js'
 const FILE_BYTES_MAX = 8 * 1024 * 1024
 const TOTAL_BYTES_MAX = 64 * 1024 * 1024
 const FILES_MAX = 2000
-/** A search looks at no more entries of a folder and its subfolders. */
+/** The most directory entries that one search visits. */
 const ENTRIES_MAX = 20_000
 
 export interface SchemaSource {
@@ -25,11 +25,11 @@ export interface Use {
 export type FindUses = (file: SchemaSource) => Promise<Use[]>
 
 export class SourceFiles {
-  /** By real path, so that one file is one object however it is reached. */
+  /** The files read so far, by real path, so that different paths to a file give the same object. */
   readonly #sources = new Map<string, SchemaSource>()
   #bytes = 0
 
-  /** Undefined if the file does not exist. */
+  /** Reads a file, or returns undefined if it does not exist. */
   async read(path: string): Promise<SchemaSource | undefined> {
     try {
       const status = await stat(path)

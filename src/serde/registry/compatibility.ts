@@ -35,7 +35,7 @@ export async function check(registry: RegistryAccess, subject: string, version: 
   }
 }
 
-/** The verdicts for all that `registerSchema` would register, in the same order: that of `subject` is the last. */
+/** Checks each schema that `registerSchema` would register: the references first, and `subject` last. */
 export async function checkSchema(
   registry: RegistryAccess,
   subject: string,
@@ -51,7 +51,7 @@ export async function checkSchema(
   })
 }
 
-/** A registry cannot test a schema whose references it does not have yet, so Ottla applies the subject's level. */
+/** Checks compatibility locally, because a registry cannot test a schema whose references it lacks. */
 async function compareHere(registry: RegistryAccess, texts: SchemaTexts, step: Step): Promise<Verdict> {
   const { subject, text, before: references } = step
   const versions = (await versionsOf(registry, subject, false).catch(nullFor(404))) ?? []
@@ -79,7 +79,7 @@ function reasonsAgainst(schema: ParsedSchema, old: ParsedSchema, level: string):
   ]
 }
 
-/** Confluent wraps each reason in braces, and adds the whole old schema and the settings. */
+/** Converts one of Confluent's incompatibility messages to a sentence. Drops echoed schemas and settings. */
 function readable(message: string): string[] {
   const text = message.slice(0, REASON_LENGTH_MAX)
   if (/^\{(oldSchema|validateFields|compatibility):/.test(text)) return []

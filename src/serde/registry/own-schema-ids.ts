@@ -4,9 +4,9 @@ import type { Millis } from '../../runtime/ports.js'
 import { FormatError } from '../formats/format.js'
 import type { SchemaLookup } from './schema-lookup.js'
 
-/** For this long, an id that the subjects did not have counts as foreign. A reader that follows a topic asks again. */
+/** How long the list of ids stays valid. After that, an unknown id causes another lookup. */
 const CURRENT_MS: Millis = 5000
-/** Of a subject with more versions, the newest count. */
+/** Only this many of the newest versions of a subject are looked up. */
 const VERSIONS_MAX = 200
 
 /**
@@ -61,11 +61,11 @@ export class OwnSchemaIds {
       if (!(error instanceof HttpError || error instanceof FormatError)) throw error
       this.failure = error.message
     }
-    // The next unknown id is probably another new version, so only a list without news counts as current.
+    // If new ids were found, more may follow soon. So pause lookups only after a failure or an unchanged list.
     if (this.failure !== undefined || this.#ids.size === known) this.#currentUntil = now() + CURRENT_MS
   }
 
-  /** TopicRecordNameStrategy makes subjects TOPIC-RECORDNAME. A name with a hyphen belongs to a longer topic. */
+  /** Lists the topic's subjects, including TOPIC-RECORDNAME. A further hyphen indicates another topic. */
   async #subjects(): Promise<string[]> {
     const prefix = `${this.#topic}-`
     const listed = await this.#lookup.subjectsWith(prefix)

@@ -10,7 +10,7 @@ export interface SchemaTexts {
   readonly type: SchemaType
   readonly text: string
   readonly uses: readonly string[]
-  /** Direct and indirect references, each after those that it uses. */
+  /** All direct and indirect references, in dependency order. */
   readonly references: readonly (ResolvedReference & { readonly uses: readonly string[] })[]
 }
 
@@ -26,13 +26,13 @@ export interface RegisterOptions {
   onRegistered?(registered: RegisteredSubject): void
 }
 
-/** One text of `SchemaTexts`, with the subject that gets it. */
+/** One schema or reference to register, with its subject. */
 export interface Step {
   readonly subject: string
   readonly text: string
-  /** The references that precede the text. They include all that it uses. */
+  /** The references that come before this text in dependency order. */
   readonly before: readonly ResolvedReference[]
-  /** Null if one of its references has no version. */
+  /** The registration request. Null if the version of one of its references is unknown. */
   readonly request: NewVersion | null
 }
 
@@ -56,7 +56,7 @@ export async function registerSchema(
   return all.at(-1)!
 }
 
-/** The id of the version of the subject that has this schema, in any spelling that the registry recognizes. */
+/** Looks up the id of a schema in a subject, first as written and then normalized. */
 export async function registeredId(
   registry: RegistryAccess,
   subject: string,
@@ -69,7 +69,7 @@ export async function registeredId(
   return found.at(-1)!.id
 }
 
-/** Visits the references and then the schema. The version that `visit` gives is used by the texts that follow. */
+/** Visits the references and then the schema. Later steps refer to the versions that `visit` has returned. */
 export async function walk<T extends { readonly version: number | null }>(
   subject: string,
   texts: SchemaTexts,
@@ -109,12 +109,12 @@ export async function findVersion(
 export async function register(registry: RegistryAccess, subject: string, version: NewVersion): Promise<Registered> {
   const path = `/subjects/${segment(subject)}/versions?${optionsOf(version)}`
   const registered = await callRegistry<{ id: number; version?: number }>(registry, 'POST', path, requestOf(version))
-  // The schema is registered, even if this lookup fails.
+  // Ignore a failure to look up the version, because the registration itself has succeeded.
   const found = registered.version ? registered : await findVersion(registry, subject, version).catch(() => null)
   return { id: registered.id, version: found?.version ?? null }
 }
 
-/** Without the parameter, the subject's configuration decides. */
+/** Returns the query string. Without `normalize=true`, the subject's configuration decides. */
 export function optionsOf({ normalize }: NewVersion): string {
   return normalize ? 'normalize=true' : ''
 }

@@ -16,7 +16,7 @@ export interface RegisteredSchema {
   readonly ruleSet?: unknown
 }
 
-/** Rejects with HttpError, which has the status and message of the registry. */
+/** Sends a request and returns the body. Rejects with HttpError, which has the registry's status and message. */
 export async function callRegistry<T>(
   registry: RegistryAccess,
   method: Method,
@@ -26,7 +26,7 @@ export async function callRegistry<T>(
   const response = await registry.request(method, path, body)
   if (response.status < 300) return response.body as T
   const { message = `the schema registry responded with status ${response.status}` } = Object(response.body)
-  // 401 would tell the page that the login to the console has ended.
+  // Report 401 as 403, because the console's page would take 401 for the end of its own session.
   const status = response.status === 401 ? 403 : response.status >= 400 && response.status < 500 ? response.status : 502
   throw new HttpError(status, String(message))
 }
@@ -61,7 +61,7 @@ export function segment(subject: string): string {
   return encodeURIComponent(subject)
 }
 
-/** A reference without a context means the context of the schema that has it. */
+/** Qualifies the subject of a reference with the context of `parent`, unless it names a context itself. */
 export function inContextOf(parent: string, subject: string): string {
   return subject.startsWith(':.') ? subject : (/^:\.[^:]+:/.exec(parent)?.[0] ?? '') + subject
 }

@@ -9,14 +9,14 @@ const BYTES_MAX = 64 * 1048576
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 
 export interface RemoteRegistry {
-  /** The nodes of one registry, without a slash at the end. */
+  /** The base URLs of the registry's nodes, without a trailing slash. */
   readonly urls: readonly string[]
   readonly credentials: Credentials | null
-  /** Null for the public authorities. */
+  /** The TLS settings, or null to trust the public certificate authorities. */
   readonly tls: TlsSettings | null
 }
 
-/** Any registry with Confluent's API. After a failure it uses the next URL; only reads are repeated. */
+/** Creates an HTTP client for a registry. After a failure it switches to the next URL, and retries only reads. */
 export function remoteRegistry(
   { urls, credentials, tls }: RemoteRegistry,
   signal: AbortSignal,
@@ -42,7 +42,7 @@ export function remoteRegistry(
       try {
         const url = new URL(urls[index] + path)
         const response = await web.request({ ...limits, url, method, headers, body, tls, signal })
-        // Status 401 would make the page ask for the login of the console.
+        // Do not pass 401 on, because the console's page would take it for the end of its own session.
         if (response.status === 401) throw new Error('it refuses the credentials; set basic.auth.user.info')
         return { status: response.status, body: JSON.parse(response.body.toString() || 'null') }
       } catch (error) {

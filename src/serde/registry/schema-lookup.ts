@@ -25,7 +25,7 @@ const LOOKED_UP_LENGTH_MAX = 16 * 1024 * 1024
 const CACHED_MAX = 200
 const CACHED_LENGTH_MAX = 4 * 1024 * 1024
 
-/** Parsed schemas by the hash of their text. Only a user who got the text from the registry can reach an entry. */
+/** Caches parsed schemas by their text. Users can share the cache, because a lookup requires the text. */
 export class SchemaCache {
   /** Least recently used first. */
   readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
@@ -65,12 +65,12 @@ export class SchemaLookup {
     if (registry === null) this.#failure = new HttpError(404, NO_REGISTRY)
   }
 
-  /** Why no more schemas are looked up. */
+  /** The error that has stopped all further lookups, or null. */
   get failure(): Error | null {
     return this.#failure
   }
 
-  /** Begins anew, as for another HTTP request: without the responses, the failure and the work so far. */
+  /** Clears the cached responses, the failure and the counters for the limits. */
   renew(): void {
     this.#responses.clear()
     this.#lookups = 0
@@ -78,21 +78,21 @@ export class SchemaLookup {
     if (this.#registry !== null) this.#failure = null
   }
 
-  /** `id`: a number or a GUID. As for deserializers, `subject` lets the registry find an id in another context. */
+  /** Looks up a schema by id or GUID. `subject` lets the registry find an id in another context. */
   async byId(id: number | string, subject: string): Promise<ParsedSchema> {
     if (typeof id === 'string') return this.#parse(await this.#get(`/schemas/guids/${id}`))
     const inSubject = await this.#get(`/schemas/ids/${id}?subject=${segment(subject)}`).catch(nullFor(403, 404))
     return this.#parse(inSubject ?? (await this.#get(`/schemas/ids/${id}`)))
   }
 
-  /** Includes deleted subjects, whose records may still be in a topic. Empty if the user may not list them. */
+  /** Lists the subjects with a prefix, including deleted ones. Empty if the user may not list them. */
   async subjectsWith(prefix: string): Promise<string[]> {
     const names = await this.#list(`/subjects?deleted=true&subjectPrefix=${segment(prefix)}`)
     // Some registries ignore the prefix.
     return names.map(String).filter(name => name.startsWith(prefix))
   }
 
-  /** Includes deleted versions. Empty if the subject is absent or the user may not read it. */
+  /** Lists the versions of a subject, including deleted ones. Empty if it is absent or the user may not read it. */
   async versionsOf(subject: string): Promise<number[]> {
     return (await this.#list(`/subjects/${segment(subject)}/versions?deleted=true`)).map(Number)
   }
@@ -149,7 +149,7 @@ export class SchemaLookup {
   }
 
   #fail(error: unknown): never {
-    // Wait only once for a registry that is down.
+    // Remember a server error, so that later lookups fail at once instead of waiting again.
     if (error instanceof HttpError && error.status >= 500) this.#failure = error
     throw error
   }

@@ -50,7 +50,7 @@ export async function readSubject(registry: RegistryAccess, subject: string): Pr
   }
 }
 
-/** `subject`: null for the global level. */
+/** Reads the compatibility level of a subject, or the global level if `subject` is null. */
 export async function readLevel(registry: RegistryAccess, subject: string | null): Promise<Level> {
   const levelAt = async (path: string) => {
     const config = await callRegistry<{ compatibilityLevel?: string }>(registry, 'GET', path).catch(nullFor(403, 404))
@@ -96,7 +96,7 @@ export async function readUsage(registry: RegistryAccess, subject: string, versi
   return { versions: shown.flatMap(list => list.slice(0, USAGES_MAX)), more: ids.length - shown.length }
 }
 
-/** `subject` selects the context; it may be empty. */
+/** Lists the subject versions with a schema id. `subject` selects the context, and may be empty. */
 export function versionsWithId(registry: RegistryAccess, id: number, subject: string): Promise<SubjectVersion[]> {
   return getList(registry, `/schemas/ids/${id}/versions${subject && `?subject=${segment(subject)}`}`)
 }

@@ -11,7 +11,7 @@ export interface Reference extends SubjectVersion {
 
 export interface SubjectRow {
   readonly subject: string
-  /** Null if the user may not read it. */
+  /** The latest version, or null if the user may not read it. */
   readonly latest: { readonly version: number; readonly id: number; readonly type: string } | null
 }
 
@@ -22,7 +22,7 @@ export interface SubjectList {
 }
 
 export interface Level {
-  /** Null if the user may not read it. */
+  /** The compatibility level, or null if the user may not read it. */
   readonly level: string | null
   readonly isInherited: boolean
 }
@@ -44,7 +44,7 @@ export interface Version extends SubjectVersion {
 
 export interface Usage {
   readonly versions: readonly SubjectVersion[]
-  /** The number of further schemas. */
+  /** The number of referring schemas that are not listed in `versions`. */
   readonly more: number
 }
 
@@ -62,6 +62,6 @@ export interface Verdict {
 
 export interface Registered {
   readonly id: number
-  /** Null if the registry does not tell it. */
+  /** The version number, or null if the registry does not report it. */
   readonly version: number | null
 }

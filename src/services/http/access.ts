@@ -3,13 +3,13 @@ import { HttpError } from '../../base/http.js'
 import { isLoopback } from './address.js'
 import type { HttpRequest } from './route.js'
 
-/** Hosts that the owner of a web site cannot point at another machine: addresses, and localhost. */
+/** Matches the hosts that are safe from DNS rebinding: IP addresses and localhost. */
 const FIXED_HOST = /^(localhost|\d+(\.\d+){3}|\[[\da-f:.]+\])(:\d+)?$/i
 
 export interface AccessRules {
   /** The host that the server listens on. */
   readonly host: string
-  /** `http.token`. */
+  /** The value of `http.token`. */
   readonly token?: string | null
 }
 
@@ -41,7 +41,7 @@ export function checkOrigin(request: Pick<HttpRequest, 'header'>, boundHost: str
   }
 }
 
-/** Takes the same time wherever the texts differ. */
+/** Compares two tokens in constant time. */
 export function isSameToken(given: string, expected: string): boolean {
   return timingSafeEqual(hashOf(given), hashOf(expected))
 }

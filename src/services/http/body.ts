@@ -6,16 +6,16 @@ import { countOutsideStrings } from '../../base/json-scanner.js'
 import { decodeText } from '../../config/text-file.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 
-/** Parsing millions of values would block the node for seconds. The console's largest offset reset has 600,000. */
+/** The most JSON values in a body, to bound the parsing time. The console's largest request has 600,000. */
 const VALUES_MAX = 1_000_000
-/** A body with records may have more. A list or an object takes about ten times the memory of a number. */
+/** Higher limits for a body with records. A list or an object takes about ten times the memory of a number. */
 const RECORDS_BODY_VALUES_MAX = 10_000_000
 const RECORDS_BODY_CONTAINERS_MAX = 2_000_000
 
 /** The body of one request. It is read only if the route asks for it. */
 export class RequestBody {
   readonly #stream: Readable
-  /** Shared by all requests in progress. */
+  /** The memory for bodies, which all requests in progress share. */
   readonly #budget: MemoryBudget
   #taken = 0
   #bytes: Promise<Buffer> | null = null

@@ -2,12 +2,12 @@ import type { Permissions } from '../../security/acl/authorizer.js'
 import type { Principal } from '../../security/principal.js'
 import type { HttpRequest } from './route.js'
 
-/** Who sent an HTTP request, and what the ACLs of the broker allow them. */
+/** The user who sent an HTTP request, with the permissions from the broker's ACLs. */
 export interface Caller {
   readonly principal: Principal
   /** ALL_PERMISSIONS on a node without an authorizer. */
   readonly permissions: Permissions
 }
 
-/** Rejects with HttpError: status 401 for missing or wrong credentials. */
+/** Authenticates a request. Rejects with HttpError 401 if the credentials are missing or wrong. */
 export type Identify = (request: HttpRequest) => Promise<Caller>

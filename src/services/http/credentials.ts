@@ -12,13 +12,13 @@ export function credentialsOf(header = ''): Credentials | null {
   if (scheme === undefined) return null
   if (scheme.toLowerCase() === 'bearer') return { token: value }
   const bytes = Buffer.from(value, 'base64')
-  // Python's requests sends Latin-1.
+  // Fall back to Latin-1, which Python's `requests` library sends.
   const pair = bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')
   const at = pair.indexOf(':')
   return at === -1 ? null : { username: pair.slice(0, at), password: pair.slice(at + 1) }
 }
 
-/** The SASL login with these credentials; null if the mechanism takes the other kind. */
+/** Creates the SASL client for a mechanism. Returns null if the mechanism cannot use this kind of credentials. */
 export function mechanismOf(name: string, credentials: Credentials): ClientMechanism | null {
   if ('token' in credentials) {
     return name === 'OAUTHBEARER' ? oauthClient({ current: async () => credentials.token }) : null

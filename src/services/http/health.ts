@@ -27,7 +27,7 @@ const DISK_STALLED: Reason = {
 /** Decides whether a node is alive and ready. */
 export class Health {
   readonly #broker: () => Broker | null
-  /** What was seen of each run of the node. */
+  /** The states that the node has reached since each of its starts. */
   readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
   /** The node has started and has applied its seed. */
   hasStarted = false
@@ -60,7 +60,7 @@ export class Health {
     else if (!this.hasStarted) reasons.push(starting('applying the seed'))
     else if (state !== undefined && parts.image().cluster.broker(nodeId)?.fenced !== false) reasons.push(FENCED)
     if (parts.watches.isAnyStalled) reasons.push(DISK_STALLED)
-    // Nodes that are only brokers serve their partitions without a controller, so they must not all become unready.
+    // A running broker-only node stays ready without a controller, because it can still serve its partitions.
     if (broker.activeControllerId === -1 && (!isServing || parts.controller !== null)) reasons.push(NO_CONTROLLER)
     return reasons
   }
@@ -97,7 +97,7 @@ function lagOf(nodeId: number, { config, directories, image, quorum }: NodeParts
   let behind = 0
   for (const { partitions } of image().topics.all()) {
     for (const { replicas, isr, addingReplicas, leader } of partitions) {
-      // Nobody can catch up without a leader, and a replica that is being added has never been in sync.
+      // Ignore partitions without a leader to catch up with, and replicas that a reassignment is still adding.
       if (leader === NO_LEADER || addingReplicas.includes(nodeId)) continue
       if (replicas.includes(nodeId) && !isr.includes(nodeId)) behind++
     }

@@ -16,7 +16,7 @@ export interface LoginListener extends Endpoint {
   readonly tls: ServerTls | null
 }
 
-/** Throws with a message for the user. */
+/** Chooses the listener for HTTP logins. Throws with a message for the user if the configured one is unknown. */
 export function loginListenerOf(config: BrokerConfig, broker: () => Broker | null): LoginListener {
   const endpoint = chosenEndpoint(config)
   const { name, securityProtocol } = endpoint

@@ -17,13 +17,13 @@ import type { HttpRequest } from './route.js'
 /** Accepted credentials are checked again after this time, and whenever users or options change. */
 const ACCEPTED_MS: Millis = 60_000
 const ACCEPTED_MAX = 10_000
-/** Checks of different credentials in progress, for each client address. */
+/** The most concurrent checks of credentials for one client address. */
 const CHECKS_MAX = 100
 const CHALLENGE = { 'www-authenticate': 'Basic realm="Ottla", charset="UTF-8"' }
 
 export interface Login {
   readonly principal: Principal
-  /** Logs in at brokers as the same user. */
+  /** The SASL client with which to log in at brokers as the same user. */
   readonly mechanism: ClientMechanism
   /** When the login expires, in wall time. */
   readonly validUntil: Millis
@@ -34,9 +34,9 @@ export class Logins {
   readonly #listener: LoginListener
   readonly #broker: () => Broker | null
   readonly #log: OnceLog
-  /** Logins that are accepted or in progress, by `keyOf`. Null for a refusal. */
+  /** Accepted and pending logins, by the hash of their credentials. A refused login resolves to null. */
   #known = new Map<string, Promise<Login | null>>()
-  /** What the known logins were checked against. */
+  /** The mechanisms that checked the logins in `#known`. When they change, `#known` is cleared. */
   #source: ListenerMechanisms | null = null
   readonly #checksByAddress = new Map<string, number>()
   #lastPasswordCheck: Promise<unknown> = Promise.resolve()
@@ -52,7 +52,7 @@ export class Logins {
     return this.#mechanisms(this.#parts()).names.some(name => name !== 'OAUTHBEARER')
   }
 
-  /** Rejects with HttpError. */
+  /** Authenticates a request by its Authorization header or its certificate. Rejects with HttpError. */
   async identify(request: HttpRequest): Promise<Caller> {
     const { clientAddress } = request
     if (!this.#listener.hasSasl) return this.callerOf(this.#principalOf(request.certificate()), clientAddress)
@@ -68,7 +68,7 @@ export class Logins {
     return { principal, permissions: authorizer?.permissionsOf(session, 'SchemaRegistry') ?? ALL_PERMISSIONS }
   }
 
-  /** Null if the credentials are wrong. Rejects with HttpError if they cannot be checked now. */
+  /** Checks credentials. Returns null if they are wrong, and rejects with HttpError if it cannot check them now. */
   async logIn(credentials: Credentials, clientAddress: string): Promise<Login | null> {
     const parts = this.#parts()
     const known = this.#knownLogins(parts)
@@ -140,7 +140,7 @@ export function servingNode(broker: Broker | null): Broker {
   throw new HttpError(503, 'the node is starting or stopping: try again, or use another node')
 }
 
-/** The hash covers the user's stored SCRAM keys, so that a changed or deleted password matches no known login. */
+/** Returns the cache key of a login. It covers the stored SCRAM keys, so a password change invalidates it. */
 function keyOf(credentials: Credentials, { image }: NodeParts): string {
   const hash = createHash('sha256').update(JSON.stringify(credentials))
   if ('username' in credentials) {
@@ -150,7 +150,7 @@ function keyOf(credentials: Credentials, { image }: NodeParts): string {
   return hash.digest('base64')
 }
 
-/** HTTP does not name a mechanism, so each enabled one is tried. Adds the reason of each failure to `reasons`. */
+/** Tries each enabled SASL mechanism, because HTTP names none. Adds the reason of each failure to `reasons`. */
 async function firstLogin(
   mechanisms: ListenerMechanisms,
   credentials: Credentials,

@@ -23,7 +23,7 @@ export function healthRoutes(health: Health, nodeTag: string): readonly Route[] 
   ]
 }
 
-/** Requests that arrive during a scrape share its result. */
+/** Creates the route /metrics. Requests that arrive during a scrape share its result. */
 export function metricsRoute(collector: Collector, showsNames: boolean): Route {
   let running: Promise<HttpResponse> | null = null
   const scrape = async (): Promise<HttpResponse> => {

@@ -24,14 +24,14 @@ export interface MonitoringOptions {
 
 /** The HTTP server and the export of metrics. They start before their node and end after it. */
 export interface Monitoring {
-  /** Null without a server. */
+  /** The URL of the HTTP server, or null if none is running. */
   readonly url: string | null
-  /** The node has started and has applied its seed. */
+  /** Call this when the node has started and has applied its seed. */
   ready(): void
   close(): Promise<void>
 }
 
-/** Rejects with a message for the user, and then leaves nothing open. */
+/** Starts the HTTP server and the OTLP export. On failure, it closes both and rejects with a readable message. */
 export async function startMonitoring(options: MonitoringOptions): Promise<Monitoring> {
   const { config, logger, broker, routes = [], isImage = false } = options
   const settings = httpSettingsOf(config, isImage)

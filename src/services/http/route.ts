@@ -1,11 +1,11 @@
-/** What the HTTP server and its routes know of each other. */
+/** The interface between the HTTP server and its routes. */
 import type { Method } from '../../base/http.js'
 import { printable } from '../../runtime/text.js'
 
 export interface Route {
   /** GET routes also answer HEAD. */
   readonly method: Method
-  /** With parameters, or a wildcard at the end: '/topics/:topic/records', '/files/*'. */
+  /** The path pattern, which may have parameters or end with a wildcard: '/topics/:topic/records', '/files/*'. */
   readonly path: string
   /** Anybody may call the route, also without `http.token`. */
   readonly isPublic?: boolean
@@ -14,9 +14,9 @@ export interface Route {
 }
 
 export interface HttpRequest {
-  /** Without the query, and not decoded. */
+  /** The path without the query, still percent-encoded. */
   readonly path: string
-  /** Without a port, as in ACLs. */
+  /** The client's IP address without a port, as in ACLs. */
   readonly clientAddress: string
   /** The certificate of the client, if the trust store accepts it. */
   certificate(): Buffer | null
@@ -25,9 +25,9 @@ export interface HttpRequest {
   readonly query: URLSearchParams
   /** Aborted when the client disconnects or the server closes. */
   readonly signal: AbortSignal
-  /** `name` is in lower case. */
+  /** Returns the value of a header. `name` must be in lower case. */
   header(name: string): string | undefined
-  /** Rejects with HttpError if the body is too large. */
+  /** Reads the body. Rejects with HttpError if it is too large. */
   bytes(): Promise<Buffer>
   /** The body as JSON, whatever its content type; undefined if it is empty. Rejects with HttpError. */
   json(): Promise<unknown>
@@ -38,15 +38,15 @@ export interface HttpResponse {
   readonly headers?: Readonly<Record<string, string>>
   /** Text, or pieces of bytes. */
   readonly body?: string | readonly Uint8Array[]
-  /** Writes a body of unknown size. Unless it resolves with true, the connection is cut, which the client notices. */
+  /** Streams a body of unknown size. It resolves with true if complete; otherwise the connection is aborted. */
   stream?(write: WriteBody): Promise<boolean>
 }
 
-/** Resolves when there is room for more. Rejects if `signal` aborts before that. */
+/** Writes a chunk, and resolves when the next may be written. Rejects if `signal` aborts before that. */
 export type WriteBody = (bytes: Uint8Array, signal: AbortSignal) => Promise<void>
 
 export function json(value: unknown, status = 200): HttpResponse {
-  // JSON leaves some characters as they are that a terminal interprets.
+  // Escape the control characters that JSON.stringify leaves, because a terminal would interpret them.
   const body = `${printable(JSON.stringify(value ?? null))}\n`
   return { status, headers: { 'content-type': 'application/json; charset=utf-8' }, body }
 }

@@ -24,7 +24,7 @@ export class Router {
     this.#paths = routes.map(({ path }) => path)
   }
 
-  /** Throws HttpError. */
+  /** Returns the matching route. Throws HttpError with status 400, 404 or 405 if there is none. */
   find(method: string, path: string): FoundRoute {
     const found = this.#tree.find((method === 'HEAD' ? 'GET' : method) as Method, path)
     if (found !== null) return { route: found.store, params: found.params }

@@ -12,7 +12,7 @@ const STORES_POLL_MS = 5
 
 export interface ServerTls {
   readonly clientAuth: TlsSettings['clientAuth']
-  /** The same object until the stores are reloaded; null while they are not open. */
+  /** Returns the TLS settings, or null until the key stores are open. A reload creates a new object. */
   settings(): TlsSettings | null
 }
 
@@ -45,7 +45,7 @@ export function createSecureServer(
       return false
     }
   }
-  // Node.js only records its verdict, because the verifier decides.
+  // Node.js must not reject client certificates itself, because `PeerVerifier` decides.
   const clients = { requestCert: clientAuth !== 'none', rejectUnauthorized: false }
   const server = createServer({ ...options, ...clients, handshakeTimeout: HANDSHAKE_MS }, (request, response) => {
     if (accepts(request.socket as TLSSocket)) serve(request, response)
@@ -57,7 +57,7 @@ export function createSecureServer(
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }
   server.prependListener('connection', applySettings)
-  // Bun begins the handshake before it reports a connection, so the first client would get no certificate.
+  // On Bun, poll for the certificate. Bun starts the handshake before the 'connection' event could set it.
   const awaitSettings = (): void => {
     applySettings()
     if (applied === null && server.listening) startTimer(STORES_POLL_MS, awaitSettings)

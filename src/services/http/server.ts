@@ -15,7 +15,7 @@ import { Router } from './router.js'
 import type { ServerTls } from './secure-server.js'
 
 const CONNECTIONS_MAX = 1000
-/** Requests of one connection that wait for an earlier response. */
+/** The most pipelined requests that may wait on one connection. */
 const PIPELINED_MAX = 16
 /** The size limit for the bodies of all requests in progress together. */
 const BODY_BYTES_MAX = 64 * 1048576
@@ -31,7 +31,7 @@ export interface HttpServerOptions extends HttpAddress, AccessRules {
   readonly tls?: ServerTls | null
   /** Replaces `checkAccess` for routes that are not public. */
   guard?(request: HttpRequest): void
-  /** By default `{ "error": message }`. */
+  /** Builds the response for an error. The default body is `{ "error": message }`. */
   errorOf?(error: HttpError): HttpResponse
 }
 
@@ -42,7 +42,7 @@ export interface HttpServer {
   close(): Promise<void>
 }
 
-/** Rejects with the error of the operating system if it cannot listen. The server does not keep the process alive. */
+/** Starts a server that does not keep the process alive. Rejects with the system's error if it cannot listen. */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const { host, logger, tls } = options
   const exchanges = new Exchanges(options)
@@ -58,7 +58,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     : createServer(times, serve)
   server.maxConnections = CONNECTIONS_MAX
   server.timeout = IDLE_MS
-  // The server itself does not know the connections that are in their TLS handshake.
+  // Track the sockets for `close`, because the server does not list those that are still in the TLS handshake.
   const sockets = new Set<Socket>()
   server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
   await new Promise<void>((resolve, reject) => {
@@ -102,8 +102,8 @@ class Exchanges {
       this.#forget(outgoing)
       gone.abort()
     })
-    // A route, or the source of a stream, may wait for as long as its client wants. Node.js keeps an idle connection
-    // open if the event 'timeout' has a listener.
+    // On an idle timeout, close the connection only if the client is not reading. A route may take as long as it needs:
+    // Node.js leaves the connection open if the event 'timeout' has a listener.
     outgoing.on('timeout', () => (outgoing.writableEnded || outgoing.writableNeedDrain) && socket.destroy())
     const body = new RequestBody(incoming, this.#bodies)
     const response = await this.#respond(incoming, body, gone.signal)
@@ -113,7 +113,7 @@ class Exchanges {
     else await sendStream(outgoing, response)
   }
 
-  /** Node.js would start any number of pipelined requests at once. Never resolves if the connection closes. */
+  /** Holds a pipelined request until the earlier responses are sent. Never resolves if the connection closes. */
   async #waitForEarlierResponses(socket: Socket, outgoing: ServerResponse): Promise<void> {
     const waiting = (this.#pipelined.get(socket) ?? 0) + 1
     this.#pipelined.set(socket, waiting)

@@ -1,4 +1,4 @@
-/** What the servers of the registry and the console share. */
+/** The setup that the servers of the registry and the console share. */
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
@@ -12,9 +12,9 @@ import { addressOfOption } from './settings.js'
 export interface ServiceOptions {
   readonly config: BrokerConfig
   readonly logger: Logger
-  /** The current run of the node; null if there is none. */
+  /** Returns the running node, or null if there is none. */
   readonly broker: () => Broker | null
-  /** In the image, a port without a host is opened where the Kafka listeners are. */
+  /** Whether this is the container image. There, a port without a host binds to the host of the Kafka listeners. */
   readonly isImage?: boolean | undefined
 }
 
@@ -23,7 +23,7 @@ export interface ServiceParts extends ServiceOptions {
   readonly logins: Logins
 }
 
-/** Throws with a message for the user. */
+/** Sets up the logins for the services. Throws with a message for the user if the options are invalid. */
 export function servicePartsOf(options: ServiceOptions): ServiceParts {
   const { config, broker, logger } = options
   const listener = loginListenerOf(config, broker)

@@ -6,18 +6,18 @@ import { type HttpAddress, isLoopback, parseAddress } from './address.js'
 
 /** The usual port of the JMX exporter. */
 const IMAGE_PORT = 9404
-/** The header of health responses that has `nodeTagOf`. */
+/** The header in which health responses identify their node: see `nodeTagOf`. */
 export const NODE_HEADER = 'ottla-node'
 
 export interface HttpSettings extends HttpAddress {
   readonly token: string | null
-  /** Nobody asked for the server, so the node runs without it if its port is in use. */
+  /** Whether the server is on only by default. If so, the node runs without it when its port is in use. */
   readonly isOptional: boolean
   /** Whether /metrics names topics and groups. */
   readonly showsNames: boolean
 }
 
-/** Null for no server. */
+/** Reads the settings of the monitoring server. Returns null if the server is off. */
 export function httpSettingsOf(config: BrokerConfig, isImage: boolean): HttpSettings | null {
   const given = config.get('http.listener')
   const hasControls = config.get('http.controls.enable')
@@ -48,7 +48,7 @@ export function addressOfOption(option: string, text: string, config: BrokerConf
   throw new Error(`${option}=${printable(text)}: expected a port up to 65535, host:port, or :port for every interface`)
 }
 
-/** A container in the network of its host may keep Kafka's listeners off some interfaces. HTTP does the same. */
+/** Returns the most widely reachable host of the Kafka listeners, so that HTTP is exposed no further. */
 function widestHostOf({ node }: BrokerConfig): string {
   const hosts = node.listeners.map(({ host }) => host ?? '')
   if (hosts.some(host => ['', '0.0.0.0', '::'].includes(host))) return ''
@@ -60,7 +60,7 @@ function isSecured(config: BrokerConfig): boolean {
   return !isPlain || Boolean(config.get('authorizer.class.name'))
 }
 
-/** Null for no export. */
+/** Reads the URL for the OTLP export. Returns null if the export is off. */
 export function otlpUrlOf(config: BrokerConfig): URL | null {
   const text = config.get('metrics.otlp.endpoint')
   if (!text) return null
@@ -77,7 +77,7 @@ export function otlpUrlOf(config: BrokerConfig): URL | null {
   return url
 }
 
-/** Tells nodes apart that share a network: the HTTP port may belong to any of them. */
+/** Returns a short hash that identifies the node, so that a health check can tell which node has answered. */
 export function nodeTagOf({ node }: BrokerConfig): string {
   const addresses = node.listeners.map(({ host, port }) => `${host}:${port}`)
   return createHash('sha256').update(`${node.nodeId} ${addresses}`).digest('hex').slice(0, 8)

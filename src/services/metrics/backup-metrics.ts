@@ -4,7 +4,7 @@ import type { Report, Steps } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 import { labelOf } from './label.js'
 
-/** The backups whose groups this broker coordinates. */
+/** Reports the backups whose consumer groups this broker coordinates. */
 export function* reportBackups(shards: readonly GroupMachine[], ends: HighWatermarks, report: Report): Steps {
   for (const { offsets } of shards) {
     for (const group of [...offsets.groupIds()]) {

@@ -224,7 +224,7 @@ export const METRICS = {
 
 export type MetricName = keyof typeof METRICS
 
-/** Receives one series. `labels` has the values of the metric's labels; a total of all topics has none. */
+/** Receives one series with its label values. The total over all topics has no label values. */
 export type Report = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
 
 export interface Metric {
@@ -233,7 +233,7 @@ export interface Metric {
   readonly labels: readonly string[]
 }
 
-/** A `Report` that also takes metrics that are not in the catalog: those of clients. */
+/** Like `Report`, but also accepts the metrics that clients push, which are not in the catalog. */
 export type SeriesTarget = (metric: MetricName | Metric, value: number, ...labels: readonly (string | number)[]) => void
 
 export function definitionOf(metric: MetricName | Metric): Metric {

@@ -19,15 +19,15 @@ import { reportTraffic } from './traffic-metrics.js'
 
 /** A metric reports at most this many series that name a topic or a group. */
 export const SERIES_MAX = 50_000
-/** The labels that have a name which users chose. */
+/** The labels whose values are names that users chose. */
 const NAMES = ['topic', 'consumergroup', 'backup']
 /** After this much work on metrics, the collector pauses so that the node can handle requests. */
 const SLICE_MS: Millis = 3
-/** Quantiles cover one to two periods. */
+/** Quantiles are computed over the current and the previous period of this length. */
 const PERIOD_MS: Millis = 60_000
 
 export interface CollectorParts {
-  /** The current run of the node; null if there is none. */
+  /** Returns the running node, or null if there is none. */
   readonly broker: () => Broker | null
   readonly isReady: () => boolean
   /** Real time, also if the node has a virtual clock. */
@@ -49,7 +49,7 @@ export class Collector {
     this.#eventLoop = new EventLoopDelay(parts.clock, () => this.refresh())
   }
 
-  /** Begins to measure the requests of a new run of the node, and forgets old times. */
+  /** Attaches to the node again if it has restarted, and begins a new period for the quantiles when one is due. */
   refresh(): void {
     const parts = this.#parts.broker()?.parts ?? null
     if (parts !== this.#requests?.parts) this.#requests = parts === null ? null : new RequestMetrics(parts)
@@ -61,7 +61,7 @@ export class Collector {
     this.#eventLoop.times.beginPeriod()
   }
 
-  /** Without `showsNames`, leaves out all series that name a topic, a group, a backup or a client. */
+  /** Reports all metrics. Without `showsNames`, it omits series that name a topic, group, backup or client. */
   async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0

@@ -27,7 +27,7 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', imbalanced)
 }
 
-/** The gauges are 0 unless this node is the active controller and balances. */
+/** Reports automatic balancing. The gauges are 0 unless this node is the active controller and balances. */
 function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: Report): void {
   const { runningMoves = 0, plannedMoves = 0, journal } = balancing.driver?.balancer ?? {}
   report('ottla_auto_balance_running_moves', runningMoves)

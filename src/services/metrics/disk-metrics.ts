@@ -6,7 +6,7 @@ import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/io-times.j
 import type { Report } from './catalog.js'
 import { labelOf } from './label.js'
 
-/** The space, the queue and the state of each log directory. In the inline mode, all but the space stay at 0. */
+/** Reports the space, queue and state of each log directory. With inline I/O, the queue and state stay at 0. */
 export function reportDisks(parts: NodeParts, report: Report): void {
   const { directories, watches, broker } = parts
   const online = directories.all.filter(({ offline }) => offline === null)
@@ -31,7 +31,7 @@ export function reportDisks(parts: NodeParts, report: Report): void {
 function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: string, report: Report): void {
   const { path, io } = directory
   try {
-    // In the inline mode, a failure of LogDirectory.space would take the directory offline.
+    // With inline I/O, ask the disk directly, because a failure of `directory.space` would take it offline.
     const { totalBytes, usableBytes } = io.mode === 'inline' ? ports.disk.space(path) : directory.space()
     if (totalBytes < 0) return
     report('ottla_log_directory_capacity_bytes', totalBytes, label)

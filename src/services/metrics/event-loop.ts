@@ -4,7 +4,7 @@ import { RecentTimes } from './recent-times.js'
 
 const PROBE_MS: Millis = 100
 
-/** Measures how late a timer fires. Every request waits as long for the event loop. */
+/** Measures the delay of the event loop by how late a timer fires. */
 export class EventLoopDelay {
   readonly times = new RecentTimes()
   readonly #clock: Clock

@@ -15,7 +15,7 @@ const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
 export interface Position {
   /** The committed offset, or the start offset of a share group. */
   readonly offset: number
-  /** Later records that a share group has acknowledged or archived. */
+  /** The number of records after `offset` that a share group has acknowledged or archived. */
   readonly finished?: number
 }
 
@@ -23,7 +23,7 @@ export interface ConsumedTopic {
   /** The group id, as the value of a label. */
   readonly group: string
   readonly topic: string
-  /** Null if the position is not available. */
+  /** The group's position in each partition, or null where it is not available. */
   readonly partitions: Iterable<readonly [number, Position | null]>
 }
 
@@ -53,7 +53,7 @@ export function* reportGroups(shards: readonly GroupMachine[], report: Report): 
   report('kafka_coordinator_group_groupmetadatamanager_numoffsets', offsetCount)
 }
 
-/** Notes the partitions for which groups have offsets. */
+/** Registers the consumed partitions with `ends`, so that it fetches their high watermarks. */
 export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Steps {
   for (const { topic, partitions } of topics) {
     for (const [partition] of partitions) {
@@ -63,7 +63,7 @@ export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighW
   }
 }
 
-/** The groups of backups have metrics of their own, so that alerts on the lag of consumers leave them out. */
+/** Reports consumer lag. The groups of backups are left out, because they have their own metrics and alerts. */
 export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: Report): Steps {
   let unknown = 0
   for (const { group, topic, partitions } of topics) {
@@ -94,13 +94,13 @@ export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks
   report('ottla_consumergroup_unknown_lags', unknown)
 }
 
-/** Iterates over copies. Otherwise an entry that is deleted and added again between two steps would come twice. */
+/** Lists the topics of each group. It iterates over copies, because the groups may change between two steps. */
 export function* consumedTopics(
   shards: readonly GroupMachine[],
   shared: readonly ConsumedTopic[],
 ): Iterable<ConsumedTopic> {
   yield* shared
-  // A share group may have been replaced by another group since.
+  // Skip the ids already reported as share groups, in case a group has changed its type during the scrape.
   const sharing = new Set(shared.map(({ group }) => group))
   for (const { offsets } of shards) {
     for (const groupId of offsets.groupIds()) {

@@ -7,7 +7,7 @@ import type { Clock, Millis } from '../../runtime/ports.js'
 
 const LATEST = -1
 const CONSUMER = -1
-/** A larger request would hold up the event loop of the leader. */
+/** The most partitions in one ListOffsets request. More would hold up the event loop of the leader. */
 const PARTITIONS_PER_REQUEST = 1000
 /** A scrape waits this long for other brokers. */
 export const WAIT_MS_MAX: Millis = 2000
@@ -20,7 +20,7 @@ interface Wanted {
 /** Finds the high watermarks of partitions for one scrape: first `want`, then `askLeaders`, then `of`. */
 export class HighWatermarks {
   readonly #broker: Broker
-  /** What other leaders answered, by topic and partition; null until then. */
+  /** The high watermarks from other brokers, by topic and partition. An entry is null until its response arrives. */
   readonly #remote = new Map<string, Map<number, number | null>>()
   readonly #byLeader = new Map<number, Wanted[]>()
 
@@ -38,7 +38,7 @@ export class HighWatermarks {
     this.#byLeader.set(leader, wanted)
   }
 
-  /** `late` has the brokers that still owe a response to an earlier scrape. They get no further requests. */
+  /** Fetches the wanted high watermarks. It skips the brokers in `late`, which have not answered an earlier scrape. */
   async askLeaders(clock: Clock, late: Set<number>): Promise<void> {
     const deadline = clock.now() + WAIT_MS_MAX
     const waiting = new Set([...this.#byLeader.keys()].filter(leader => !late.has(leader)))

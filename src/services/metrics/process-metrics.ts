@@ -5,7 +5,7 @@ import { wallTime } from '../../runtime/node/real-time.js'
 import type { Report } from './catalog.js'
 
 const DESCRIPTORS = '/proc/self/fd'
-/** Calculated once, because a changed value looks like a restart. */
+/** The start time of the process. It is calculated once, because a changed value would look like a restart. */
 const START_SECONDS = Math.round(wallTime() / 1000 - process.uptime())
 
 /** CPU time, memory and files of the whole process. */
@@ -31,7 +31,7 @@ export async function reportProcess(report: Report): Promise<void> {
 }
 
 async function countDescriptors(): Promise<number> {
-  // Since Linux 6.2, the size of the folder is the number.
+  // Since Linux 6.2, the size of this folder is the number of open descriptors.
   const { size } = await stat(DESCRIPTORS)
   if (size > 0) return size
   let count = 0

@@ -24,7 +24,7 @@ export class RecentTimes {
     this.#current = emptied
   }
 
-  /** The duration that this share of all durations does not exceed; 0 if there are none. */
+  /** Returns a quantile of the recent durations, such as 0.99, or 0 if there are none. */
   quantile(share: number): Millis {
     const counts = this.#current.map((count, bucket) => count + this.#previous[bucket]!)
     let left = share * counts.reduce((sum, count) => sum + count, 0)

@@ -14,7 +14,7 @@ class Counts {
   lagMax = 0
 }
 
-/** The replicas of a broker. They may move between two steps; each is read within one step, and only once. */
+/** Reports the replicas of a broker. Each is read in a single step, because they may move between steps. */
 export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: Report): Steps {
   const counts = new Counts()
   const { cluster } = replicas
@@ -57,7 +57,7 @@ function reportLeader(partition: Partition, image: MetadataImage, counts: Counts
   const { topic, index, isr, replicas } = partition
   const { isUnderMinInsync, effectiveMinInsyncReplicas } = partition.leader!
   const { addingReplicas = [], removingReplicas = [] } = image.topics.partitionById(topic.id, index) ?? {}
-  // Replicas that a reassignment adds are not missing.
+  // Replicas that a reassignment is adding do not make a partition under-replicated.
   const replicationFactor = replicas.filter(id => !addingReplicas.includes(id)).length
   const isUnderReplicated = isr.length < replicationFactor
   counts.leaders++

@@ -7,10 +7,10 @@ import { RecentTimes } from './recent-times.js'
 /** The quantiles, spelled as the JMX exporter writes them. */
 const QUANTILES = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999']
 
-/** The requests and connections of one run of a node. Times are measured from the construction on. */
+/** Reports the requests and connections of a running node. Creating it starts the timing of requests. */
 export class RequestMetrics {
   readonly parts: NodeParts
-  /** By the name of the API, which listeners of both kinds may serve. */
+  /** The counters by API name. An API has two if both broker and controller listeners serve it. */
   readonly #counters = new Map<string, ApiCounters[]>()
   readonly #times = new Map<string, RecentTimes>()
 

@@ -7,10 +7,10 @@ import type { Steps } from './catalog.js'
 import type { ConsumedTopic, Position } from './group-metrics.js'
 import { labelOf } from './label.js'
 
-/** This limit leaves most of the capacity of the share state client to acknowledgements. */
+/** The most pending reads. It leaves most of the share state client's capacity to acknowledgements. */
 const PENDING_MAX = 50_000
 
-/** Asks the share coordinators how far the share groups of this broker are, for one scrape. */
+/** Reads the start offsets of this broker's share groups from the share coordinators, for one scrape. */
 export class SharePositions {
   /** A position is null until its answer arrives. */
   readonly topics: ConsumedTopic[] = []
@@ -18,7 +18,7 @@ export class SharePositions {
   readonly #client: Pick<ShareStateClient, 'readSummary'>
   readonly #pending: Set<string>
 
-  /** `pending` has the share partitions whose answer to any scrape is outstanding. They are not asked for again. */
+  /** `pending` holds the share partitions with an unanswered read from any scrape. They are not read again. */
   constructor(client: Pick<ShareStateClient, 'readSummary'>, pending: Set<string>) {
     this.#client = client
     this.#pending = pending

@@ -29,7 +29,7 @@ const SUMS: readonly (readonly [MetricName, (status: TierStatus) => number])[] =
   ['ottla_remote_failing_partitions', status => Number(status.failure !== null)],
 ]
 
-/** The gauges of the led partitions of a topic, or of all topics. */
+/** Adds up the gauges of the partitions that this broker leads, for one topic or for all. */
 class Gauges {
   readonly #sums = SUMS.map(() => 0)
   #lagMs = 0
@@ -45,7 +45,7 @@ class Gauges {
   }
 }
 
-/** As for traffic, a metric has a series for each topic, and one without a topic for the whole broker. */
+/** Reports tiered storage, with one series for each topic and one without a topic for the whole broker. */
 export function* reportTier(replicas: ReplicaManager, tier: Tier, report: Report): Steps {
   const total = new Gauges()
   const waiting = new Map<LogDirectory, number>(replicas.directories.map(directory => [directory, 0]))

@@ -13,7 +13,7 @@ const BY_TOPIC: readonly (readonly [MetricName, keyof TopicTraffic])[] = [
   ['kafka_server_brokertopicmetrics_failedfetchrequests_total', 'failedFetches'],
 ]
 
-/** As in Kafka, each metric has a series for each topic, and one without a topic for the whole broker. */
+/** Reports traffic as Kafka does: one series for each topic, and one without a topic for the whole broker. */
 export function* reportTraffic(topics: TopicIndex, report: Report): Steps {
   const total = { ...topics.removedTraffic }
   for (const { name, traffic, hosted } of [...topics.all()]) {

@@ -6,8 +6,8 @@ const NOT_FOUND = 404
 const STORE_ERROR = 50001
 
 /**
- * While the schemas topic has no leader, reads use the state in memory, which may lack the last writes. Clients take
- * "not found" as final. So such a response first waits for a leader, or becomes an error after which clients try again.
+ * Wraps a route so that it never answers 404 from stale state, because clients take "not found" as final. If the
+ * schemas topic had no reachable leader, it waits for one and repeats the request, or returns a retriable error.
  */
 export function withConfirmedAbsence(
   route: Route,

@@ -16,11 +16,11 @@ export interface RegistryOptions {
   readonly identify: Identify
 }
 
-/** The schema registry of one run of a node. */
+/** The schema registry of a node, from the node's start until it stops. */
 export interface Registry {
   /** The routes can be used at once: they wait until the schemas are loaded. */
   readonly routes: readonly Route[]
-  /** Resolves after the load, which needs a leader of the schemas topic, or after `close`. Never rejects. */
+  /** Resolves when the schemas topic is loaded or the registry is closed. Never rejects. */
   readonly ready: Promise<void>
   close(): void
 }

@@ -15,7 +15,7 @@ const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 export class RegistryServer {
   readonly #parts: ServiceParts
   readonly #runs = new Map<Broker, { readonly registry: Registry; readonly router: Router }>()
-  /** The caller of each request that `call` makes, by the signal of the request. */
+  /** The users of in-process requests, keyed by the request's signal. These requests need no login. */
   readonly #callers = new WeakMap<AbortSignal, Caller>()
   #server: HttpServer | null = null
 
@@ -23,7 +23,7 @@ export class RegistryServer {
     this.#parts = parts
   }
 
-  /** Resolves with the URL. Rejects with a message for the user. */
+  /** Starts the server and returns its URL. Rejects with a message for the user. */
   async listen(): Promise<string> {
     const { listener, logger } = this.#parts
     this.#server = await listenAs('registry.listener', this.#parts, address =>
@@ -42,7 +42,7 @@ export class RegistryServer {
     return this.#server.url
   }
 
-  /** A run of the node has started or ended. */
+  /** Opens a registry when the node has started, and closes it when the node has stopped. */
   onRun(broker: Broker): void {
     this.#runs.get(broker)?.registry.close()
     this.#runs.delete(broker)

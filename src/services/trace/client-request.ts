@@ -31,7 +31,7 @@ const LOGIN_ELEMENTS_MAX = 100
 
 const BY_KEY = new Map([...CLIENT_APIS.values()].map(api => [api.key, api]))
 
-/** Null for requests of nodes, and for those that the dispatcher will refuse. Frames begin after their size. */
+/** Reads the header of a frame without size prefix. Returns null for requests of nodes and unsupported ones. */
 export function clientRequestOf(nodeId: number, frame: Buffer): ClientRequest | null {
   if (frame.length < CLIENT_ID_AT) return null
   const api = BY_KEY.get(frame.readInt16BE(0))
@@ -43,7 +43,7 @@ export function clientRequestOf(nodeId: number, frame: Buffer): ClientRequest | 
   return { nodeId, api, version, correlationId: frame.readInt32BE(4), clientId }
 }
 
-/** Null if the request is malformed. Byte fields are views of the frame. */
+/** Decodes a request, or returns null if it is malformed. Byte fields are views of the frame. */
 export function requestBodyOf(request: ClientRequest, frame: Buffer): Body | null {
   return unlessMalformed(() => requestCodec(request.api, request.version).read(bodyReader(request, frame)))
 }
@@ -53,7 +53,7 @@ export function responseBodyOf({ api, version }: ClientRequest, frame: Buffer): 
   return read(version) ?? (api.name === 'ApiVersions' ? read(0) : null)
 }
 
-/** False for Produce with acks=0. */
+/** Whether the request gets a response. Only Produce with acks=0 gets none. */
 export function expectsResponse(request: ClientRequest, frame: Buffer): boolean {
   if (request.api.name !== 'Produce') return true
   const acks = unlessMalformed(() => {
@@ -65,7 +65,7 @@ export function expectsResponse(request: ClientRequest, frame: Buffer): boolean 
   return acks !== 0
 }
 
-/** Reads only this field of a Fetch. */
+/** Reads the session epoch of a Fetch without decoding the whole request. */
 export function sessionEpochOf(request: ClientRequest, frame: Buffer): number {
   if (request.version < SESSIONS_FROM) return SESSIONLESS
   const epoch = unlessMalformed(() => {

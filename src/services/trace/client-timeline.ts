@@ -8,7 +8,7 @@ import { recordCount, shortened } from './trace-text.js'
 
 export const TIMELINE_ENTRIES_MAX = 500
 const NAMES_MAX = 5
-/** Requests that are recorded each second. A large message counts as several, because it is copied and decoded. */
+/** The most requests recorded each second. A large message counts as several, because decoding it costs more. */
 export const REQUESTS_PER_SECOND = 200
 const FRAME_BYTES_PER_REQUEST = 262144
 const SUMMARY_CHARACTERS_PER_REQUEST = 8192
@@ -17,7 +17,7 @@ const NO_NAMES: Names = { first: [], count: 0 }
 
 export type TimelineClock = Pick<Clock, 'now' | 'wallTime' | 'at'>
 
-/** Takes the response without its size, or null if the connection has closed. */
+/** Completes an entry with the response frame (without its size prefix), or null if the connection has closed. */
 export type Completion = (frame: Buffer | null) => void
 
 /** The latest requests with one client id. */
@@ -43,7 +43,7 @@ export class ClientTimeline {
     return { since: this.#since, entries, requests: this.#requests, skipped: this.#skipped }
   }
 
-  /** Returns null if the response is not needed. */
+  /** Records a request. Returns the callback for its response, or null if it was skipped or gets no response. */
   add(request: ClientRequest, frame: Buffer, connection: string): Completion | null {
     const startedAt = this.#clock.now()
     this.#requests++
@@ -100,6 +100,6 @@ export class ClientTimeline {
 }
 
 function namesOf(names: readonly string[]): Names {
-  // A slice of a long string would keep all of it in memory.
+  // Copy each name, because a slice of a long string would keep all of it in memory.
   return { first: names.slice(0, NAMES_MAX).map(name => Buffer.from(shortened(name)).toString()), count: names.length }
 }

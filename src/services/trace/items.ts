@@ -26,7 +26,7 @@ export function keyOf({ group, topic, partition, resourceType, resourceName }: I
   return JSON.stringify([group, topic, partition, resourceType, resourceName])
 }
 
-/** What a request names outside of its lists. */
+/** Returns the item that the top-level fields of a request name. */
 export function rootOf(request: Body): Item {
   return { group: request.groupId || (request.keyType === 0 && request.key) || undefined }
 }
@@ -122,7 +122,7 @@ export function addFailures(response: Body, root: Item, layout: Layout, failures
   return response
 }
 
-/** An element with all names that APIs have for the fields of an item. Codecs ignore the others. */
+/** Builds a list element for an item, with the field names of all APIs. A codec ignores unknown names. */
 function elementOf(item: Item): Body {
   const { group, topic, partition } = item
   const ofPartition = { index: partition, partitionIndex: partition, partitionId: partition }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
 
-/** What the elements of a list stand for. A resource is a topic, a group or a node with options. */
+/** The kind of the elements of a list. A resource is a topic, group or node in a request about configs. */
 export type Level = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
 
 /** Nested lists of a message, the outermost first: the field, and what its elements are. */
@@ -10,13 +10,11 @@ export type Path = readonly (readonly [field: string, level: Level])[]
 /** Where the messages of an API name groups, topics and partitions. */
 export interface Layout {
   readonly request: Path
-  /** Empty if the response has no error codes for them, so that the request fails only as a whole. */
+  /** The lists of the response that have error codes. Empty if the request can only fail as a whole. */
   readonly response: Path
   /** The fields of a failed element, where Kafka does not use the defaults. */
   readonly failed?: object
-  /**
-   * A level above the partitions that also has error codes. Errors go there unless a filter selects only a part of it.
-   */
+  /** An outer level that has error codes too. It gets the error unless the filter selects only a part of it. */
   readonly outerErrors?: 'group' | 'topic'
   /** Whether clients expect this error at topics or partitions, although the response has a code for the whole. */
   readonly isInnerError?: (code: number) => boolean

@@ -28,7 +28,7 @@ const HEADER_BYTES = 61
 
 export function summarize(request: ClientRequest, side: Side, frame: Buffer, nameOf: TopicNames): MessageSummary {
   const { api, version } = request
-  // Even the size of this request tells something about a password.
+  // Record nothing of a SASL request, because even its size reveals the length of the password.
   if (api.name === 'SaslAuthenticate' && side === 'request') return NO_MESSAGE
   const body = (side === 'request' ? requestBodyOf : responseBodyOf)(request, frame)
   if (body === null) return NO_MESSAGE
@@ -47,7 +47,7 @@ interface Walk {
   readonly nameOf: TopicNames
 }
 
-/** Has the fields of this version, and the names of topics also in versions with ids. */
+/** Copies the fields that exist in this version, and adds topic names where the version has only topic ids. */
 function plainStruct(struct: Body, fields: Fields, walk: Walk): Body {
   const plain: Body = {}
   for (const [name, { spec }] of Object.entries(fields)) {
@@ -60,7 +60,7 @@ function plainStruct(struct: Body, fields: Fields, walk: Walk): Body {
   return plain
 }
 
-/** Byte fields are never shown. All credentials are byte fields, except for the values of options. */
+/** Converts a field for display. Bytes are replaced by their size, because they may hold credentials. */
 function plainValue(value: unknown, spec: FieldSpec, walk: Walk): unknown {
   if (value === null) return null
   switch (spec.kind) {

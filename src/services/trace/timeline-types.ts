@@ -1,6 +1,6 @@
 /** A request of a watched client. It has names and numbers, but no other part of the messages. */
 export interface TimelineEntry {
-  /** Counts the recorded requests of the timeline. */
+  /** The sequence number of this entry in the timeline. */
   readonly number: number
   readonly timestamp: number
   readonly api: string
@@ -29,7 +29,7 @@ export interface TimelineSnapshot {
   readonly since: number
   /** Oldest first. */
   readonly entries: readonly Readonly<TimelineEntry>[]
-  /** All requests since then. */
+  /** The number of requests since recording began, including skipped ones. */
   readonly requests: number
   /** The number of requests that were not recorded because they came too fast. */
   readonly skipped: number

@@ -11,7 +11,7 @@ import type { TimelineSnapshot } from './timeline-types.js'
 export const WATCHED_CLIENTS_MAX = 16
 /** A timeline that nobody has read for this long is dropped. */
 export const WATCH_MS = 30_000
-/** Recorded requests of one connection that wait for their responses. */
+/** The most recorded requests of one connection that may wait for their responses. */
 const WAITING_MAX = 1000
 const HEADER_BYTES_MIN = 10
 
@@ -19,13 +19,13 @@ export interface TimelineParts {
   readonly nodeId: number
   readonly server: { frames: FrameHandler }
   readonly nameOf: TopicNames
-  /** Real time: tests can move the clock of a node. */
+  /** A real-time clock. The node's own clock is not used, because tests can move it. */
   readonly clock: TimelineClock
   readonly logger: Logger
 }
 
 interface Waiting {
-  /** In the order of the requests. */
+  /** The requests that await a response, oldest first. */
   readonly requests: { readonly correlationId: number; readonly complete: Completion }[]
   readonly stopObserving: () => void
 }
@@ -76,7 +76,7 @@ export class Timelines {
     for (const { stopObserving } of this.#waiting.values()) stopObserving()
   }
 
-  /** A failure in recording must not affect the client. */
+  /** Runs `record`. If it throws, all timelines are dropped, so that the failure does not affect the client. */
   #guarded(record: () => void): void {
     try {
       record()
@@ -116,7 +116,7 @@ export class Timelines {
   }
 }
 
-/** `bytes` may also have responses to requests that were not recorded. */
+/** Completes the waiting requests whose responses are in `bytes`. Other responses are skipped. */
 function onResponses({ requests, stopObserving }: Waiting, bytes: Buffer): void {
   for (let at = 0; at < bytes.length && requests.length > 0; ) {
     const frame = bytes.subarray(at + FRAME_SIZE_BYTES, at + FRAME_SIZE_BYTES + bytes.readInt32BE(at))

@@ -13,9 +13,7 @@ const MESSAGE_SIZE_MAX = 262144
 /** Most traces are never read. So a frame up to this size is only copied, and decoded on demand. */
 const COPIED_BYTES_MAX = 2048
 
-/**
- * A frame in Latin-1, or its summary as JSON. It is a string, because a small Buffer would keep its whole pool alive.
- */
+/** A frame in Latin-1, or its summary as JSON. A string is used because a small Buffer keeps its pool alive. */
 interface Stored {
   readonly isFrame: boolean
   readonly text: string
@@ -38,7 +36,7 @@ type Entry = RequestEntry | TracedRebalance
 export class TraceLog {
   readonly topicNames = new TracedTopicNames()
   readonly #clock: Clock
-  /** By their numbers, which begin at `#first` and have no gaps. */
+  /** The entries by sequence number. The numbers begin at `#first` and have no gaps. */
   readonly #entries = new Map<number, Entry>()
   #first = 0
   #size = 0

@@ -11,8 +11,8 @@ interface Line {
 }
 
 /**
- * One line for each entry, with the seconds since the first. While clients only wait for records, each kind of their
- * requests has one line with a count.
+ * Formats a trace with one line for each entry, timed in seconds since the first. Repeated heartbeats and empty fetches
+ * are collapsed into one line with a count.
  */
 export function traceText(entries: readonly (TracedRequest | TracedRebalance)[], dropped: number): string {
   const lines: Line[] = dropped === 0 ? [] : [{ text: `(${dropped} older entries were dropped)`, repeats: 1 }]

@@ -23,9 +23,9 @@ export interface TracedRequest {
   /** The topics and groups that the request or its response names. */
   readonly topics: readonly string[]
   readonly groups: readonly string[]
-  /** Null if it contains credentials, is too large or cannot be read. */
+  /** The request, or null if it contains credentials, is too large or cannot be read. */
   readonly request: TracedMessage | null
-  /** Null in the same cases, and if no response was sent. */
+  /** The response, or null if none was sent, or if it is too large or cannot be read. */
   readonly response: TracedMessage | null
   /** The names of the errors anywhere in the response, each once. */
   readonly errors: readonly string[]
@@ -42,14 +42,14 @@ export interface TracedRebalance {
   readonly group: string
   /** The generation or group epoch that ends. */
   readonly generation: number
-  /** Why the group rebalances, for people. */
+  /** A human-readable reason for the rebalance. */
   readonly reason: string
 }
 
-/** What happened, oldest first. All fields can be written as JSON. */
+/** The recorded requests and rebalances, oldest first. All fields can be written as JSON. */
 export interface Trace {
   readonly requests: readonly TracedRequest[]
-  /** Empty if the options have `api`, `topic` or `clientId`. */
+  /** The rebalances of groups. The list is empty if the options filter by `api`, `topic` or `clientId`. */
   readonly rebalances: readonly TracedRebalance[]
   /** The number of older entries that are no longer kept, whether or not they match the options. */
   readonly dropped: number

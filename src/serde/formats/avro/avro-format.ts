@@ -68,7 +68,7 @@ function tagged({ root, referenced, defined }: AvroSchema, changes: readonly Tag
   return printAvro(root, referenced, 'stored')
 }
 
-/** Leaves out the types of references, whose tags this schema cannot change. */
+/** Lists the tags of the records that the schema itself defines. It cannot change the tags of its references. */
 function tagsOf(defined: AvroSchema['defined']): TagChange[] {
   const budget = new Budget('The list of tags')
   return defined

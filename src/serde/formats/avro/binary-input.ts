@@ -22,10 +22,10 @@ export const UUID_TEXT = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 export const UUID_EXAMPLE = '123e4567-e89b-12d3-a456-426614174000'
 export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 
-/** The bytes of a value, or why it has none. Undefined means that the value is not of this form. */
+/** The parsed bytes, an error message, or undefined if the value has another notation. */
 type Outcome = Buffer | string | undefined
 
-/** The forms that choose a branch of a union first. A default in a schema is always in Avro's encoding. */
+/** Parses Avro's JSON encoding of bytes, and decimals. A union tries these notations first. */
 export function strictBytes({ logical, size }: Layout, value: Json, isDefault: boolean): Outcome {
   const isLatin1 = typeof value === 'string' && !/[\u0100-\uffff]/.test(value)
   if (logical === undefined) return isLatin1 ? Buffer.from(value, 'latin1') : undefined
@@ -44,7 +44,7 @@ export function strictBytes({ logical, size }: Layout, value: Json, isDefault: b
   return unscaled === undefined ? `expected ${described(logical)}` : twosComplement(unscaled, size)
 }
 
-/** The other forms. */
+/** Parses the convenient notations of bytes: `{"hex": …}`, `{"text": …}`, durations and UUIDs. */
 export function readableBytes({ logical }: Layout, value: Json): Outcome {
   if (typeof value !== 'string') return labelledBytes(value, logical === undefined)
   if (logical?.name === 'duration') return durationBytes(value)
@@ -68,7 +68,7 @@ export function expectedBytes({ logical }: Layout): string {
   }
 }
 
-/** Text that a person typed has no control characters, and either has a digit or is ASCII. */
+/** Guesses whether a person typed the text: it has no control characters, and is ASCII or has a digit. */
 function seemsTyped(text: string): boolean {
   return !/[^\P{Cc}\t\n\r]/u.test(text) && (!/[\u00a0-\u00ff]/.test(text) || /\d/.test(text))
 }

@@ -39,7 +39,7 @@ const DESCRIPTIONS = {
     `The field '${detail}' at path '${path}' in the ${reader} schema matches multiple fields in the ${writer} schema`,
 }
 
-/** The other types that can read a writer's type. */
+/** For each type of a writer, the other types as which a reader may read it. */
 const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
   long: ['float', 'double'],
@@ -109,7 +109,7 @@ class Resolution {
   }
 
   #named(reader: NamedType, writer: NamedType, path: string): readonly Reason[] {
-    // A recursive use of the pair adds no reasons of its own.
+    // Mark the pair as compatible while it is compared, so that recursive types end.
     this.#results.set(reader, writer, [])
     const reasons: Reason[] = []
     if (reader.name !== writer.name && !reader.aliases.has(writer.fullName)) {
@@ -149,7 +149,7 @@ class Resolution {
     if (second !== undefined) return [{ type: 'AMBIGUOUS_FIELD', path, detail: field.name }]
     if (written !== undefined) return this.reasons(field.type, written.type, `${path}/type`)
     if (field.default !== undefined) return []
-    // The default of an enum does not replace that of the field. Java reports this as a mismatch with the record.
+    // An enum's default is no default for the field. Java reports this case as a type mismatch, and so do we.
     if (field.type.kind === 'enum' && field.type.default !== undefined)
       return this.reasons(field.type, writer, `${path}/type`)
     return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, detail: field.name }]

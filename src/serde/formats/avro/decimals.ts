@@ -1,4 +1,4 @@
-/** What only Avro's decimals have: a scale in the schema, or a scale within the bytes. */
+/** The parts of decimals that are specific to Avro. The scale is in the schema, or in the bytes of each value. */
 import { scaledInteger } from '../exact-values.js'
 import type { JsonNumber } from '../json-text.js'
 import { DECIMAL_DIGITS_MAX, readDecimal } from '../readable/decimals.js'
@@ -6,7 +6,7 @@ import { ExactDecimal } from '../values.js'
 import type { DecimalType } from './logical-types.js'
 import { WireReader } from './wire.js'
 
-/** The bytes of a `big-decimal` are Avro again: the unscaled value as bytes, then the scale as an int. */
+/** Decodes a `big-decimal`: the unscaled value as Avro bytes, followed by the scale as an Avro int. */
 export function readBigDecimal(bytes: Buffer): ExactDecimal | undefined {
   const reader = new WireReader(bytes)
   try {

@@ -13,14 +13,14 @@ import type { Layout, Member } from './layout.js'
 import type { EnumType } from './types.js'
 import { WireReader } from './wire.js'
 
-/** Some fields of the record at the top of a schema. */
+/** The fields of the top-level record that are to be decoded. */
 export interface Selection {
   readonly members: readonly Member[]
   /** For each field of the record, whether it is one of `members`. */
   readonly isSelected: readonly boolean[]
 }
 
-/** Undefined unless the type is a record with all these fields. Who misses a field should see the others. */
+/** Selects fields by name. Returns undefined if one is missing, so that an error can list all fields. */
 export function selectionOf({ kind, logical, members }: Layout, names: ReadonlySet<string>): Selection | undefined {
   if (kind !== 'record' || logical !== undefined) return undefined
   const selected = members.filter(({ name }) => names.has(name))
@@ -28,7 +28,7 @@ export function selectionOf({ kind, logical, members }: Layout, names: ReadonlyS
   return { members: selected, isSelected: members.map(({ name }) => names.has(name)) }
 }
 
-/** With a `selection`, the other fields are only checked, which is several times as fast. */
+/** Decodes a payload. Fields outside of `selection` are only validated, which is several times as fast. */
 export function decodeAvro<T>(layout: Layout, payload: Uint8Array, output: Output<T>, selection?: Selection): T {
   return new AvroDecoder(payload, output).payload(layout, selection)
 }
@@ -61,7 +61,7 @@ class AvroDecoder<T> {
     return this.#output.record(selected, values)
   }
 
-  /** Fails for the same damage as #value. */
+  /** Skips a value. It rejects the same invalid bytes as `#value`. */
   #skip(layout: Layout): unknown {
     const wire = this.#wire
     this.#budget.spend()

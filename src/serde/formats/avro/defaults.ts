@@ -17,7 +17,7 @@ export function checkDefaults(types: Iterable<NamedType>): void {
   }
 }
 
-/** As in Java, any string suits an enum or a fixed type, and a union takes a value of its first branch. */
+/** Whether a default fits its type. As in Java, enum and fixed take any string, and a union its first branch. */
 function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean {
   budget.spend()
   switch (type.kind) {

@@ -22,7 +22,7 @@ interface Mismatch {
   readonly isUnfit?: boolean
 }
 
-/** A way to take a value as a branch of a union. */
+/** One attempt to encode a value as a certain branch of a union. */
 interface Attempt {
   readonly index: number
   readonly content: Json
@@ -160,7 +160,7 @@ class AvroEncoder {
       const found = this.#value(members[index]!.layout, content)
       this.#isStrict = wasStrict
       if (found === undefined) return undefined
-      // A strict attempt is repeated without that restriction, and then tells the real cause.
+      // Ignore the error of a strict attempt. The lenient attempt for the same branch gives a better one.
       if (isStrict !== wasStrict) continue
       best = moreTelling(best, wrapper === undefined ? found : inside(wrapper, found))
     }
@@ -190,7 +190,7 @@ class AvroEncoder {
     const number = this.#isStrict && typeof value === 'string' ? undefined : numberOf(value)
     if (number === undefined) return expected('a number')
     this.#budget.spend(number.text.length / 32)
-    // Every reader rounds a default in the same way.
+    // A default may be rounded, because all readers round it in the same way.
     const problem = this.#isInDefault ? undefined : floatProblem(number, kind)
     return problem === undefined ? wire[kind](number.value) : unfit(problem)
   }
@@ -259,7 +259,7 @@ function bigDecimal(value: Json): Buffer | string | undefined {
   return wire.take(start)
 }
 
-/** Only digits count. A spreadsheet that saves a long id as 1.23457E+18 has lost it, and 1.000 may mean a thousand. */
+/** Parses an integer of plain digits. 1.23457E+18 may be a rounded id, and 1.000 may mean a thousand. */
 function wholeNumberOf(text: string): Long | undefined {
   if (!/^[+-]?\d{1,30}$/.test(text)) return undefined
   return text.length < 16 ? Number(text) : BigInt(text)
@@ -284,14 +284,14 @@ function attemptsOf({ members, isOptional }: Layout, value: Json, isStrict: bool
   if (isOptional) return wrapped === undefined ? plain : [...plain, wrapped]
   const number = isDefault ? undefined : numberOf(value)
   if (number !== undefined) {
-    // Branches that would round the number come last, and of those the less precise one.
+    // Try exact branches first, then a double that would round the number, then such a float.
     const losses = members.map(({ layout: { kind } }) => {
       if ((kind !== 'float' && kind !== 'double') || keepsDigits(number, kind)) return 0
       return kind === 'double' ? 1 : 2
     })
     plain.sort((a, b) => losses[a.index]! - losses[b.index]!)
   }
-  // A string takes {"hex": …} too, but only for text that is not UTF-8.
+  // Try string branches last for an object. They accept {"hex": …}, but it usually means bytes.
   const isString = ({ index }: Attempt) => Number(members[index]!.layout.kind === 'string')
   if (value instanceof Map) plain.sort((a, b) => isString(a) - isString(b))
   const unwrapped = isStrict ? plain : [...plain.map(attempt => ({ ...attempt, isStrict: true })), ...plain]
@@ -307,7 +307,7 @@ function wrappedAttempt(members: readonly Member[], value: Json, isStrict: boole
   return index < 0 ? undefined : { index, content, isStrict, wrapper }
 }
 
-/** The deepest mismatch tells most. If several branches are of the right kind, any of them may have been meant. */
+/** Chooses the more helpful mismatch, which is the deeper one. Equally plausible mismatches are combined. */
 function moreTelling(best: Mismatch | undefined, next: Mismatch): Mismatch | undefined {
   if (next.path.length > (best?.path.length ?? 0)) return next
   if (!next.isUnfit) return best

@@ -1,10 +1,10 @@
 import type { FieldType } from '../format.js'
 import type { Layout } from './layout.js'
 
-/** By the logical type, or else by the type. All others are symbols. */
+/** The kind of field for each logical or Avro type. Types that are not listed have the kind 'symbol'. */
 const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   string: 'text',
-  // A union of several types is shown as an object with the name of its branch, and takes text for each of them.
+  // A union of several types is shown as an object whose key names the branch.
   union: 'structure',
   int: 'integer',
   long: 'integer',

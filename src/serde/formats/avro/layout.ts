@@ -11,7 +11,7 @@ export interface Member {
 }
 
 /**
- * What reading and writing need to know about a type, worked out once instead of for each value. All layouts have the
+ * The facts about a type that encoding and decoding need, computed once instead of for each value. All layouts have the
  * same properties, which keeps the code that walks them fast.
  */
 export class Layout {
@@ -20,7 +20,7 @@ export class Layout {
   readonly logical: LogicalType | undefined
   /** The size of a fixed type. */
   readonly size: number | undefined
-  /** Whether this is a union whose values need no name of their branch. */
+  /** Whether this is a union with at most one branch other than null. Its values need no wrapper. */
   readonly isOptional: boolean
   /** The layouts of the schema so far. Each named type has only one. */
   readonly #known: Map<AvroType, Layout>

@@ -1,4 +1,4 @@
-/** What the numbers and bytes of a type stand for: Avro's logical types, and those of Kafka Connect and Debezium. */
+/** Recognizes the logical types of Avro, Kafka Connect and Debezium. */
 
 import { memberOf, textOf } from '../json-text.js'
 import { DECIMAL_DIGITS_MAX } from '../readable/decimals.js'
@@ -12,15 +12,15 @@ export interface DecimalType extends Decimal {
 }
 
 /**
- * A 'big-decimal' has its scale in each value. Debezium's 'variable-decimal' is the same as a record. 'opaque' is a
- * numeric type with invalid parameters: its bytes cannot be converted, but text must not be taken for them either.
+ * A logical type. 'big-decimal' stores the scale in each value, and so does Debezium's record 'variable-decimal'.
+ * 'opaque' is a numeric type with invalid parameters, whose bytes are shown only as hexadecimal.
  */
 export type LogicalType =
   | TimeType
   | DecimalType
   | { readonly name: 'big-decimal' | 'variable-decimal' | 'duration' | 'uuid' | 'opaque' }
 
-/** By the underlying type and the `logicalType` or `connect.name`. Debezium's timestamps are those without a zone. */
+/** The time types, keyed by the Avro type and the `logicalType` or `connect.name`. */
 const TIME_TYPES: Readonly<Record<string, TimeType>> = {
   'int date': { name: 'date', digits: 0 },
   'int time-millis': { name: 'time', digits: 3 },
@@ -43,7 +43,7 @@ const TIME_TYPES: Readonly<Record<string, TimeType>> = {
   'long io.debezium.time.NanoTimestamp': { name: 'local-timestamp', digits: 9 },
 }
 
-/** As Avro requires, a logical type that is unknown or does not suit the underlying type is ignored. */
+/** Returns the logical type of a type. As Avro requires, an unknown or unsuitable one is ignored. */
 export function logicalTypeOf(type: AvroType): LogicalType | undefined {
   if (type.kind === 'union') return undefined
   const name = textOf(type.properties, 'logicalType')

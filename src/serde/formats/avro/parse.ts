@@ -31,7 +31,7 @@ export interface AvroSchema {
 const TYPE_KEYS = ['type', 'name', 'namespace', 'doc', 'aliases', 'fields', 'symbols', 'size', 'items', 'values']
 const FIELD_KEYS = ['name', 'type', 'doc', 'default', 'order', 'aliases']
 const ORDERS = ['ascending', 'descending', 'ignore']
-/** A type costs much more time and memory than a JSON value. */
+/** The budget steps for one type, which costs much more time and memory than a JSON value. */
 const TYPE_STEPS = 8
 const NAME_LENGTH_MAX = 4096
 
@@ -46,13 +46,13 @@ export function parseAvro(text: string, { references = [], strict = false }: Par
 class Parser {
   readonly named = new Map<string, NamedType>()
   readonly #roots = new Set<AvroType>()
-  /** The types that the current text defines, each with the type of a reference that has the same name. */
+  /** Maps each type that the current text defines to the type of the same name in a reference, if there is one. */
   readonly #defined = new Map<NamedType, NamedType | undefined>()
   readonly #budget = new Budget('The schema')
 
   /**
-   * A text may repeat a type that is nested in one of its references, if both are equal. Confluent stores such a text
-   * for a schema that names the nested type.
+   * Parses one schema text. It may define a nested type of a reference again if both definitions are equal, because
+   * Confluent stores such texts.
    */
   document(text: string): Omit<AvroSchema, 'referenced'> {
     this.#defined.clear()
@@ -237,7 +237,7 @@ function sizeOf(json: JsonObject): number {
   return size instanceof JsonNumber && size.fits(32) && size.value >= 0 ? size.value : fail('Invalid or no size', json)
 }
 
-/** The default of a floating-point field may be a string, because JSON has no NaN. */
+/** Reads the default of a field. For float and double it may be a string, because JSON has no NaN. */
 function defaultOf(field: Json, type: AvroType): Json | undefined {
   const value = memberOf(field, 'default')
   if (typeof value !== 'string' || (type.kind !== 'float' && type.kind !== 'double')) return value

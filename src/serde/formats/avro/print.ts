@@ -27,7 +27,7 @@ const LOGICAL_TYPES: Partial<Record<AvroType['kind'], RegExp>> = {
   bytes: /^big-decimal$/,
 }
 
-/** The text names the types in `known` without defining them. */
+/** Prints a schema. The types in `known` appear only by name, without their definitions. */
 export function printAvro(root: AvroType, known: readonly AvroType[], style: Style): string {
   return printJson(new Printer(known, style).type(root, ''), spellAsDouble)
 }
@@ -42,7 +42,7 @@ class Printer {
     this.#style = style
   }
 
-  /** The budget counts each level of the JSON text, so that the parser can read what this prints. */
+  /** Converts a type to JSON. Each level of nesting is counted, so that the result stays within the parser's limit. */
   type(type: AvroType, namespace: string): Json {
     if (isNamed(type) && this.#known.has(type.fullName)) return relativeName(type, namespace)
     if (isNamed(type)) return this.#budget.nested(() => this.#definition(type, namespace))
@@ -111,7 +111,7 @@ class Printer {
   }
 }
 
-/** The properties of a valid logical type come first in a normalized schema. */
+/** Returns the property names of a valid logical type. A normalized schema lists them first. */
 function logicalKeys(type: Exclude<AvroType, UnionType>): string[] {
   const decimal = decimalType(type)
   if (decimal !== undefined) return ['logicalType', 'precision', ...(decimal.scale === 0 ? [] : ['scale'])]

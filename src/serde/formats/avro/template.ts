@@ -30,11 +30,11 @@ export function avroTemplate(layout: Layout): string {
 
 class Examples {
   readonly #budget = new Budget('The template')
-  /** The records around the current value. An example has none of them again, so it ends. */
+  /** The records that enclose the current value. They are not expanded again, so that recursive types end. */
   readonly #open = new Set<Layout>()
   #count = 0
 
-  /** Undefined if the type has no value at this place. */
+  /** Returns an example as JSON, or undefined if none exists, as for a record that would contain itself. */
   of(layout: Layout): string | undefined {
     this.#budget.spend()
     const isDetailed = ++this.#count <= DETAILED_VALUES_MAX
@@ -77,7 +77,7 @@ class Examples {
     return values.length === record.members.length ? JSON_OUTPUT.record(record.members, values) : undefined
   }
 
-  /** A default that is null or empty would not show what belongs into the field. */
+  /** Returns the default of a field as its example, unless the default is null or empty. */
   #default({ fields }: RecordType, { name, layout }: Member): string | undefined {
     const value = fields.get(name)!.default
     if (value === undefined || value === null) return undefined

@@ -17,7 +17,7 @@ export interface Name {
 
 interface Named extends Name, Annotated {
   readonly doc: string | undefined
-  /** By full name. */
+  /** The aliases, keyed by their full names. */
   readonly aliases: ReadonlyMap<string, Name>
 }
 
@@ -76,7 +76,7 @@ export function branchName(type: AvroType): string {
   return isNamed(type) ? type.fullName : type.kind
 }
 
-/** Whether a value shows its branch without a name: at most one branch is not null. */
+/** Whether a union has at most one branch other than null. */
 export function isOptional({ branches }: UnionType): boolean {
   return branches.length < 2 || (branches.length === 2 && branches.some(branch => branch.kind === 'null'))
 }

@@ -7,9 +7,9 @@ import { isUtf8 } from 'node:buffer'
 import { FormatError } from '../format.js'
 import type { Long } from '../readable/times.js'
 
-/** The strings of a payload up to this size are slices of one text, which they keep in memory. */
+/** A payload up to this size is converted to text once, and its short ASCII strings are slices of that text. */
 const SLICED_BYTES_MAX = 1024
-/** Longer strings are left to the native code of Buffer. */
+/** Strings up to this length are handled by loops in JavaScript, and longer ones by Buffer's native code. */
 const SHORT_STRING_MAX = 64
 const CAPACITY = 4096
 const CONVERSION = new DataView(new ArrayBuffer(8))
@@ -74,7 +74,7 @@ export class WireReader {
     return this.bytes.readDoubleLE(this.skip(8))
   }
 
-  /** Returns the bytes themselves if they are not UTF-8. */
+  /** Reads a string. Returns the raw bytes if they are not UTF-8. */
   string(): string | Buffer {
     const start = this.skip(this.int())
     const { bytes, at: end } = this
@@ -82,7 +82,7 @@ export class WireReader {
       let bits = 0
       for (let at = start; at < end; at++) bits |= bytes[at]!
       if (bits < 0x80) {
-        // A call of native code takes longer than this loop and a slice, so a payload gets only one.
+        // Convert the payload once and slice it, which is faster than a native call for each string.
         this.#text ??= bytes.toString('latin1')
         return this.#text.slice(start, end)
       }
@@ -113,7 +113,7 @@ export class WireReader {
 }
 
 export class WireWriter {
-  /** A smaller offset discards what was written after it. */
+  /** The offset of the next byte. Set it back to discard bytes. */
   at = 0
   #bytes = Buffer.allocUnsafeSlow(CAPACITY)
 
@@ -129,7 +129,7 @@ export class WireWriter {
     this.#varint((low << 1) ^ sign, ((high << 1) | (low >>> 31)) ^ sign)
   }
 
-  /** NaN gets the bits that Java writes. Those of JavaScript depend on the processor. */
+  /** Writes a float. NaN gets Java's bit pattern, because JavaScript's depends on the processor. */
   float(value: number): undefined {
     this.#reserve(4)
     const bytes = this.#bytes
@@ -147,7 +147,7 @@ export class WireWriter {
     this.#varint(value ? 1 : 0, 0)
   }
 
-  /** Writes a short text that is all ASCII, which most are. Returns false and writes nothing for any other. */
+  /** Fast path for writing a short ASCII string. For other strings, it writes nothing and returns false. */
   ascii(text: string): boolean {
     const { length } = text
     if (length > SHORT_STRING_MAX) return false

@@ -1,4 +1,4 @@
-/** Why a reader's JSON schema may refuse values that a writer's schema allows, with Confluent's verdicts. */
+/** Compares two JSON schemas by Confluent's rules: does the reader accept all values that the writer allows? */
 import { Budget, REASONS_MAX } from '../budget.js'
 import type { Roles } from '../format.js'
 import { PairMap } from '../pair-map.js'
@@ -74,7 +74,7 @@ class Comparison implements Comparer {
     return reasons.concat(stricterValues(reader, writer)).slice(0, REASONS_MAX)
   }
 
-  /** One of the reader's alternatives reads the writer, or one of the writer's restrictions satisfies the reader. */
+  /** Compares a combination (allOf, anyOf, oneOf) with a plain schema, where one compatible member is enough. */
   #oneMemberSuffices(reader: Shape, writer: Shape): boolean {
     if (reader.isCombined && (reader.kind !== 'allOf' || isSingle(reader))) {
       return reader.alternatives().some(member => this.#reads(member, writer))
@@ -86,7 +86,7 @@ class Comparison implements Comparer {
   }
 
   #combinations(reader: Shape, writer: Shape): Reasons {
-    // With one member, the three keywords mean the same.
+    // With a single member, allOf, anyOf and oneOf mean the same.
     const [readAs, writtenAs] = [isSingle(reader) ? 'allOf' : reader.kind, isSingle(writer) ? 'oneOf' : writer.kind]
     const isComparable =
       reader.kind === 'anyOf' ||

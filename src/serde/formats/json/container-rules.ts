@@ -75,7 +75,7 @@ function contentOf(container: Shape, keyword: string): Content {
   return container.shapes.of(schema)
 }
 
-/** For Confluent, an object with `patternProperties` is never open. */
+/** Returns the content model for an undeclared property. For Confluent, `patternProperties` rules out 'open'. */
 function contentFor(name: string, object: Shape, patterns: Patterns): Content {
   const byPattern = object.entries('patternProperties')
   for (const [pattern, schema] of byPattern) if (patterns.test(pattern, name)) return object.shapes.of(schema)
@@ -83,14 +83,14 @@ function contentFor(name: string, object: Shape, patterns: Patterns): Content {
   return content === 'open' && byPattern.size > 0 ? 'closed' : content
 }
 
-/** A member that only the reader declares. */
+/** Checks a member that only the reader declares. */
 function added(comparer: Comparer, member: string, reader: Shape, writer: Content): Reasons {
   if (writer === 'closed') return []
   if (writer === 'open') return reader.kind === 'empty' ? [] : reason(`${member}_ADDED_TO_OPEN_CONTENT_MODEL`)
   return notCovered(`${member}_ADDED`, comparer.reasons(reader, writer))
 }
 
-/** A member that only the writer declares. */
+/** Checks a member that only the writer declares. */
 function removed(comparer: Comparer, member: string, reader: Content, writer: Shape): Reasons {
   if (reader === 'open') return []
   if (reader === 'closed') return writer.kind === 'false' ? [] : reason(`${member}_REMOVED_FROM_CLOSED_CONTENT_MODEL`)
@@ -101,7 +101,7 @@ function notCovered(change: string, causes: Reasons): Reasons {
   return causes.length === 0 ? [] : causes.concat(reason(`${change}_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`))
 }
 
-/** The members that neither schema declares. */
+/** Compares the content models, which apply to members that neither schema declares. */
 function undeclared(comparer: Comparer, members: string, reader: Content, writer: Content): Reasons {
   if (reader === 'open' || writer === 'closed') return []
   if (reader === 'closed') return reason(`ADDITIONAL_${members}_REMOVED`)

@@ -24,7 +24,7 @@ export class SchemaDocument {
   readonly root: Json
   readonly #budget = new Budget('The schema')
   readonly #scopes = new Map<Json, Scope>()
-  /** By URL. The URL of an anchor has a fragment. */
+  /** The schemas that a `$ref` can name, by URL. The URL of an anchor has a fragment. */
   readonly #resources = new Map<string, Json>()
   readonly #targets = new Map<Json, Json>()
   /** The schemas in use, with their paths. Up to draft 7, a definition that nothing uses may be invalid. */
@@ -41,7 +41,7 @@ export class SchemaDocument {
       this.#add(json, this.#locate(name, base).url, draftOf(json) ?? draft)
       this.#register(name, json)
     }
-    // Confluent takes a number, a string or an array for a schema that allows everything.
+    // Confluent treats a root that is a number, a string or an array as a schema that allows everything.
     if (root === null || root instanceof Map) this.#used.set(root, '#')
     // The loop also visits the entries that it adds.
     for (const [schema, path] of this.#used) this.#check(schema, path)
@@ -144,7 +144,7 @@ export class SchemaDocument {
   #resolve(reference: string, { base, draft, resource, file }: Scope): Json | undefined {
     const { name, url, fragment } = this.#locate(reference, base)
     if (name === '') {
-      // Up to draft 7, Confluent starts at the file. Generated schemas with an id on each property rely on that.
+      // Up to draft 7, Confluent resolves a fragment from the root of the file. Some generated schemas rely on that.
       return this.#within(resource, fragment) ?? (draft <= 7 ? this.#within(file, fragment) : undefined)
     }
     const found = this.#resources.get(url) ?? this.#resources.get(name)
@@ -152,7 +152,7 @@ export class SchemaDocument {
     return this.#within(found, fragment)
   }
 
-  /** `fragment` is empty, an anchor or a JSON pointer. */
+  /** Resolves a fragment within a schema. The fragment is empty, an anchor or a JSON pointer. */
   #within(resource: Json, fragment: string): Json | undefined {
     if (fragment === '') return resource
     const anchored = this.#resources.get(this.#budget.text(`${this.#scopes.get(resource)?.base}#${fragment}`))

@@ -2,7 +2,7 @@ import type { FieldType } from '../format.js'
 import { type Json, JsonNumber, memberOf } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 
-/** By the sorted names of the allowed types, without null. */
+/** The kind of field for each set of JSON types. A key lists the types in sorted order, without null. */
 const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   string: 'text',
   integer: 'integer',
@@ -14,7 +14,7 @@ const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   'array object': 'structure',
 }
 
-/** Undefined also if the schema allows any type, or types that a text does not tell apart. */
+/** Returns the type of the field at `path`, or undefined if the schema leaves it open or ambiguous. */
 export function jsonFieldType(document: SchemaDocument, path: readonly string[]): FieldType | undefined {
   let schemas = withParts(document, [document.root])
   for (const name of path) {
@@ -29,7 +29,7 @@ export function jsonFieldType(document: SchemaDocument, path: readonly string[])
   return kind && { kind: kind === 'text' && hasForm ? 'symbol' : kind, isNullable }
 }
 
-/** The schemas, and all that they refer to or combine. */
+/** Returns the schemas together with all that they reach through `$ref`, allOf, anyOf and oneOf. */
 function withParts(document: SchemaDocument, schemas: readonly Json[]): Json[] {
   const all = new Set(schemas)
   // The loop also visits the entries that it adds.

@@ -1,4 +1,4 @@
-/** The keywords of each draft of JSON Schema. Confluent checks the form of their values, and no meta-schema. */
+/** The keywords of each draft of JSON Schema. Like Confluent, we check their values without a meta-schema. */
 import { type Json, JsonNumber, textOf } from '../json-text.js'
 
 /** Confluent reads 2019-09 as 2020-12. */
@@ -35,10 +35,7 @@ export const FORMS = {
 
 export interface Keyword {
   readonly form: Form
-  /**
-   * The kind of values that the keyword restricts, if there is only one kind. Keywords of the group `meta` restrict
-   * nothing.
-   */
+  /** The type of values that the keyword restricts. Keywords of the group `meta` restrict nothing. */
   readonly group: 'any' | 'meta' | 'conditional' | 'string' | 'number' | 'array' | 'object'
 }
 

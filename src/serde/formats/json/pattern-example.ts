@@ -1,4 +1,4 @@
-/** A text for the expression of a `pattern`, such as "AAA" for `^[A-Z]{3}$`. Of alternatives, it takes the first. */
+/** Generates text that matches a `pattern`, such as "AAA" for `^[A-Z]{3}$`. It uses the first alternative. */
 import type { Budget } from '../budget.js'
 
 const TOKEN =
@@ -6,7 +6,7 @@ const TOKEN =
 const QUANTIFIER = /^(?:\{(\d+)|[*+?])/
 const CANDIDATES = [...'aA0', ...Array.from({ length: 95 }, (_, index) => String.fromCharCode(32 + index))]
 
-/** `lengthMin` is reached by repeating the first part that may be repeated without limit. */
+/** Returns an example for a pattern. It repeats the first repeatable part to reach `lengthMin`. */
 export function patternExample(pattern: string, lengthMin: number, budget: Budget): string {
   const tokens = pattern.match(TOKEN) ?? []
   budget.spend(8 * tokens.length)
@@ -41,7 +41,7 @@ export function patternExample(pattern: string, lengthMin: number, budget: Budge
   return sequence().padEnd(lengthMin, 'x')
 }
 
-/** The token matches at most one character, so it cannot backtrack. */
+/** Finds a character that matches a token. RegExp is safe here, because a single token cannot backtrack. */
 function characterFor(token: string): string {
   if (/^([$^]|\\[bBAzZ])$/.test(token)) return ''
   if (!/^[.[\\]/.test(token)) return token

@@ -37,7 +37,7 @@ export class Patterns {
     this.#budget = budget
   }
 
-  /** False for a pattern that needs backtracking, such as one with a lookahead or a backreference. */
+  /** Whether re2js can run the pattern. It cannot run lookaheads or backreferences. */
   canRun(pattern: string): boolean {
     if (!this.#compiled.has(pattern)) {
       const compiled = compile(pattern)

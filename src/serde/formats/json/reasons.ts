@@ -17,7 +17,7 @@ export function under(path: string, reasons: Reasons): Reasons {
   return reasons.map(inner => ({ type: inner.type, path: path + inner.path }))
 }
 
-/** The first entry that matches the error type counts. */
+/** The message templates. The first entry whose pattern matches the error type is used. */
 const DESCRIPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^SCHEMA_ADDED/, ''],
   [

@@ -29,12 +29,12 @@ export class Shape {
   readonly kind: Kind
   /** The schema that this shape is, or is a part of. */
   readonly source: Json
-  /** The keywords of the source that count in its draft. */
+  /** The keywords of `source` that its draft defines. */
   readonly keywords: JsonObject
   readonly shapes: Shapes
   /** The name in `type` that this shape stands for. */
   readonly type: string | undefined
-  /** The parts of a combination that is implied and has no keyword. */
+  /** The members of an implied combination, such as the anyOf that a list of types stands for. */
   readonly parts: readonly Shape[] | undefined
   #members: ReadonlyMap<string, Shape> | undefined
 
@@ -60,7 +60,7 @@ export class Shape {
     return this.source instanceof Map && this.shapes.document.draftAt(this.source) === 2020
   }
 
-  /** The distinct members of a combination, by a text that is equal for equal members. */
+  /** The distinct members of a combination, keyed by their canonical text. */
   get members(): ReadonlyMap<string, Shape> {
     if (this.#members === undefined) {
       const { budget } = this.shapes
@@ -74,7 +74,7 @@ export class Shape {
     return this.#members
   }
 
-  /** What tells this shape from others of its kind. */
+  /** Returns the JSON that distinguishes this shape from other shapes of the same kind. */
   #content(): Json {
     if (this.kind === 'reference') return this.keywords.get('$ref')!
     if (!(this.source instanceof Map) || !this.isModern) return this.source
@@ -89,7 +89,7 @@ export class Shape {
   /** All members of a combination. */
   alternatives(): readonly Shape[] {
     const members = this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
-    // From draft 2019-09 on, Confluent counts each part of a member as a member.
+    // From draft 2019-09 on, Confluent flattens a member that is an implied allOf.
     return this.isModern ? members.flatMap(member => (member.kind === 'allOf' && member.parts) || member) : members
   }
 
@@ -112,7 +112,7 @@ export class Shape {
     return value
   }
 
-  /** Follows `$ref`. References that only name each other restrict nothing. */
+  /** Follows `$ref` to its target. A cycle of references resolves to a schema that allows everything. */
   resolved(): Shape {
     if (this.kind !== 'reference') return this
     const seen = new Set<Shape>()

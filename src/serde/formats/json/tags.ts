@@ -29,7 +29,7 @@ export function jsonTags(document: SchemaDocument): TagChange[] {
   return found
 }
 
-/** Changes the JSON of the document. */
+/** Applies tag changes to the JSON of the document, in place. */
 export function changeJsonTags(document: SchemaDocument, changes: readonly TagChange[]): void {
   const budget = new Budget('The change of tags')
   const { root } = new Shapes(document, budget)
@@ -90,7 +90,7 @@ function stepsFrom(shape: Shape): Step[] {
   ]
 }
 
-/** The index in a path counts the members of a combination in sorted order, not in the order of the text. */
+/** Sorts the members of a combination as Confluent does. The indexes in tag paths refer to this order. */
 function inPathOrder(members: readonly Shape[]): Shape[] {
   const keyed = members.map(shape => ({ shape, key: sortKey(shape) }))
   return keyed

@@ -1,6 +1,6 @@
 /**
- * An example of a value, for people to fill in. It takes the examples, defaults and limits of the schema. No program
- * can meet every schema, so the caller checks the result, and asks for a smaller one if it fails.
+ * Generates an example value for people to fill in, from the examples, defaults and limits of a schema. The result may
+ * be invalid for a complex schema, so it is validated, and simpler examples are tried.
  */
 import { Budget } from '../budget.js'
 import { type Json, JsonNumber, type JsonObject, memberOf, printJson } from '../json-text.js'
@@ -24,7 +24,7 @@ const FORMAT_EXAMPLES: Readonly<Partial<Record<string, string>>> = {
 }
 const IMPLIED_TYPES = ['object', 'array', 'string', 'number'] as const
 
-/** The first example that `isValid`. If there is none, the most detailed one is still a start. */
+/** Returns the first example that passes `isValid`, or the most detailed example if none does. */
 export function jsonTemplate(document: SchemaDocument, isValid: (value: Json) => boolean): string {
   const example = (isDetailed: boolean, usesSamples: boolean) =>
     new Examples(document, isDetailed, usesSamples).of([document.root]) ?? null
@@ -65,10 +65,10 @@ class Rules {
 class Examples {
   readonly #document: SchemaDocument
   readonly #isDetailed: boolean
-  /** `examples` and `default` need not be valid. */
+  /** Whether to use the schema's `examples` and `default`, which may be invalid. */
   readonly #usesSamples: boolean
   readonly #budget = new Budget('The template')
-  /** The targets of `$ref` around the current value. An example has none of them again, so it ends. */
+  /** The targets of `$ref` that enclose the current value. They are not expanded again, so that recursion ends. */
   readonly #open = new Set<Json>()
   #count = 0
   #depth = 0
@@ -80,12 +80,12 @@ class Examples {
     this.#open.add(document.root)
   }
 
-  /** A value for all of the schemas. `variant` tells the items of a list apart. Undefined if none was found. */
+  /** Generates a value for all of the schemas, or undefined. `variant` varies it, for lists of unique items. */
   of(schemas: readonly Json[], variant = 0): Json | undefined {
     return this.#budget.nested(() => this.#choose(schemas, [], variant))
   }
 
-  /** `chosen` has the lists of `anyOf` and `oneOf` of which a branch is among the schemas. */
+  /** Picks a branch of each `anyOf` and `oneOf`, then generates the value. `chosen` lists those already decided. */
   #choose(schemas: readonly Json[], chosen: readonly Json[], variant: number): Json | undefined {
     const rules = new Rules()
     const targets: Json[] = []
@@ -129,7 +129,7 @@ class Examples {
     const isDetailed = this.#isDetailed && ++this.#count <= DETAILED_VALUES_MAX && this.#depth <= DETAILED_DEPTH_MAX
     const [constant] = rules.all('const')
     if (constant !== undefined) return this.#counted(constant)
-    // A default that is null or empty would not show what belongs into the field.
+    // Skip samples that are null or empty, because they do not show what the field holds.
     const sample = [
       ...rules.all('examples').flatMap(list => (Array.isArray(list) ? list : [])),
       ...rules.all('default'),

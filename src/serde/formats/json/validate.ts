@@ -17,7 +17,7 @@ import { isMultiple } from './value-rules.js'
 const SUBJECT = 'The validation of the value'
 const ALTERNATIVES_MAX = 5
 const DETAIL_LENGTH_MAX = 200
-/** See `isBrief`. This much work takes less than a second. */
+/** The most work (schema size times value length) that runs without `withinTimeLimit`: under a second. */
 const BRIEF_WORK_MAX = 50_000_000
 /** A step of re2js counts as this many characters of a schema. */
 const PATTERN_STEP_COST = 4
@@ -32,10 +32,10 @@ interface Validator {
   readonly clock: { deadline: Millis }
 }
 
-/** Compiling takes milliseconds, which an import or an export must not spend on each record. */
+/** Caches the validators, because compiling one takes milliseconds. */
 const validators = new WeakMap<SchemaDocument, Validator>()
 
-/** `length` is that of the text of the value. */
+/** Throws FormatError if the value violates the schema. `length` is the length of the value's JSON text. */
 export function validate(document: SchemaDocument, value: Json, length: number): void {
   const errors = errorsOf(document, value, length)
   if (errors !== undefined) throw new FormatError(messageOf(causeIn(errors)))
@@ -47,7 +47,7 @@ export function isValid(document: SchemaDocument, value: Json): boolean {
 
 function errorsOf(document: SchemaDocument, value: Json, length: number): ErrorObject[] | undefined {
   const data = plain(value)
-  // The time limit may stop a validator in any state, so it is kept only after it has returned.
+  // Take the validator out of the cache while it runs, because a timeout could leave it in a broken state.
   let validator = validators.get(document)
   validators.delete(document)
   const run = () => {
@@ -67,8 +67,8 @@ function errorsOf(document: SchemaDocument, value: Json, length: number): ErrorO
 }
 
 /**
- * `withinTimeLimit` starts a thread, which takes far longer than an ordinary validation. Between two checks of the
- * deadline, each part of the schema meets each part of the value at most once, so small ones need no thread.
+ * Whether a validation is small enough to run without `withinTimeLimit`, which is slow because it starts a thread. The
+ * work between two checks of the deadline is at most the schema's size times the value's length.
  */
 function isBrief({ size, comparesItems }: Validator, length: number): boolean {
   return size * length * (comparesItems ? Math.max(1, length / 16) : 1) <= BRIEF_WORK_MAX
@@ -96,8 +96,8 @@ function compile(document: SchemaDocument): Validator {
 }
 
 /**
- * If no branch of a `oneOf` or `anyOf` fits, the one that got farthest tells the field. Confluent's generators write
- * each optional field as a `oneOf` with null.
+ * Chooses the error to report. If no branch of a `oneOf` or `anyOf` fits, the deepest error names the faulty field.
+ * This is common, because Confluent's generators write each optional field as a `oneOf` with null.
  */
 function causeIn(errors: readonly ErrorObject[]): ErrorObject {
   const last = errors.at(-1)!
@@ -105,7 +105,7 @@ function causeIn(errors: readonly ErrorObject[]): ErrorObject {
     keyword === 'anyOf' || (keyword === 'oneOf' && !params.passingSchemas)
   if (!isNoBranch(last)) return last
   const depthOf = ({ instancePath }: ErrorObject) => instancePath.split('/').length
-  // A constant that differs usually says that another branch was meant.
+  // Ignore mismatches of a nested `const`. They usually mean that another branch was intended.
   const inner = errors.filter(
     error => !isNoBranch(error) && (error.keyword !== 'const' || depthOf(error) === depthOf(last)),
   )

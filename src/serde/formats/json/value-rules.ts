@@ -13,10 +13,10 @@ const RULES: Partial<Record<Kind, readonly Rule[]>> = {
   object: [bound('maxProperties'), bound('minProperties')],
 }
 
-/** Two multiples that are further apart than this count as unrelated. */
+/** `isMultiple` returns false if the scales of its numbers differ by more than this, to bound its work. */
 const SCALE_DIFFERENCE_MAX = 1000
 
-/** The caller must pass two shapes of the same kind. */
+/** Lists the limits that are stricter in the reader. Both shapes must have the same kind. */
 export function stricterValues(reader: Shape, writer: Shape): Reasons {
   if (reader.kind === 'enum') return enumeration(reader, writer)
   if (reader.kind === 'const') return constant(reader, writer)
@@ -50,7 +50,7 @@ function multiple(reader: Shape, writer: Shape): Reasons {
   return reason(isMultiple(read, written) ? 'MULTIPLE_OF_EXPANDED' : 'MULTIPLE_OF_CHANGED', '/multipleOf')
 }
 
-/** Exact, unlike a division of doubles: 19.99 is a multiple of 0.01. */
+/** Tests for a multiple with exact arithmetic, so that 19.99 is a multiple of 0.01. */
 export function isMultiple(number: JsonNumber, factor: JsonNumber): boolean {
   const dividend = decimalOf(number)
   const divisor = decimalOf(factor)

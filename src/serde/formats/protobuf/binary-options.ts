@@ -24,12 +24,12 @@ import {
 } from './syntax-tree.js'
 import { type WireField, wireFields, wireTypeOf } from './wire.js'
 
-/** A field or an extension of a message that options consist of. */
+/** A field or an extension of an options message, such as `google.protobuf.FieldOptions`. */
 interface Member {
-  /** Its key in an aggregate. */
+  /** The name in an option value. The name of an extension is in square brackets. */
   readonly key: string
   readonly field: Field
-  /** Undefined for scalars. */
+  /** The message or enum type of the member. Undefined for scalars. */
   readonly type: NamedType | undefined
   /** The position of the member in the order of the text. */
   readonly rank: number
@@ -50,7 +50,7 @@ export class BinaryOptions {
     this.#symbols = symbols
   }
 
-  /** `typeName` is a message such as `google.protobuf.FieldOptions`. */
+  /** Decodes the options in a message of the type `typeName`, such as `google.protobuf.FieldOptions`. */
   decode(typeName: string, bytes: Uint8Array): Option[] {
     const values = this.#readMessage(this.#symbols.type(typeName, this.#symbols.root), bytes, 0)
     return [...values].flatMap(([key, items]) => {
@@ -185,7 +185,7 @@ export class BinaryOptions {
     }
   }
 
-  /** Registration does not check the values of options. One that does not fit its type must not stop consumers. */
+  /** Writes the value of an option. Invalid values are skipped, because registration accepts them. */
   #writeScalar(writer: BinaryWriter, { type, field }: Member, text: string): void {
     const name = type === undefined ? field.type : 'int32'
     const tagged = () => writer.tag(field.number, wireTypeOf(SCALARS.get(name)!))

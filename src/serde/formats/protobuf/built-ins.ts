@@ -54,7 +54,7 @@ const GOOGLE_TYPE = {
     int32 nanos = 4; }`,
 }
 
-/** The names and numbers that Confluent's serializers put on the wire. */
+/** Confluent's built-in files, with the field names and numbers that its serializers use. */
 const CONFLUENT = {
   meta: `package confluent; import "google/protobuf/descriptor.proto";
     message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }

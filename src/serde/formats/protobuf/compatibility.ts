@@ -77,7 +77,7 @@ class Comparison {
     this.#writer = writer
   }
 
-  /** Messages can use each other in cycles and long chains. So each check runs once, and then failures spread. */
+  /** Runs each check once, then propagates failures to the checks that depend on them. This handles cycles. */
   run(): Finding[] {
     this.#check('', () => this.#files())
     const failed = new Set<Check>()
@@ -152,7 +152,7 @@ class Comparison {
     yield* this.#declared(read, readType.scope, written, writtenType.scope)
   }
 
-  /** In ascending order, and without groups, which Confluent does not compare. */
+  /** Indexes fields by ascending number. Groups are left out, because Confluent does not compare them. */
   #byNumber(fields: readonly Field[]): Map<number, Field> {
     this.#spend(fields.length + 1)
     const sorted = fields.filter(({ group }) => group === undefined).sort((left, right) => left.number - right.number)
@@ -173,7 +173,7 @@ class Comparison {
     const [now, before] = [read.type, written.type]
     if (now === undefined || before === undefined) return read.name === written.name ? [] : [changed]
     if (pathOf(now) !== pathOf(before)) return [changed]
-    // The comparison of the files covers their own messages.
+    // Messages that the two main files declare are already compared by `#files`.
     if (now.file === this.#reader.file && before.file === this.#writer.file) return []
     const ifFailed = this.#check(`${now.scope.fullName} ${before.scope.fullName}`, () => this.#messages(now, before))
     return [{ ...changed, ifFailed }]

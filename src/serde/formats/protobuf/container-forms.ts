@@ -1,4 +1,4 @@
-/** The forms of the messages that only hold other values: wrappers, free-form JSON, Any and FieldMask. */
+/** The short JSON forms of messages that only hold other values: wrappers, Struct, Any and FieldMask. */
 import { protoCamelCase, protoSnakeCase } from '@bufbuild/protobuf/reflect'
 import { FormatError } from '../format.js'
 import { type Json, JsonNumber } from '../json-text.js'
@@ -8,7 +8,7 @@ import { readMessage } from './read-message.js'
 import { writeMessage } from './write-message.js'
 
 const TYPE_URL = '@type'
-/** Within an Any, Protobuf's JSON has the form of these types under "value", and the fields of all others. */
+/** The types whose JSON goes into a "value" member inside an Any. Other types have their fields inlined. */
 const HAS_OWN_JSON =
   /^google\.protobuf\.(Any|Timestamp|Duration|FieldMask|Struct|(List|Double|Float|U?Int\d\d|Bool|String|Bytes)?Value)$/
 
@@ -59,7 +59,7 @@ const value: Form = {
   },
 }
 
-/** Content that the schema cannot read is shown as `typeUrl` and the bytes in `value`. */
+/** The JSON form of Any. If its content cannot be decoded, the raw `typeUrl` and `value` are shown. */
 const any: Form = {
   shape: 'string bytes',
   kind: 'structure',
@@ -79,7 +79,7 @@ const any: Form = {
       return display.output.map(display.members(inner, members))
     } catch (error) {
       if (!(error instanceof FormatError)) throw error
-      // This throws again if the error was that of the limit.
+      // If the budget is used up, this throws again. Other errors fall back to the raw fields.
       display.spend(0)
       return undefined
     } finally {
@@ -109,7 +109,7 @@ const fieldMask: Form = {
   example: '""',
   show({ values, unknown }, display) {
     const paths = (values[0] ?? []) as string[]
-    // The library converts names character by character.
+    // Charge the budget by length, because the library converts names character by character.
     for (const path of paths) display.spend(path.length / 8)
     const names = paths.map(protoCamelCase)
     const isReversible = names.every((name, index) => /^[\w.]+$/.test(name) && protoSnakeCase(name) === paths[index])
@@ -143,7 +143,7 @@ function typeAt(url: string, { all }: MessageType): MessageType | undefined {
   return all.named(url.slice(url.lastIndexOf('/') + 1))
 }
 
-/** In free-form JSON, every name is taken, so there is no place for unknown fields. */
+/** Throws if a Struct, Value or ListValue has unknown fields, which its JSON cannot represent. */
 function known(message: Message): Message {
   if (message.unknown !== undefined) throw new FormatError(`A ${message.type.name} has unknown fields`)
   return message

@@ -12,8 +12,8 @@ const NANOS = 1_000_000_000n
 const EXPECTED = 'expected a number such as 12.50'
 
 /**
- * Confluent's serializers write the number of digits as the precision. Other writers leave it out or take that of a
- * column. Such a precision is shown beside the number: `{"value": 12.50, "precision": 10}`.
+ * The JSON form of Confluent's Decimal. It is a plain number if the precision equals the number of digits, as
+ * Confluent's serializers write it. Otherwise it is `{"value": 12.50, "precision": 10}`.
  */
 const confluentDecimal: Form = {
   shape: 'bytes uint32 int32',
@@ -56,7 +56,7 @@ const googleDecimal: Form = {
     if (number === undefined) return undefined
     const { unscaled, scale } = decimalOf(number)
     const decimal = new ExactDecimal(unscaled, scale)
-    // Another spelling, such as "+1.5" or "1e-9", is shown as it is.
+    // Text that is not in canonical form, such as "+1.5" or "1e-9", stays a string in JSON.
     return !isJson || (!/e/i.test(text) && decimalText(decimal) === text)
       ? output.decimal(decimal)
       : output.string(text)
@@ -68,7 +68,7 @@ const googleDecimal: Form = {
   },
 }
 
-/** `{"currencyCode": "EUR", "amount": 12.50}` instead of `units` and `nanos`. */
+/** Shows Money as `{"currencyCode": "EUR", "amount": 12.50}` instead of `units` and `nanos`. */
 const money: Form = {
   shape: 'string int64 int32',
   kind: 'structure',
@@ -110,7 +110,7 @@ function digitsOf({ unscaled }: ExactDecimal): number {
   return String(unscaled < 0n ? -unscaled : unscaled).length
 }
 
-/** Java's reader rounds the number to the precision, unless that is 0. */
+/** Whether Java would round the decimal when reading it. A precision of 0 means unlimited. */
 function isRounded(decimal: ExactDecimal, precision: number): boolean {
   return precision !== 0 && precision < digitsOf(decimal)
 }

@@ -5,7 +5,7 @@ import type { MessageField, MessageType } from './message-types.js'
 
 type Kind = FieldType['kind']
 
-/** All others are integers. */
+/** The kind of field for each scalar type. Types that are not listed are integers. */
 const SCALAR_KINDS = new Map<ScalarType | undefined, Kind>([
   [ScalarType.STRING, 'text'],
   [ScalarType.BYTES, 'structure'],
@@ -14,7 +14,7 @@ const SCALAR_KINDS = new Map<ScalarType | undefined, Kind>([
   [ScalarType.DOUBLE, 'float'],
 ])
 
-/** Null stands for a field that is not set, so each field with presence is nullable. */
+/** Returns the type of the field at `path`. Optional fields with presence are nullable: null leaves them unset. */
 export function protobufFieldType(root: MessageType, path: readonly string[]): FieldType | undefined {
   let message: MessageType | undefined = root
   let map: MessageField | undefined

@@ -63,7 +63,7 @@ function readFile(text: string, references: Files, spend: Spend): ProtoFile {
   return parseProto(printProto(file), spend)
 }
 
-/** Each declaration in .proto text has a semicolon or a brace, so text is never taken for base64. */
+/** Decodes a base64 descriptor. Returns undefined for .proto text, which always has a semicolon or a brace. */
 function descriptorIn(text: string): FileDescriptorProto | undefined {
   if (/[^A-Za-z\d+/=\r\n]/.test(text.trim()) || text.trimStart().startsWith('//')) return undefined
   const bytes = Buffer.from(text, 'base64')
@@ -71,7 +71,7 @@ function descriptorIn(text: string): FileDescriptorProto | undefined {
   budget(DESCRIPTOR_BYTES_MAX, 'The descriptor', 'bytes')(bytes.length)
   const spend = budget(PAYLOAD_VALUES_MAX, 'The descriptor', 'values')
   try {
-    // The library trusts wire types and lengths, and has no limit for what it creates.
+    // Validate with our own reader first, because the library trusts the input and has no memory limit.
     readMessage(new MessageTypes(createRegistry()).of(FileDescriptorProtoSchema), bytes, spend)
     return fromBinary(FileDescriptorProtoSchema, bytes)
   } catch (cause) {

@@ -1,7 +1,7 @@
 /**
- * Well-known messages have a shorter form than an object with their fields, such as the text of a timestamp. The
- * object is always accepted too, and is shown if the form would not give the same bytes again. Only the free-form JSON
- * of a Struct has no such object.
+ * A form is the short JSON notation of a well-known message, such as the ISO text of a Timestamp. An object with the
+ * message's fields is accepted too, and is shown if the form would not encode to the same bytes. Struct, Value and
+ * ListValue have only their form.
  */
 import { ScalarType } from '@bufbuild/protobuf'
 import type { FieldType } from '../format.js'
@@ -14,17 +14,17 @@ import type { Display } from './show-message.js'
 import { TIME_FORMS } from './time-forms.js'
 
 export interface Form {
-  /** The types of the fields 1, 2 and so on. A schema may declare another message under a well-known name. */
+  /** The expected field types, in order. The form is not used for a different message with the same name. */
   readonly shape: string
-  /** Undefined for any JSON. A wrapper takes what its field takes. */
+  /** The kind of JSON that the form accepts: undefined for any, and 'wrapper' for the kind of its only field. */
   readonly kind: FieldType['kind'] | 'wrapper' | undefined
   /** The JSON for a template. */
   readonly example: string
-  /** A text that looks like JSON is still only a text. */
+  /** Whether strings are taken literally, even if they look like a JSON object or array. */
   readonly takesAnyText?: boolean
-  /** Undefined if the message must be shown with its fields. */
+  /** Converts a message to the short form. Returns undefined if it must be shown with its fields instead. */
   show<T>(message: Message, display: Display<T>): T | undefined
-  /** Undefined if `json` is not in this form, but may have the fields of the message. */
+  /** Parses the short form. Returns undefined if `json` should be read as an object of fields instead. */
   parse(json: Json, type: MessageType, input: MessageInput): Message | undefined
 }
 

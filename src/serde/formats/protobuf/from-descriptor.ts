@@ -20,7 +20,7 @@ import {
 /** Decodes a message such as `google.protobuf.FieldOptions`. */
 export type DecodeOptions = (typeName: string, bytes: Uint8Array) => Option[]
 
-/** Without `decode`, the tree has only the options that define types: `map_entry`, `default` and `json_name`. */
+/** Builds the syntax tree. Without `decode`, its only options are `map_entry`, `default` and `json_name`. */
 export function fromDescriptor(descriptor: wkt.FileDescriptorProto, decode?: DecodeOptions): ProtoFile {
   return new TreeBuilder(descriptor, decode).file()
 }
@@ -142,7 +142,7 @@ class TreeBuilder {
   }
 }
 
-/** Moves the message of a group into its field, if the text can express it: there a group has only plain fields. */
+/** Turns a field and its nested message into a proto2 group, if the message has only plain fields. */
 function asGroup(field: Field, nested: Map<string, Message>): Field {
   const group = nested.get(field.type.split('.').at(-1)!)
   if (group === undefined) return field

@@ -31,7 +31,7 @@ export function checkNesting(depth: number, limit = NESTING_MAX): void {
   if (depth > limit) throw new FormatError(`Nested more than ${limit} levels deep`)
 }
 
-/** The Protobuf library reports bad input with errors of several classes. */
+/** Runs `action`, and converts the various errors of the Protobuf library to FormatError. */
 export function withFormatErrors<T>(context: string, action: () => T): T {
   try {
     return action()

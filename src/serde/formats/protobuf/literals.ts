@@ -3,7 +3,7 @@
 const CONTROLS = '\x07\b\f\n\r\t\v'
 const LETTERS = 'abfnrtv'
 
-/** As in Confluent's registry, a numeric escape stands for one character. */
+/** Resolves the escapes in a string. As in Confluent's registry, a numeric escape is one character. */
 export function unescapeText(text: string): string {
   return text.replace(
     /\\(?:[xX]([\da-fA-F]{1,2})|([0-7]{1,3})|(.))/gs,
@@ -21,7 +21,7 @@ export function escapeText(text: string): string {
   return text.replace(ESCAPED, found => `\\${LETTERS[CONTROLS.indexOf(found)] ?? found}`)
 }
 
-/** Each character up to 255 is one byte. Others are encoded as UTF-8. */
+/** Converts a string literal to bytes: one byte for each character up to 255, and UTF-8 for higher ones. */
 export function bytesOf(text: string): Buffer {
   return Buffer.from(
     text.replace(/[\u0100-\uffff]+/g, wide => Buffer.from(wide).toString('latin1')),
@@ -38,7 +38,7 @@ export function escapeBytes(text: string): string {
     )
 }
 
-/** Decimal, octal or hexadecimal. */
+/** Parses a decimal, octal or hexadecimal integer. */
 export function integerOf(text: string): bigint | undefined {
   const match = /^(-?)(?:0([0-7]{1,64})|(0x[\da-f]{1,64}|\d{1,64}))$/i.exec(text)
   if (match === null) return undefined

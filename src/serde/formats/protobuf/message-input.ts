@@ -118,7 +118,7 @@ export class MessageInput {
     return unknown
   }
 
-  /** A cell of CSV has an object or an array as text. */
+  /** Parses a string that contains a JSON object or array, as CSV cells do. Other values stay unchanged. */
   #unquoted(json: Json): Json {
     if (typeof json !== 'string' || !/^\s*[[{]/.test(json)) return json
     this.#spend(json.length / 32)
@@ -139,7 +139,7 @@ export class MessageInput {
   }
 }
 
-/** For all other fields, null means that they are not set. */
+/** Whether JSON null is a value of this field. For most fields, null means "not set". */
 function holdsNull(field: MessageField): boolean {
   return field.enumType?.isNull ?? field.message?.typeName === FREE_VALUE
 }

@@ -1,5 +1,5 @@
 /**
- * What reading and writing need to know about messages. The converters of the Protobuf library cannot be used for
+ * Describes messages for our own encoder and decoder. The converters of the Protobuf library cannot be used for
  * payloads: they round numbers, sort the numeric keys of maps, and drop unknown fields.
  */
 import {
@@ -27,10 +27,10 @@ const NO_BYTES = Buffer.alloc(0)
 export type Scalar = boolean | number | bigint | string | Buffer
 export type Item = Scalar | Message
 
-/** The content of a message, between its bytes and its JSON. */
+/** A message in memory: the intermediate form between bytes and JSON. */
 export interface Message {
   readonly type: MessageType
-  /** By the index of the field. Undefined if the field is not set. */
+  /** The values by field index. A field that is not set has undefined. */
   readonly values: (Item | Item[] | Map<Scalar, Item> | undefined)[]
   /** The fields that the schema lacks, each with its tag. */
   unknown: { readonly number: number; readonly bytes: Uint8Array }[] | undefined
@@ -38,12 +38,12 @@ export interface Message {
 
 export interface MessageType {
   readonly name: string
-  /** Including extensions, ordered by number. */
+  /** All fields and extensions, ordered by number. */
   readonly fields: readonly MessageField[]
   readonly byNumber: ReadonlyMap<number, MessageField>
-  /** By the name in the .proto file and by the JSON name. */
+  /** The fields by their .proto names and by their JSON names. */
   readonly byName: ReadonlyMap<string, MessageField>
-  /** The number of values that an empty message counts as. */
+  /** The cost of an empty message, counted against the limit on values in a payload. */
   readonly cost: number
   readonly all: MessageTypes
 }
@@ -59,7 +59,7 @@ export interface MessageField {
   readonly enumType: EnumType | undefined
   readonly message: DescMessage | undefined
   readonly mapKey: ScalarType | undefined
-  /** That of one item. */
+  /** The wire type of a single, unpacked item. */
   readonly wireType: WireType
   readonly oneof: string | undefined
   /** The field has no presence: its zero value is shown, but not written. */
@@ -67,16 +67,16 @@ export interface MessageField {
   readonly isRequired: boolean
   readonly isPacked: boolean
   readonly isUtf8: boolean
-  /** How many values one item counts as. One byte of an enum can stand for a long name. */
+  /** The cost of one item against the limit on values. Enums with long names cost more than 1. */
   readonly cost: number
 }
 
 export interface EnumType {
   readonly name: string
-  /** Of several names for a number, the first. */
+  /** The name of each number. If a number has aliases, the first name is used. */
   readonly names: ReadonlyMap<number, string>
   readonly numbers: ReadonlyMap<string, number>
-  /** The only value of `google.protobuf.NullValue` is JSON's null. */
+  /** Whether this is `google.protobuf.NullValue`, which is null in JSON. */
   readonly isNull: boolean
   readonly cost: number
 }

@@ -27,16 +27,14 @@ import {
   wholeValue,
 } from './syntax-tree.js'
 
-/** Throws if the file names a type that does not exist. */
+/** Returns the normalized syntax tree. Throws if the file names a type that does not exist. */
 export function normalize(symbols: Symbols): ProtoFile {
   return new Normalizer(symbols).file()
 }
 
 class Normalizer {
   readonly #symbols: Symbols
-  /**
-   * Limits the option values, which can multiply: each range of an `extensions` statement gets a copy of its options.
-   */
+  /** Limits the option values, because each range of an `extensions` statement gets a copy of its options. */
   readonly #spend = budget(TOKENS_MAX, 'The normalized schema', 'option values')
 
   constructor(symbols: Symbols) {
@@ -104,7 +102,7 @@ class Normalizer {
     })
   }
 
-  /** Confluent accepts a map whose values have an unknown type. */
+  /** Resolves the value type of a map. An unknown type stays as it is, because Confluent accepts it. */
   #mapValue(type: string, scope: Scope): string {
     return SCALARS.has(type) ? type : (this.#symbols.findType(type, scope)?.scope.fullName ?? type)
   }
@@ -148,7 +146,7 @@ class Normalizer {
       const whole = { ...option, name: extension.name, path: [], value: wholeValue(option) }
       return { option: whole, single: extension.field.label === 'repeated' ? undefined : extension }
     })
-    // All statements for an extension that is not repeated set parts of one value.
+    // Merge the statements that set the same non-repeated extension into one value.
     const merged = [...groupBy(resolved, entry => entry.single ?? entry).values()].map(same => {
       const value = mergeValues(same.map(({ option }) => option.value))
       const normal = Array.isArray(value) ? value.map(item => this.#value(item, scope)) : this.#value(value, scope)
@@ -172,7 +170,7 @@ class Normalizer {
   }
 }
 
-/** Joins aggregates: a key that several of them have gets a list of its distinct values. Otherwise the last wins. */
+/** Merges option values. Aggregates are joined, with a list for each repeated key. Otherwise the last value wins. */
 export function mergeValues(values: readonly Value[]): Value {
   if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
   const merged: Aggregate = new Map()
@@ -184,7 +182,7 @@ export function mergeValues(values: readonly Value[]): Value {
   return merged
 }
 
-/** Confluent also rounds to three decimal places. That would change a default such as 0.0001, so all digits stay. */
+/** Rewrites a number in decimal notation. Unlike Confluent, it does not round, which would change 0.0001. */
 function decimal(text: string): string {
   const value = /^(\d|-[\d.])/.test(text) ? (integerOf(text) ?? floatOf(text)) : undefined
   return typeof value === 'number' ? floatText(value) : String(value ?? text)

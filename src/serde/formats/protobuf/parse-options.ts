@@ -57,7 +57,7 @@ function value(scanner: Scanner, depth: number): Value {
   return items
 }
 
-/** The values of a key that occurs several times become one list. */
+/** Parses an option value in braces. The values of a repeated key become one list. */
 function aggregate(scanner: Scanner, close: string, depth: number): Aggregate {
   const entries: Aggregate = new Map()
   while (!scanner.accept(close)) {

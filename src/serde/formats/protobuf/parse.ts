@@ -223,7 +223,7 @@ class Parser {
   }
 }
 
-/** In the stored text `default` and `json_name` come last, and the type decides whether the default has quotes. */
+/** Moves `default` and `json_name` to the end, and quotes the default by its type, as Confluent stores them. */
 function fieldOptions(written: Option[], type: string): Option[] {
   let options = written
   for (const name of ['default', 'json_name']) {

@@ -27,7 +27,7 @@ export class Payloads {
   readonly #symbols: Symbols
   readonly #indexes = new Map<string, readonly number[]>()
   readonly #names = new Map<string, string>()
-  /** An error tells why the schema cannot be used. It is kept, so that the attempt is not repeated for each record. */
+  /** The types, built on first use. A failure is cached too, so that it is not repeated for each record. */
   #types: MessageTypes | Error | undefined
 
   constructor(symbols: Symbols) {
@@ -81,7 +81,7 @@ export class Payloads {
     return reader.message(this.#type(name), 1)
   }
 
-  /** The default is the first message. The package may be left out if that is unambiguous. */
+  /** Resolves a message name, whose package may be omitted if that is unambiguous. The default is the first one. */
   #fullName(given: string | undefined): string {
     if (given !== undefined && this.#indexes.has(given)) return given
     const first: string | undefined = this.#indexes.keys().next().value

@@ -1,4 +1,4 @@
-/** Writes a file in the layout that Confluent stores. Equal text means an equal schema, so each blank line counts. */
+/** Prints a file exactly as Confluent stores it. Schemas are compared as text, so even blank lines matter. */
 import { budget, TEXT_LENGTH_MAX } from './limits.js'
 import { escapeBytes, escapeText } from './literals.js'
 import {
@@ -57,7 +57,7 @@ function render(root: Line[]): string {
   return parts.join('')
 }
 
-/** The blank line between two sections has the indentation of the braces. */
+/** Prints a block in braces. The blank line between two sections is indented like the braces. */
 function block(head: string, ...sections: Line[][]): Line[] {
   const body = sections.flatMap((section): Line[] => (section.length === 0 ? [] : ['', section])).slice(1)
   return body.length === 0 ? [`${head} {}`] : [`${head} {`, ...body, '}']
@@ -152,7 +152,7 @@ function withCommas<T>(items: readonly T[], layout: Layout<T>): Line[] {
   return items.flatMap((item, index) => layout('', item, index < items.length - 1 ? ',' : ''))
 }
 
-/** A single item stays on the line of the brackets. */
+/** Prints items in square brackets: a single item inline, and several items on separate lines. */
 function brackets<T>(before: string, items: readonly T[], after: string, layout: Layout<T>): Line[] {
   if (items.length === 1) return layout(`${before}[`, items[0]!, `]${after}`)
   return [`${before}[`, withCommas(items, layout), `]${after}`]

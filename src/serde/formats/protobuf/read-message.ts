@@ -26,7 +26,7 @@ export class MessageReader {
   readonly #bytes: Buffer
   readonly #spend: Spend
   #at = 0
-  /** The end of the innermost value that has a length. */
+  /** The end offset of the innermost length-delimited value. */
   #end: number
   /** The upper half of the last varint. */
   #high = 0
@@ -52,7 +52,7 @@ export class MessageReader {
     return messageWith(type, new Array(type.fields.length))
   }
 
-  /** `group` is the number of the field whose end tag closes the message, or 0 if a length does. */
+  /** Reads fields into `message`, up to the end tag of the field number `group`, or up to `#end` if that is 0. */
   #fields(message: Message, depth: number, group: number): Message {
     checkNesting(depth, PAYLOAD_NESTING_MAX)
     while (group !== 0 || this.#at < this.#end) {
@@ -78,7 +78,7 @@ export class MessageReader {
     if (kind === 'single') {
       expectWireType(type, field, wireType, field.wireType)
       if (values[index] !== undefined) this.#spend(1)
-      // The last member of a oneof counts.
+      // Setting a member of a oneof clears its other members.
       else if (oneof !== undefined) {
         this.#spend(type.fields.length / 64)
         for (const other of type.fields) if (other.oneof === oneof) values[other.index] = undefined
@@ -123,7 +123,7 @@ export class MessageReader {
     entries.set(key, item ?? (field.message ? this.#create(type.all.of(field.message)) : zeroOf(field.scalar!)))
   }
 
-  /** A message that occurs again is merged into the `earlier` one. */
+  /** Reads one value of a field. If a message field occurs twice, it is merged into the `earlier` value. */
   #item(type: MessageType, field: MessageField, earlier: Item | undefined, depth: number): Item {
     if (field.scalar === ScalarType.STRING) return this.#text(type, field, field.isUtf8)
     if (field.scalar !== undefined) return this.#scalar(field.scalar)
@@ -225,7 +225,7 @@ export class MessageReader {
     return high < 2 ** 21 ? BigInt(high * 2 ** 32 + low) : (BigInt(high) << 32n) | BigInt(low)
   }
 
-  /** Returns the lower 32 bits, with a sign. */
+  /** Reads a varint. Returns its lower 32 bits as a signed number, and stores the upper bits in `#high`. */
   #varint(): number {
     let low = 0
     this.#high = 0

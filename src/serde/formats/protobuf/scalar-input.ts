@@ -55,7 +55,7 @@ export function scalarValue(scalar: ScalarType, json: Json): Scalar | Problem {
   }
 }
 
-/** A number needs no name, because a newer version of the schema may have added it. */
+/** Parses an enum name or number. Unknown numbers are accepted, because a newer schema may define them. */
 export function enumNumber({ numbers }: EnumType, json: Json): Scalar | Problem {
   if (json === null) return 0
   const number = (typeof json === 'string' ? numbers.get(json) : undefined) ?? scalarValue(ScalarType.INT32, json)
@@ -83,7 +83,7 @@ function floatValue(json: Json, kind: 'float' | 'double'): number | Problem {
   return kind === 'float' ? Math.fround(number.value) : number.value
 }
 
-/** Both alphabets are allowed, and so are line breaks and missing padding. Buffer.from skips what it cannot read. */
+/** Decodes standard or URL-safe Base64, with optional padding and line breaks. Returns undefined if invalid. */
 function base64Bytes(text: string): Buffer | undefined {
   const unpadded = text.replace(/[\r\n]/g, '').replace(/==?$/, '')
   const bytes = Buffer.from(unpadded, 'base64')

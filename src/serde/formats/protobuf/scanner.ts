@@ -69,7 +69,7 @@ export class Scanner {
     return value | 0
   }
 
-  /** Joins adjacent strings. */
+  /** Reads a string literal, and joins any literals that follow it directly. */
   string(): string {
     if (!this.atString) throw this.expected('a string')
     let text = ''
@@ -128,7 +128,7 @@ export class Scanner {
     for (let index = this.#start + 1; index < this.#text.length; index++) {
       const character = this.#text[index]!
       if (character === quote) return index + 1
-      // A character that is or may become an escape costs as much as a token.
+      // Charge one token for each character that may need escaping, because escapes are slow to convert.
       if (character < ' ' || character > '~' || '\\\'"'.includes(character)) this.#spend(1)
       if (character === '\\') index++
     }

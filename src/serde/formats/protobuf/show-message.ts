@@ -18,7 +18,7 @@ export function messageValue(message: Message, spend: Spend): Value {
 
 export class Display<T> {
   readonly output: Output<T>
-  /** JSON must give the same bytes again. A value only has to mean the same. */
+  /** Whether the output is JSON, which must encode to the same bytes again. Typed values need not. */
   readonly isJson: boolean
   readonly spend: Spend
   /** The number of messages around the current value. */
@@ -45,7 +45,7 @@ export class Display<T> {
       if (value !== undefined || field.isImplicit) members.set(field.jsonName, this.field(field, value))
       else if (field.isRequired) throw new FormatError(`The required field ${type.name}.${field.name} is missing`)
       else if (!this.isJson) {
-        // A filter reports a field that is not there as a mistake, but one that is only not set is ordinary.
+        // Give filters null for an unset field, because they report a missing field as an error.
         this.spend(1)
         members.set(field.jsonName, this.output.constant(null))
       }
@@ -70,7 +70,7 @@ export class Display<T> {
       case 'boolean':
         return output.constant(item)
       case 'bigint':
-        // Protobuf's JSON has them in quotes, so that every parser keeps their digits.
+        // Protobuf's JSON quotes 64-bit integers, so that every parser keeps their digits.
         return this.isJson ? output.word(String(item)) : output.integer(item)
       case 'number': {
         if (field.scalar === ScalarType.DOUBLE) return output.float(item)

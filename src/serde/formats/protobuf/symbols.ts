@@ -17,7 +17,7 @@ const NAME_PARTS_MAX = NESTING_MAX + 16
 
 /** A node in the tree of names: a package, a type or an extension. */
 export interface Scope {
-  /** With a leading dot. Empty for the root. */
+  /** The full name with a leading dot, or the empty string for the root. */
   readonly fullName: string
   readonly parent: Scope | undefined
   readonly depth: number
@@ -31,22 +31,22 @@ export interface NamedType {
   readonly file: ProtoFile
   readonly message?: Message
   readonly enum?: Enum
-  /** Descriptors have no map fields. They repeat a message with the option `map_entry`. */
+  /** The key and value types, if this message has the option `map_entry`. Descriptors express maps that way. */
   readonly entry?: { readonly key: string; readonly value: string } | undefined
 }
 
 export interface Extension {
-  /** Without a leading dot. */
+  /** The full name, without a leading dot. */
   readonly name: string
   readonly target: string
   readonly field: Field
-  /** Where it is declared. */
+  /** The scope in which the extension is declared. */
   readonly scope: Scope
 }
 
 export type Files = ReadonlyMap<string, ProtoFile>
 
-/** The scope with that name inside of `parent`. */
+/** Returns the scope with this name inside `parent`, and creates it if necessary. */
 export function enter(parent: Scope, name: string): Scope {
   let scope = parent
   for (const part of name === '' ? [] : name.split('.')) {
@@ -88,7 +88,7 @@ export class Symbols {
     return this.references.get(path) ?? this.#builtIns().get(path)
   }
 
-  /** As in Confluent's registry, a type needs no `import` to be found. */
+  /** Resolves a type name, or throws. As in Confluent's registry, a type needs no `import` to be found. */
   type(name: string, from: Scope): NamedType {
     const type = this.findType(name, from)
     if (type === undefined) throw new FormatError(`Could not resolve type: ${name}`)
@@ -129,7 +129,7 @@ export class Symbols {
     for (const file of this.#builtIns().values()) this.#add(file, file, this.scopeOf(file))
   }
 
-  /** The first declaration of a name wins. */
+  /** Registers the declarations of a file or message. If a name is declared twice, the first one wins. */
   #add(file: ProtoFile, container: Container, outer: Scope): void {
     for (const message of container.messages) this.#addMessage(file, message, outer)
     for (const node of container.enums) {

@@ -17,7 +17,7 @@ export interface Import {
   path: string
 }
 
-/** What both a file and a message can declare. */
+/** The declarations that both a file and a message can contain. */
 export interface Container {
   options: Option[]
   messages: Message[]
@@ -57,7 +57,7 @@ export interface Extend {
   fields: Field[]
 }
 
-/** The end is inclusive. A single number has none. */
+/** A range of numbers with an inclusive end. A single number has no `end`. */
 export interface Range {
   start: number
   end?: number
@@ -86,7 +86,7 @@ export interface Method {
   options: Option[]
 }
 
-/** `(a.b).c.(d) = 1` is custom, and has the name `a.b` and the path `c`, `(d)`. */
+/** An option. For example, `(a.b).c.(d) = 1` is custom, with the name `a.b` and the path `c`, `(d)`. */
 export interface Option {
   name: string
   custom: boolean
@@ -95,7 +95,7 @@ export interface Option {
 }
 
 export type Value = Literal | Value[] | Aggregate
-/** The key of an extension is in square brackets. */
+/** An option value in braces, by field name. The name of an extension is in square brackets. */
 export type Aggregate = Map<string, Value>
 
 /** A string, or else a number or an identifier as it was written. */

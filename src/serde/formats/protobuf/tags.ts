@@ -60,9 +60,7 @@ function metaOf(node: Message | Field) {
   return { name, meta, tags, others: node.options.filter(option => !isMeta(option)) }
 }
 
-/**
- * Finds the message or field of a change. A path does not include the package. The path of a field may name its oneof.
- */
+/** Finds the message or field to change. A path omits the package, and may include the oneof of a field. */
 function find(file: ProtoFile, { entityPath, entityType }: TagChange, spend: Spend): Message | Field {
   const named = <T extends { name: string }>(nodes: readonly T[], name: string) => {
     spend(nodes.length)

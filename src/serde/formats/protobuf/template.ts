@@ -1,4 +1,4 @@
-/** An example of a message, for people to fill in. Of a oneof, it has the first field. */
+/** Generates an example message for people to fill in. It sets the first field of each oneof. */
 import { ScalarType } from '@bufbuild/protobuf'
 import { FormatError } from '../format.js'
 import { formOf } from './forms.js'
@@ -12,7 +12,7 @@ const DEPTH_MAX = 90
 
 export function messageTemplate(root: MessageType): string {
   const spend = budget(PAYLOAD_VALUES_MAX, 'The template', 'values')
-  /** The messages around the current value. An example has none of them again, so it ends. */
+  /** The messages that enclose the current value. They are not expanded again, so that recursive types end. */
   const open = new Set<MessageType>()
   let count = 0
 

@@ -1,4 +1,4 @@
-/** The forms of times, dates and durations. */
+/** The short JSON forms of the well-known messages for times, dates and durations. */
 
 import type { Json } from '../json-text.js'
 import { expectedTime, TIME_EXAMPLES, type TimeType, timeCount, timeText } from '../readable/times.js'
@@ -101,7 +101,7 @@ export const TIME_FORMS = {
   'google.type.TimeOfDay': timeOfDay,
 }
 
-/** A bare number is refused, because these types do not tell its unit. */
+/** Parses a time to days or nanoseconds. A bare number is refused, because its unit would be unclear. */
 function countOf(type: TimeType, json: Json, input: MessageInput): number | bigint {
   const count = typeof json === 'string' && !/^\s*-?\d+\s*$/.test(json) ? timeCount(type, json) : expectedTime(type)
   return typeof count === 'string' ? input.fail(count) : count

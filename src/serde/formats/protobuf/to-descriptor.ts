@@ -41,12 +41,12 @@ export class DescriptorBuilder {
     this.#binaryOptions = new BinaryOptions(symbols)
   }
 
-  /** `used` has the files that declare the types of the descriptor, whether it imports them or not. */
+  /** Builds the descriptor of a file. `used` lists the files whose types it uses, even without an import. */
   build(file: ProtoFile, name: string): { descriptor: wkt.FileDescriptorProto; used: ReadonlySet<ProtoFile> } {
     this.#isProto3 = file.syntax === 'proto3'
     this.#used = new Set()
     const scope = this.#symbols.scopeOf(file)
-    // A client could not load an import that is neither a reference nor built in.
+    // Drop imports that are neither references nor built in, because a client could not load them.
     const known = file.imports.filter(({ path }) => this.#symbols.importedFile(path) !== undefined)
     const imports = new Map(known.map(({ path, kind }) => [path, kind]))
     const indexes = (wanted: string) => [...imports.values()].flatMap((kind, index) => (kind === wanted ? [index] : []))
@@ -189,7 +189,7 @@ function defaultValue(type: string, text: string): string {
   return type === 'bytes' ? escapeBytes(text) : String(integerOf(text) ?? text)
 }
 
-/** A descriptor's ranges have an exclusive end in messages (`excess` is 1), and an inclusive one in enums. */
+/** Converts `reserved` statements. `excess` is 1 in messages, whose ranges end exclusively, and 0 in enums. */
 function reserved(statements: readonly Reserved[], excess: number) {
   const items = statements.flat()
   const ranges = items.filter(item => typeof item !== 'string')
@@ -199,7 +199,7 @@ function reserved(statements: readonly Reserved[], excess: number) {
   }
 }
 
-/** Confluent registers schemas with these mistakes, but no library can use their descriptors. */
+/** Refuses invalid and duplicate fields. Confluent registers such schemas, but no library can use them. */
 function checkFields(fields: readonly Field[], scope: Scope): void {
   const taken = new Set<string | number>()
   for (const { name, number } of fields) {

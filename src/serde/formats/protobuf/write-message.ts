@@ -4,7 +4,7 @@ import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { type Item, type Message, type MessageField, type Scalar, zeroOf } from './message-types.js'
 import { wireTypeOf } from './wire.js'
 
-/** A NaN can have other bits, and engines do not agree on them. */
+/** The bit patterns that are written for NaN. They are fixed here because JavaScript engines differ. */
 const FLOAT_NAN = 0x7fc00000
 const DOUBLE_NAN = 0x7ff8n << 48n
 
@@ -15,7 +15,7 @@ export function writeMessage(message: Message): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
-/** An unknown field gets the place that a writer with the newer schema gives it. */
+/** Writes all fields. Unknown fields are merged in by number, as a writer with the newer schema would do. */
 function writeFields(writer: BinaryWriter, { type, values, unknown = [] }: Message): void {
   let next = 0
   for (const field of type.fields) {

@@ -1,7 +1,7 @@
 import { unicodeProblem } from '../exact-values.js'
 import { type Json, textOf } from '../json-text.js'
 
-/** The bytes of `{"hex": …}` or `{"text": …}`, or why it has none. Undefined for all other values. */
+/** Parses `{"hex": …}` or `{"text": …}`. Returns the bytes, an error message, or undefined for other values. */
 export function labelledBytes(value: Json, mayBeText: boolean): Buffer | string | undefined {
   if (!(value instanceof Map) || value.size !== 1) return undefined
   const text = mayBeText ? textOf(value, 'text') : undefined

@@ -10,7 +10,7 @@ export const DECIMAL_DIGITS_MAX = 200
 const NUMBER_BYTES_MAX = 6
 const UNSCALED_LIMIT = 10n ** BigInt(DECIMAL_DIGITS_MAX)
 
-/** The decimal in the bytes from `start` up to the position of a reader, if they are one within the limits. */
+/** Decodes the decimal from `start` to the reader's position. Returns undefined if it is empty or too large. */
 export function readDecimal(
   { bytes, at: end }: { readonly bytes: Buffer; readonly at: number },
   start: number,
@@ -26,19 +26,19 @@ export function readDecimal(
   return (unscaled < 0n ? -unscaled : unscaled) < limit ? new ExactDecimal(unscaled, scale) : undefined
 }
 
-/** The text tells the scale: 1.50 has the scale 2, and 15e+1 the scale -1. */
+/** Formats a decimal so that its scale is preserved: 1.50 has the scale 2, and 15e+1 the scale -1. */
 export function decimalText({ unscaled, scale }: ExactDecimal): string {
   return scale < 0 ? `${unscaled}e+${-scale}` : plainDecimal(unscaled, scale)
 }
 
-/** A number with the scale that it is written with, or why it is too large. */
+/** Converts a number to a decimal with the scale of its text. Returns an error message if it is too large. */
 export function decimalAsWritten(number: JsonNumber): ExactDecimal | string {
   const { unscaled, scale } = decimalOf(number)
   const fits = (unscaled < 0n ? -unscaled : unscaled) < UNSCALED_LIMIT && Math.abs(scale) <= DECIMAL_DIGITS_MAX
   return fits ? new ExactDecimal(unscaled, scale) : `expected at most ${DECIMAL_DIGITS_MAX} digits`
 }
 
-/** Without `size`, the result is as short as possible. */
+/** Encodes an integer in big-endian two's complement, in `size` bytes or else in as few as possible. */
 export function twosComplement(value: bigint, size?: number): Buffer {
   const magnitude = Number(value < 0n ? ~value : value)
   if (size === undefined) {

@@ -17,7 +17,7 @@ export interface Output<T> {
   string(text: string): T
   /** A text that needs no escapes in JSON. */
   word(text: string): T
-  /** The text of a `uuid` that is no UUID. */
+  /** A string that has the logical type `uuid` but is not a valid UUID. */
   invalidUuid(text: string): T
   bytes(bytes: Buffer, mayBeText: boolean): T
   decimal(value: ExactDecimal): T

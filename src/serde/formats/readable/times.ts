@@ -1,16 +1,16 @@
 /** Dates, times of day, timestamps and durations as the text of ISO 8601. */
 
-/** A 64-bit integer is a number while that is exact, because bigints are slow. */
+/** A 64-bit integer. Values that a number holds exactly use a number, because bigints are slow. */
 export type Long = number | bigint
 
 export interface TimeType {
   readonly name: 'date' | 'time' | 'timestamp' | 'local-timestamp'
-  /** The digits of a second that the type has: 3 for milliseconds. A date has none. */
+  /** The number of fractional digits of a second: 3 for milliseconds, and 0 for a date. */
   readonly digits: number
 }
 
 const DAY_SECONDS = 86_400
-/** The days of 0000-01-01 and 9999-12-31. Other years have no text that all readers agree on. */
+/** 0000-01-01 and 9999-12-31, in days since 1970. Dates outside of this range have no portable notation. */
 const DAY_MIN = -719_528
 const DAY_MAX = 2_932_896
 const POWERS = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9]
@@ -18,11 +18,11 @@ const TWO_DIGITS = Array.from({ length: 100 }, (_, number) => String(number).pad
 const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365]
 
 const CLOCK = /(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?/.source
-/** Java appends the name of the region to an offset. */
+/** Matches a time zone, with the optional region that Java appends: `+01:00[Europe/Paris]`. */
 const ZONE = /(Z|UTC|GMT|(?:UTC|GMT)?([+-])(\d\d)(?::?(\d\d))?)(?:\[[\w/+-]+\])?/.source
 const TIME = new RegExp(`^${CLOCK}$`)
 const TIMESTAMP = new RegExp(`^(\\d{4})-(\\d\\d)-(\\d\\d)(?:[T ]${CLOCK} ?(?:${ZONE})?)?$`, 'i')
-/** 20250131 or 20250131120000, which are not meant as a count of days or milliseconds. */
+/** Matches dates such as 20250131 or 20250131120000, so that they are not mistaken for a number of units. */
 const COMPACT_DATE = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])(\d{4}|\d{6})?$/
 const DURATION =
   /^P(?!$)(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:[.,](\d+))?S)?)?$/
@@ -38,7 +38,7 @@ export function expectedTime({ name }: TimeType): string {
   return `expected a ${name === 'local-timestamp' ? 'local timestamp' : name} such as "${TIME_EXAMPLES[name]}"`
 }
 
-/** The text of a count of days or of parts of a second. Undefined if it is outside of the day or the years to 9999. */
+/** Formats a number of days or fractions of a second as ISO 8601. Returns undefined if it is out of range. */
 export function timeText({ name, digits }: TimeType, count: Long): string | undefined {
   if (name === 'date') return dateText(Number(count))
   const unit = POWERS[digits]!
@@ -52,7 +52,7 @@ export function timeText({ name, digits }: TimeType, count: Long): string | unde
   return name === 'time' ? clock : `${date}T${clock}${name === 'timestamp' ? 'Z' : ''}`
 }
 
-/** The count for a text, or why it has none. The caller checks that the count fits into the underlying type. */
+/** Parses a time to a number of the type's units, or returns an error message. The caller checks the range. */
 export function timeCount(type: TimeType, given: string): Long | string {
   const text = given.trim()
   if (type.name === 'time') {
@@ -77,9 +77,9 @@ export function timeCount(type: TimeType, given: string): Long | string {
 }
 
 /**
- * A cell of CSV is text, even if it holds the count. But 1230 may be meant as 12:30, and 45688 as a date of a
- * spreadsheet, so dates and times of day are only taken as such a text if they have no other. A timestamp within a
- * year of 1970 is most likely one of these numbers too, or counts seconds instead of milliseconds.
+ * Parses a string of digits, such as a CSV cell, as a number of the type's units, and refuses likely mistakes. 1230 may
+ * mean 12:30, and 45688 may be a spreadsheet date, so a date or time of day is accepted only if it has no ISO form. A
+ * timestamp within a year of 1970, other than 0, is refused because its unit is probably wrong.
  */
 function countInText(type: TimeType, text: string): Long | string {
   if (!/^-?\d{1,19}$/.test(text) || COMPACT_DATE.test(text)) return expectedTime(type)
@@ -105,7 +105,7 @@ function partsOfSecond(fraction: string, digits: number): number | string {
   return Number(fraction.slice(0, digits))
 }
 
-/** NaN if there is no such time. */
+/** Returns the seconds since midnight, or NaN if the time is invalid. */
 function secondsOfDay(hours = '0', minutes = '0', seconds = '0'): number {
   const isValid = Number(hours) < 24 && Number(minutes) < 60 && Number(seconds) < 60
   return isValid ? Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds) : Number.NaN
@@ -117,7 +117,7 @@ function daysOf(year: number, month: number, day: number): number | undefined {
   return day >= 1 && days < firstDayOf(year, month + 1) ? days : undefined
 }
 
-/** The days from 1970 to the first of a month, which may be the thirteenth. `year` is not negative. */
+/** Returns the days from 1970 to the first of a month. Month 13 is the next January. `year` is not negative. */
 function firstDayOf(year: number, month: number): number {
   const years = month > 2 ? year + 1 : year
   const leapDays = Math.ceil(years / 4) - Math.ceil(years / 100) + Math.ceil(years / 400)
@@ -126,7 +126,7 @@ function firstDayOf(year: number, month: number): number {
 
 function dateText(days: number): string | undefined {
   if (days < DAY_MIN || days > DAY_MAX) return undefined
-  // Both estimates are right, or too small by one.
+  // Estimate the year and then the month. Each estimate is exact or too small by one.
   let year = Math.max(Math.floor((days - DAY_MIN - 2) / 365.2425), 0)
   if (firstDayOf(year + 1, 1) <= days) year++
   let month = 1 + Math.floor((days - firstDayOf(year, 1)) / 31)
@@ -140,13 +140,13 @@ function clockText(seconds: number): string {
   return `${TWO_DIGITS[Math.floor(minutes / 60)]}:${TWO_DIGITS[minutes % 60]}:${TWO_DIGITS[seconds % 60]}`
 }
 
-/** A fraction has 0, 3, 6 or 9 digits, as in Java and in the JSON of Protobuf. */
+/** Formats the fraction of a second with 0, 3, 6 or 9 digits, as Java and Protobuf's JSON do. */
 function fractionText(parts: number, digits: number): string {
   if (parts === 0) return ''
   return parts % 1000 === 0 ? fractionText(parts / 1000, digits - 3) : `.${String(parts).padStart(digits, '0')}`
 }
 
-/** A duration is three unsigned numbers of four bytes: months, days and milliseconds. */
+/** Formats an Avro duration, which is three unsigned 32-bit numbers: months, days and milliseconds. */
 export function durationText(bytes: Buffer): string {
   const [months, days, millis] = [0, 4, 8].map(offset => bytes.readUInt32LE(offset)) as [number, number, number]
   const part = (count: number, unit: string) => (count < 1 ? '' : `${Math.floor(count)}${unit}`)
@@ -156,7 +156,7 @@ export function durationText(bytes: Buffer): string {
   return date === '' && time === '' ? 'PT0S' : `P${date}${time && `T${time}`}`
 }
 
-/** The bytes of a duration, or why it has none. Undefined if the text is no duration. */
+/** Encodes an ISO 8601 duration for Avro. Returns the bytes, an error message, or undefined for other text. */
 export function durationBytes(text: string): Buffer | string | undefined {
   const match = DURATION.exec(text.trim())
   if (match === null) return undefined

@@ -18,16 +18,16 @@ const INT_MAX = 2 ** 31 - 1
 export interface Unreadable {
   readonly type: 'UNREADABLE'
   readonly reason: string
-  /** Empty if it is not known. */
+  /** The subject of the record, or the empty string if it cannot be read. */
   readonly subject: string
-  /** The schema id that the record has taken. */
+  /** The schema id in the record: 'unknown' if it cannot be read, and 'none' if the record is no schema. */
   readonly id: number | 'unknown' | 'none'
 }
 
 type Fields = Readonly<Record<string, unknown>>
 type Read<T> = (value: unknown) => T
 
-/** Returns null for a record without effect. Never throws. */
+/** Decodes a record of the schemas topic. Returns null if it has no effect. Never throws. */
 export function decodeRecord(
   key: string | null,
   value: string | null,
@@ -46,7 +46,7 @@ export function decodeRecord(
 function salvage(key: string, value: string, reason: string): Unreadable {
   const subject = /"subject"\s*:\s*"([^"]*)"/.exec(key + value)?.[1] ?? ''
   const isSchema = value !== '' && (key.includes('"SCHEMA"') || /"schema"\s*:/.test(value))
-  // Without the delimiter, the number may have lost its last digits.
+  // Require a delimiter after the id, because a truncated record may have lost its last digits.
   const id = Number(/"id"\s*:\s*"?(\d{1,10})[\s",}]/.exec(value)?.[1])
   if (!isSchema) return { type: 'UNREADABLE', reason, subject, id: 'none' }
   return { type: 'UNREADABLE', reason, subject, id: id <= INT_MAX ? id : 'unknown' }

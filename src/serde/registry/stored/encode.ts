@@ -1,4 +1,4 @@
-/** Writes records as Confluent's registry does. Compaction compares the bytes of keys, so those must be the same. */
+/** Encodes records as Confluent's registry does. Keys must match byte for byte, or compaction would keep both. */
 import type { ConfigValue, Metadata, RegistryRecord, Rule, RuleSet, SchemaRecord } from './records.js'
 
 /** USED_ID is stored as a NOOP record whose subject has this prefix. Other registries skip it. */
@@ -29,7 +29,7 @@ export function keyTextOf(record: RegistryRecord): string {
   }
 }
 
-/** Jackson escapes surrogates, and writes escapes with capital digits. */
+/** Prints JSON like Jackson, which escapes surrogates and writes hexadecimal digits in upper case. */
 function jsonText(value: object): string {
   return JSON.stringify(value).replace(/\\\\|\\u[0-9a-f]{4}|[\ud800-\udfff]/g, found => {
     if (found.length === 2) return found

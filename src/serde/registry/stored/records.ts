@@ -46,7 +46,7 @@ export interface SchemaValue {
   readonly ruleSet?: RuleSet | undefined
   readonly schema: string
   readonly deleted: boolean
-  /** Base64. Confluent's registry stores it when it has encrypted sensitive metadata. */
+  /** The digest in Base64. Confluent's registry stores it when it has encrypted sensitive metadata. */
   readonly md5?: string | undefined
 }
 
@@ -81,7 +81,7 @@ export type RegistryRecord =
   | { readonly type: 'DELETE_SUBJECT'; readonly subject: string; readonly version: number }
   /** Removes the soft-deleted versions. */
   | { readonly type: 'CLEAR_SUBJECT'; readonly subject: string | null }
-  /** `context` begins with a dot. */
+  /** Creates or removes a context. Its name begins with a dot. */
   | { readonly type: 'CONTEXT'; readonly context: string; readonly exists: boolean }
   /**
    * New ids in the context of `subject` must be above `id`. The log replays this in place of a damaged record, and

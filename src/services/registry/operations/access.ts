@@ -14,7 +14,7 @@ import type { SchemaVersion } from '../state/subject.js'
 import { splitSubject } from '../state/subject-name.js'
 import { errors, type RegistryError } from './errors.js'
 
-/** All three operations are listed, because READ and WRITE do not imply DESCRIBE in `allowsSome`. */
+/** The operations that show that a user uses a topic. In `allowsSome`, READ and WRITE do not imply DESCRIBE. */
 const TOPIC_USES: readonly AclOperation[] = ['DESCRIBE', 'READ', 'WRITE']
 
 /** The topic whose ACLs apply to a scope. Null if the ACLs of the cluster apply. */
@@ -23,7 +23,7 @@ function topicOf(scope: string | null): string | null {
   return name === '' ? null : name.replace(/-(key|value)$/, '') || name
 }
 
-/** What the caller of one request may do. A scope is a subject, a context, or null for the whole registry. */
+/** Authorizes the caller of one request. A scope is a subject, a context, or null for the whole registry. */
 export class Access {
   readonly #permissions: Permissions
   readonly #pace: Pace
@@ -44,7 +44,7 @@ export class Access {
     throw errors.denied(`Authorization failed: this needs an ACL that allows ${operation} on ${resource}.`)
   }
 
-  /** Serializers read the settings that apply to their subjects, so DESCRIBE is enough. */
+  /** Throws unless the caller may read the settings of a scope. DESCRIBE suffices, because serializers read them. */
   requireSettings(scope: string | null): void {
     if (this.allows('DESCRIBE', scope)) return
     if (topicOf(scope) === null && TOPIC_USES.some(use => this.#permissions.allowsSome(use, 'TOPIC'))) return
@@ -52,8 +52,8 @@ export class Access {
   }
 
   /**
-   * Finds a version that the caller may read: one with DESCRIBE on its subject, or one that such a version refers to,
-   * directly or not. Records cannot be decoded without the references of their schema.
+   * Finds a version that the caller may read. DESCRIBE on a subject allows reading its versions, and also their direct
+   * and indirect references, because records cannot be decoded without those.
    */
   async findReadable(state: RegistryState, versions: Iterable<SchemaVersion>): Promise<SchemaVersion | undefined> {
     const origins = new Map<SchemaVersion, SchemaVersion>()
@@ -72,12 +72,12 @@ export class Access {
     return undefined
   }
 
-  /** The error is the same whether the versions exist or not. */
+  /** Throws if the caller may read neither the subject nor a version. The error does not reveal if they exist. */
   async requireReadable(state: RegistryState, subject: string, versions: Iterable<SchemaVersion>): Promise<void> {
     if ((await this.findReadable(state, versions)) === undefined) this.require('DESCRIBE', subject)
   }
 
-  /** For a schema that was asked for by its id. The log of the authorizer names a subject; the error does not. */
+  /** Logs a denied lookup by id, and returns its error. The error does not reveal the subject. */
   denialOf({ subject }: SchemaVersion): RegistryError {
     this.#check('allows', 'DESCRIBE', subject)
     return errors.denied('Authorization failed: this needs an ACL that allows DESCRIBE on a topic of the schema.')

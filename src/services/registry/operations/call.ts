@@ -6,7 +6,7 @@ import type { Access } from './access.js'
 import type { EquivalentSchemas } from './equivalent-schemas.js'
 import type { ParsedSchemas } from './parsed-schemas.js'
 
-/** What an operation works with during one request. */
+/** The context of one request, which every operation receives. */
 export interface Call {
   /** The state may change while the operation waits, except inside `write`. */
   readonly state: RegistryState
@@ -18,7 +18,7 @@ export interface Call {
   readonly pace: Pace
 }
 
-/** `decide` may run several times. */
+/** Appends the records that `decide` returns. `decide` runs again if another write came first. */
 export function write<T>(call: Call, decide: (call: Call) => Decision<T> | Promise<Decision<T>>): Promise<T> {
   return call.log.write(state => decide({ ...call, state }))
 }

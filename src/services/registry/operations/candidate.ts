@@ -19,7 +19,7 @@ export interface Submission extends Content {
    * version has it.
    */
   readonly version: number
-  /** ANY_ID, except in an import. */
+  /** The id that an import asks for, or else ANY_ID. */
   readonly id: number
   readonly normalize: boolean
 }
@@ -33,7 +33,7 @@ export function isEmpty({ schema }: Content): boolean {
   return schema.trim() === ''
 }
 
-/** `isNew` adds the checks that stored and imported schemas are exempt from. */
+/** Parses and validates a submission. `isNew` adds the checks that stored and imported schemas are exempt from. */
 export async function candidateOf(call: Call, submission: Submission, isNew: boolean): Promise<Candidate> {
   const { state } = call
   const { subject, schemaType } = submission

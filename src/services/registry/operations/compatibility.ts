@@ -1,4 +1,4 @@
-/** Chooses the versions that a schema is compared with, and the directions. The formats compare. */
+/** Chooses the versions and directions of a compatibility check. The comparison itself is in serde/formats. */
 import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
@@ -10,7 +10,7 @@ import { type Config, configOf } from './settings.js'
 
 const RESERVED_PROPERTY = 'confluent:reserved'
 
-/** Compares with one version, or without `number` with those that the level of the subject asks for. */
+/** Checks a schema against version `number`, or else against the versions that the subject's level requires. */
 export async function testCompatibility(call: Call, submission: Submission, number?: number): Promise<string[]> {
   call.access.require('DESCRIBE', submission.subject)
   const only = number === undefined ? undefined : call.state.version(submission.subject, number)
@@ -18,7 +18,7 @@ export async function testCompatibility(call: Call, submission: Submission, numb
   return incompatibilities(call, await candidateOf(call, submission, true), only)
 }
 
-/** The reasons against the newest version that the candidate is incompatible with. Empty if there is none. */
+/** Returns why the candidate is incompatible, for the newest conflicting version. Empty if it is compatible. */
 export async function incompatibilities(call: Call, candidate: Candidate, only?: SchemaVersion): Promise<string[]> {
   const config = configOf(call, candidate.subject)
   const { validateFields = false, compatibilityLevel } = config

@@ -10,7 +10,7 @@ export function readConfig(call: Call, scope: string | null, inherits: boolean):
   return configOf(call, scope)
 }
 
-/** A field of `changes` with the value undefined is removed. */
+/** Merges `changes` into the config of a scope. A field with the value undefined is removed. */
 export function updateConfig(call: Call, scope: string | null, changes: ConfigValue): Promise<ConfigValue> {
   requireUpdate(call, scope, changes)
   checkRuleSet(changes.defaultRuleSet)
@@ -24,8 +24,8 @@ export function updateConfig(call: Call, scope: string | null, changes: ConfigVa
 }
 
 /**
- * Returns false for a producer that only repeats the level in force, as @kafkajs/confluent-schema-registry does after
- * it has created a subject. That request succeeds, but stores nothing.
+ * Authorizes a config update, and returns whether to store it. A user with only WRITE may set the level that already
+ * applies, as @kafkajs/confluent-schema-registry does for a new subject. That succeeds, but stores nothing.
  */
 function requireUpdate(call: Call, scope: string | null, changes: ConfigValue): boolean {
   const { access } = call
@@ -36,7 +36,7 @@ function requireUpdate(call: Call, scope: string | null, changes: ConfigValue): 
   return true
 }
 
-/** Returns the old config. */
+/** Deletes the config of a scope, and returns the old config. */
 export function deleteConfig(call: Call, scope: string | null): Promise<Config> {
   call.access.require('ALTER_CONFIGS', scope)
   return write(call, call => {

@@ -4,7 +4,7 @@ import type { ConfigValue, Metadata, Rule, RuleSet } from '../../../serde/regist
 import { type Content, sortedEntries, sortedSet } from '../state/content.js'
 import { errors } from './errors.js'
 
-/** Holds the version number, if the client has asked for a certain version. Equal schemas then get different ids. */
+/** The metadata property for a requested version number. It makes equal schemas get different ids. */
 export const VERSION_PROPERTY = 'confluent:version'
 export const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 export const DOMAIN_MODES = ['WRITE', 'READ', 'WRITEREAD']
@@ -38,7 +38,7 @@ export function addsToContracts(config: ConfigValue): boolean {
   return Boolean(config.defaultMetadata ?? config.overrideMetadata ?? config.defaultRuleSet ?? config.overrideRuleSet)
 }
 
-/** The contract of a new version: the defaults, then its own or the previous one, then the overrides. */
+/** Merges the default contract, then `own` (or else `previous`), then the overrides. Later ones win. */
 export function effectiveContract(own: Contract, previous: Contract | undefined, config: ConfigValue): Contract {
   return {
     metadata: [config.defaultMetadata, own.metadata ?? previous?.metadata, config.overrideMetadata].reduce(
@@ -57,7 +57,7 @@ function mergeMetadata(base: Metadata | undefined, top: Metadata | undefined): M
   }
 }
 
-/** A rule of `top` replaces the rule of the same name, and runs after the rules of `base`. */
+/** Merges two rule sets. The rules of `top` come last, and replace rules of the same name in `base`. */
 export function mergeRuleSets(base: RuleSet | undefined, top: RuleSet | undefined): RuleSet | undefined {
   if (base === undefined || top === undefined) return base ?? top
   return ruleSetOf(list => {

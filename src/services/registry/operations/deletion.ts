@@ -12,7 +12,7 @@ const BATCH_BYTES_MAX = 128 * 1024
 /** The size of a tombstone, not counting the name of its subject. */
 const TOMBSTONE_BYTES = 80
 
-/** Returns the number of the version. */
+/** Soft-deletes or hard-deletes a version, and returns its number. */
 export function deleteVersion(call: Call, subject: string, number: number, isHard: boolean): Promise<number> {
   call.access.require('DELETE', subject)
   return write(call, async call => {
@@ -32,7 +32,7 @@ export function deleteVersion(call: Call, subject: string, number: number, isHar
   })
 }
 
-/** Returns the numbers of the versions. */
+/** Soft-deletes all versions of a subject, and returns their numbers. */
 export function softDeleteSubject(call: Call, subject: string): Promise<number[]> {
   call.access.require('DELETE', subject)
   return write(call, async call => {
@@ -42,14 +42,14 @@ export function softDeleteSubject(call: Call, subject: string): Promise<number[]
     if (live.length === 0) throw errors.subjectSoftDeleted(subject)
     requireWritable(call.state, subject)
     await requireUnreferenced(call, live)
-    // Compaction keeps only the last such record of a subject, so it must cover the versions of the earlier ones.
+    // Cover already deleted versions too, because compaction keeps only a subject's last DELETE_SUBJECT record.
     const record: RegistryRecord = { type: 'DELETE_SUBJECT', subject, version: all.at(-1)!.version }
     const records = [record, ...tombstonesOfSettings(call.state, subject)]
     return { records, result: live.map(({ version }) => version) }
   })
 }
 
-/** Thousands of versions need several batches. After a failure between two, the remaining versions are soft-deleted. */
+/** Removes a soft-deleted subject, in several batches if needed. After a failure, the rest stays soft-deleted. */
 export async function hardDeleteSubject(call: Call, subject: string): Promise<number[]> {
   call.access.require('DELETE', subject)
   const removed: number[] = []
@@ -70,7 +70,7 @@ export async function hardDeleteSubject(call: Call, subject: string): Promise<nu
   }
 }
 
-/** The tombstones of as many of the first versions as one batch holds. */
+/** Returns tombstones for the versions, in order, until one batch is full. */
 export function batchOfTombstones(versions: Iterable<SchemaVersion>): RegistryRecord[] {
   const records: RegistryRecord[] = []
   let bytes = 0

@@ -19,7 +19,7 @@ interface Index {
 export class EquivalentSchemas {
   readonly #indexes = new WeakMap<Subject, Index>()
 
-  /** Newest first. References, metadata and rules are not compared. */
+  /** Returns the equivalent versions, newest first. References, metadata and rules are not compared. */
   async find(call: Call, source: SchemaSource): Promise<SchemaVersion[]> {
     const subject = call.state.subject(source.subject)
     if (subject === undefined) return []

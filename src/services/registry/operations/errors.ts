@@ -1,4 +1,4 @@
-/** The error codes and texts of Confluent's API. Some clients compare the texts, so they keep their flaws. */
+/** The error codes and texts of Confluent's API. Its typos are kept, because some clients compare the texts. */
 
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'

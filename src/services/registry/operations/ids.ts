@@ -7,7 +7,7 @@ import type { Call } from './call.js'
 import { errors } from './errors.js'
 import { namesakesOf } from './lookup.js'
 
-/** `hint` is a subject, a context, or empty. It selects the context, because each context has its own ids. */
+/** Finds a version by schema id. Ids are per context, which `hint` selects: a subject, a context, or empty. */
 export async function versionById(call: Call, id: number, hint: string): Promise<SchemaVersion | undefined> {
   const { state, access } = call
   const found = locate(state, id, hint)

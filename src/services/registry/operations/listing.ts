@@ -1,4 +1,4 @@
-/** Lists, without the subjects that the caller may not describe. */
+/** The list operations. They omit subjects that the caller may not describe. */
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../state/subject-name.js'
 import type { Call } from './call.js'
@@ -14,7 +14,7 @@ export interface SchemaSearch {
   readonly prefix: string
   readonly selection: Selection
   readonly isLatestOnly: boolean
-  /** Whether the prefix also selects the subjects whose aliases have it. */
+  /** Whether a subject also matches if one of its aliases has the prefix. */
   readonly followsAliases: boolean
   /** Selects the schemas with a rule of this type. If it is empty, all schemas match. */
   readonly ruleType: string

@@ -9,7 +9,7 @@ import { addsToContracts, effectiveContract, propertyOf, VERSION_PROPERTY, witho
 import { errors, isInvalidSchema, type RegistryError } from './errors.js'
 import { configOf } from './settings.js'
 
-/** The subject itself. If it names no context, then also the subjects of that name in the other contexts. */
+/** Yields the subject and, if it is in the default context, the subjects of the same name in other contexts. */
 export function* namesakesOf(state: RegistryState, subject: string): Generator<string> {
   yield subject
   if (contextOf(subject) !== DEFAULT_CONTEXT) return
@@ -95,8 +95,8 @@ export async function findCandidate(
 }
 
 /**
- * Searches with the metadata and rules that a new version would get from the latest one and from the config. Finds
- * nothing if those add nothing.
+ * Like `findCandidate`, after adding the metadata and rules that a new version would inherit from the latest version
+ * and the config. Returns undefined if there is nothing to inherit.
  */
 export async function findWithContract(
   call: Call,
@@ -111,11 +111,11 @@ export async function findWithContract(
   if (found !== undefined || propertyOf(completed, VERSION_PROPERTY) === propertyOf(candidate, VERSION_PROPERTY)) {
     return found
   }
-  // An inherited version number matches only the latest version.
+  // Try again without the inherited version number, which could match only the latest version.
   return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
 }
 
-/** The property with the version number may be missing on either side. */
+/** Compares the metadata of two schemas. Either may lack the property with the version number. */
 function matchesMetadata(candidate: Candidate, old: SchemaVersion): boolean {
   const wanted = propertyOf(candidate, VERSION_PROPERTY)
   const stored = propertyOf(old, VERSION_PROPERTY)

@@ -11,10 +11,10 @@ export function readMode({ state, access }: Call, scope: string | null, inherits
   return modeOf(state, scope)
 }
 
-/** Without `force`, an import starts only if the scope has no versions. It removes the soft-deleted ones. */
+/** Sets the mode. Without `force`, IMPORT requires a scope with no live versions, and removes soft-deleted ones. */
 export async function updateMode(call: Call, scope: string | null, mode: Mode | null, force: boolean): Promise<void> {
   call.access.require('ALTER_CONFIGS', scope)
-  // An import chooses ids, which all subjects of a context share.
+  // IMPORT needs the permission on the cluster, because it chooses ids, which all subjects of a context share.
   if (mode === 'IMPORT') call.access.require('ALTER_CONFIGS', null)
   for (let isDone = false; !isDone; ) {
     isDone = await write(call, async call => {
@@ -39,7 +39,7 @@ async function versionsToClear(call: Call, scope: string | null): Promise<Schema
   return versions
 }
 
-/** Returns the old mode. */
+/** Deletes the mode of a scope, and returns the old mode. */
 export function deleteMode(call: Call, scope: string): Promise<Mode> {
   call.access.require('ALTER_CONFIGS', scope)
   return write(call, ({ state }) => {

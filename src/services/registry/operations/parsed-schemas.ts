@@ -19,10 +19,10 @@ import { TextCache } from '../../../serde/formats/text-cache.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { type Referrer, resolveReferences } from './references.js'
 
-/** Jobs on longer texts, counting references and both schemas of a comparison, always go to the thread. */
+/** A job always runs on the worker thread if its schemas and references together are longer than this. */
 const BRIEF_LENGTH_MAX = 32_768
 
-/** Each level includes the checks of the lower ones. See ParseOptions. */
+/** How strictly a schema is checked. Each level includes the lower ones. See ParseOptions. */
 export const Checks = { LENIENT: 0, NORMAL: 1, STRICT: 2 } as const
 export type Checks = (typeof Checks)[keyof typeof Checks]
 
@@ -31,7 +31,7 @@ export interface SchemaSource extends Referrer {
   readonly schema: string
 }
 
-/** Rejects if the thread cannot start, or has failed. */
+/** Runs jobs on a worker thread. `attempt` rejects if the thread cannot start or has failed. */
 export interface SchemaThread {
   attempt(job: SchemaJob): Promise<SchemaOutcome>
 }
@@ -41,12 +41,12 @@ export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'rec
   readonly input: SchemaInput
   messages(): Promise<readonly string[]>
   normalized(): Promise<string>
-  /** The text itself for formats that have no other identity. */
+  /** Returns a text that is equal for equivalent Avro schemas. Other formats return `text`. */
   identity(): Promise<string>
   formatted(format: string): Promise<string>
   inlineTags(): Promise<TagChange[]>
   withTags(changes: readonly TagChange[]): Promise<string>
-  /** Both schemas must have the same type. */
+  /** Lists why this schema cannot read the data of `writer`. Both schemas must have the same type. */
   incompatibilities(writer: CheckedSchema, roles: Roles): Promise<string[]>
 }
 
@@ -66,7 +66,7 @@ export class ParsedSchemas {
     this.#thread = thread
   }
 
-  /** Rejects with FormatError. */
+  /** Parses a schema with its references, or takes it from the cache. Rejects with FormatError. */
   async parse(state: RegistryState, source: SchemaSource, checks: Checks = Checks.LENIENT): Promise<CheckedSchema> {
     const { schemaType: type, schema: text } = source
     if (!isSchemaType(type)) throw new FormatError(`Invalid schema type ${type}`)

@@ -14,12 +14,12 @@ export interface Referrer {
   readonly references: readonly SchemaReference[]
 }
 
-/** A reference stays in the context of its schema, unless it names another. */
+/** Returns the qualified subject of a reference. The context defaults to that of the referring subject. */
 export function targetSubject(referrer: string, reference: SchemaReference): string {
   return qualify(reference.subject, contextOf(referrer))
 }
 
-/** Throws FormatError. */
+/** Returns the version that a reference names. Throws FormatError if it does not exist. */
 export function targetOf(state: RegistryState, referrer: string, reference: SchemaReference): SchemaVersion {
   const subject = targetSubject(referrer, reference)
   const target = state.version(subject, reference.version)
@@ -27,7 +27,7 @@ export function targetOf(state: RegistryState, referrer: string, reference: Sche
   throw new FormatError(`No schema reference found for subject "${subject}" and version ${reference.version}`)
 }
 
-/** Lists each name once, after the references that it uses. Throws FormatError. */
+/** Collects all direct and indirect references, in dependency order. Throws FormatError. */
 export function resolveReferences(state: RegistryState, root: Referrer): ResolvedReference[] {
   const resolved: ResolvedReference[] = []
   const names = new Set<string>()

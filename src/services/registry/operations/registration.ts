@@ -33,8 +33,8 @@ export interface Registration extends Submission {
 }
 
 /**
- * Serializers register their schemas and references at each start. If the version exists, this is a read: it works in
- * every mode, without WRITE, and while the topic accepts no writes.
+ * Registers a schema. If the subject already has it, this is only a read, which works in every mode, without WRITE, and
+ * while the topic accepts no writes. Serializers rely on that, because they register at each start.
  */
 export async function register(call: Call, registration: Registration): Promise<SchemaVersion> {
   const { state, access } = call
@@ -75,7 +75,7 @@ export async function decideRegistration(call: Call, registration: Registration)
     throw errors.notPermitted(`Subject ${subject} is not in ${isImport ? 'import' : 'read-write'} mode`)
   }
   let next = (state.versionsOf(subject).at(-1)?.version ?? 0) + 1
-  // With the number of a deleted version, this one would change the meaning of the schemas that referred to it.
+  // Skip the numbers of deleted versions that are still referenced. Reusing one would change those references.
   while (state.hasReferrers(subject, next)) next++
   const version = registration.version > 0 ? registration.version : next
   const candidate = await withTags(call, isImport ? registration : completed(call, registration, next))
@@ -91,7 +91,7 @@ export async function decideRegistration(call: Call, registration: Registration)
   return addVersion(state, candidate, version, state.idOfContent(candidate, context) ?? state.idMax(context) + 1)
 }
 
-/** Adds what a new version takes from the previous one and from the config. */
+/** Fills in the schema, metadata and rules that a new version inherits from the previous one and the config. */
 function completed(call: Call, registration: Registration, next: number): Registration {
   const previous = call.state.version(registration.subject, LATEST)
   const { schemaType, schema, references } = isEmpty(registration) ? (previous ?? registration) : registration
@@ -120,7 +120,7 @@ function decideImport(state: RegistryState, candidate: Candidate, version: numbe
   if (holder !== undefined && !isSameContent(holder, candidate)) {
     throw errors.notPermitted(`Overwrite new schema with id ${id} is not permitted.`)
   }
-  // Records with the id of the replaced version could no longer be read.
+  // Refuse to replace a version that has another id, because records with that id would become unreadable.
   const replaced = state.version(subject, version)
   if (replaced !== undefined && replaced.id !== id) {
     throw errors.notPermitted(

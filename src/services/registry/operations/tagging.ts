@@ -27,7 +27,7 @@ export function retag(call: Call, subject: string, number: number, tagging: Tagg
   checkRuleSet(tagging.ruleSet ?? rulesToMerge)
   return write(call, async call => {
     const original = await versionByNumber(call, subject, number, false)
-    // The lookup also searches other contexts.
+    // `versionByNumber` also searches other contexts, but only this subject may be changed.
     if (original.subject !== subject) throw errors.versionNotFound(number)
     const previous = call.state.version(subject, newVersion > ANY_VERSION ? newVersion - 1 : LATEST)
     const ruleSet = editsRules ? mergeRuleSets(previous?.ruleSet, rulesToMerge) : tagging.ruleSet

@@ -68,7 +68,7 @@ export function readTagging(body: Field): Tagging {
   }
 }
 
-/** Has only the fields of the body. Those that are null there are undefined. */
+/** Reads a config update. Absent fields are omitted, and null fields become undefined, which removes them. */
 export function readConfigChanges(body: Field): ConfigValue {
   const changes: Record<string, unknown> = {}
   for (const [name, read] of Object.entries(CONFIG_READERS)) {
@@ -79,7 +79,7 @@ export function readConfigChanges(body: Field): ConfigValue {
   return changes
 }
 
-/** Null removes the mode. */
+/** Reads a mode update. Returns null if the mode is to be removed. */
 export function readNewMode(body: Field): Mode | null {
   const text = body.get('mode')?.string().toUpperCase()
   if (text === undefined && body.has('mode')) return null

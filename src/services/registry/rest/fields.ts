@@ -21,12 +21,12 @@ export class Field {
     this.#items = items
   }
 
-  /** Also true for a field with the value null. */
+  /** Whether the object has the field, even with the value null. */
   has(name: string): boolean {
     return Object.hasOwn(this.#object(), name)
   }
 
-  /** Undefined if the field is missing or null. */
+  /** Returns a field of the object, or undefined if it is missing or null. */
   get(name: string): Field | undefined {
     const value = this.has(name) ? this.#object()[name] : null
     return value === null ? undefined : this.#child(value, `.${name}`)

@@ -9,7 +9,7 @@ import { readRegistration } from './bodies.js'
 import { Field, int32Of } from './fields.js'
 import { checkContentType } from './media-types.js'
 
-/** A stored schema must fit into one record batch, but a request may have more white space. */
+/** The largest request body. It exceeds the size of a record batch, because white space is not stored. */
 const BODY_BYTES_MAX = 4 * 1048576
 const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
 
@@ -17,7 +17,7 @@ const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
 export class Input {
   readonly #request: HttpRequest
   readonly #state: RegistryState
-  /** Undefined if the path has none. */
+  /** The context that the path names, if any. */
   readonly #context: string | undefined
 
   constructor(request: HttpRequest, state: RegistryState) {
@@ -28,7 +28,7 @@ export class Input {
     this.#context = name === undefined || name.startsWith('.') ? name : `.${name}`
   }
 
-  /** For settings: a subject, a context, or null for the whole registry. An alias is not resolved. */
+  /** Returns the scope of a setting: a subject, a context, or null for the registry. Aliases are not resolved. */
   scope(): string | null {
     return qualify(this.param('subject'), this.#context) || null
   }
@@ -55,7 +55,7 @@ export class Input {
     return this.#state.resolveAlias(qualify(this.text('subject'), this.#context))
   }
 
-  /** `defaultContext` applies if the request has neither a prefix nor a context. */
+  /** Returns the qualified `subjectPrefix`. `defaultContext` applies if the request has no prefix or context. */
   subjectPrefix(defaultContext = DEFAULT_CONTEXT): string {
     const prefix = this.#request.query.get('subjectPrefix')
     return prefix === null ? qualify('', this.#context ?? defaultContext) : qualify(prefix, this.#context)
@@ -88,7 +88,7 @@ export class Input {
     return this.text(name).toLowerCase() === 'true'
   }
 
-  /** 0 if the query lacks it. */
+  /** Returns an integer parameter of the query, or 0 if it is absent. */
   integer(name: string): number {
     return integerOf(this.text(name) || '0')
   }
@@ -117,7 +117,7 @@ function isValid(scope: string): boolean {
   return context !== ANY_CONTEXT && !RESERVED_NAMES.includes(name) && !/\p{Cc}/u.test(scope) && !isTooLong(scope)
 }
 
-/** Confluent's registry treats a URL with a malformed number as unknown. */
+/** Parses a number in a URL. A malformed one gives status 404, as in Confluent's registry. */
 function integerOf(text: string): number {
   const number = int32Of(text)
   if (number === undefined) throw errors.notFound()

@@ -63,7 +63,7 @@ export function entityOf(stored: SchemaVersion) {
   }
 }
 
-/** Applies the query parameter `format`. */
+/** Returns the response for a version, with its schema in the form that the query parameter `format` asks for. */
 export async function formattedEntityOf({ state, schemas }: Call, input: Input, stored: SchemaVersion) {
   const format = input.text('format').trim()
   if (format === '') return entityOf(stored)

@@ -87,12 +87,12 @@ function serverEndpoints({ clusterId }: RegistryRouteOptions): Endpoints {
   }
 }
 
-/** Throws the error again if it is a bug. */
+/** Converts an expected error to a RegistryError. Any other error is a bug, and is thrown again. */
 function registryErrorOf(error: unknown): RegistryError {
   if (error instanceof RegistryError) return error
   if (error instanceof FormatError) return errors.invalidSchema(error.message)
   if (error instanceof HttpError) return new RegistryError(error.status, error.message)
-  // The ACLs are not loaded yet.
+  // The authorizer throws ApiError while the ACLs are not loaded yet.
   if (error instanceof ApiError) return new RegistryError(503, error.message)
   if (!(error instanceof StoreError)) throw error
   if (error.problem === 'too-large') return errors.tooLarge(error.message)

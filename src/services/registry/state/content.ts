@@ -1,10 +1,10 @@
-/** What one id stands for, and the GUID that Confluent's registry derives from it. */
+/** The content that a schema id identifies, and the GUID that Confluent's registry derives from it. */
 import { createHash } from 'node:crypto'
 import type { Metadata, Rule, RuleSet, SchemaReference, SchemaValue } from '../../../serde/registry/stored/records.js'
 
 export type Content = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 
-/** The 16 bytes of a GUID, one character each. Different contents can have the same digest. */
+/** Computes the GUID of a content, as a binary string of 16 bytes. Different contents can collide. */
 export function digestOf({ schema, references, metadata, ruleSet }: Content): string {
   const hash = createHash('md5').update(schema)
   for (const { name, subject, version } of references) {

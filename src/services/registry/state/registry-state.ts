@@ -14,7 +14,7 @@ const NO_REFERENCES: readonly SchemaReference[] = []
 /** After this many new and removed subjects, the sorted list is built anew instead of updated. */
 const UNSORTED_MAX = 10_000
 
-/** Each context counts its own ids. */
+/** The index of the schemas in one context. Each context has its own sequence of ids. */
 interface ContextIndex {
   idMax: number
   readonly byId: MultiMap<number, SchemaVersion>
@@ -22,13 +22,13 @@ interface ContextIndex {
 }
 
 /**
- * What the records of the schemas topic add up to. Schemas stay text: nothing is parsed here. Subjects are in the form
- * that `qualify` returns. Lookups include soft-deleted versions.
+ * The state that results from replaying the schemas topic. Schemas are kept as text, and are not parsed here. Subjects
+ * are in the form that `qualify` returns. Lookups include soft-deleted versions.
  */
 export class RegistryState {
   readonly #subjects = new Map<string, Subject>()
   readonly #indexes = new Map<string, ContextIndex>()
-  /** By `versionKey` of the version that they refer to. */
+  /** For the `versionKey` of each version, the versions that refer to it. */
   readonly #referrers = new MultiMap<string, SchemaVersion>()
   readonly #configs = new Map<string | null, ConfigValue>()
   readonly #modes = new Map<string | null, Mode>()
@@ -68,7 +68,7 @@ export class RegistryState {
     return this.#subjects.get(name)
   }
 
-  /** Oldest first. */
+  /** Returns the versions of a subject, oldest first. */
   versionsOf(subject: string): readonly SchemaVersion[] {
     return this.#subjects.get(subject)?.versions ?? []
   }
@@ -81,7 +81,7 @@ export class RegistryState {
     return includesDeleted ? this.#subjects.has(subject) : this.version(subject, LATEST) !== undefined
   }
 
-  /** Sorted. The array does not change. */
+  /** Returns all subject names in sorted order. Later changes do not modify the returned array. */
   subjectNames(): readonly string[] {
     const old = this.#sortedSubjects
     if (old?.changed.size === 0) return old.names
@@ -93,7 +93,7 @@ export class RegistryState {
     return names
   }
 
-  /** `scope` is a subject, a context, or null for the whole registry. */
+  /** Yields the subjects in `scope`, which is a subject, a context, or null for the whole registry. */
   *subjectsIn(scope: string | null): Generator<Subject> {
     const { context, name } = splitSubject(scope ?? '')
     if (name === '') {
@@ -106,7 +106,7 @@ export class RegistryState {
     if (subject !== undefined) yield subject
   }
 
-  /** Sorted, so the default context is the first. */
+  /** Returns all contexts in sorted order, which puts the default context first. */
   contexts(): readonly string[] {
     this.#sortedContexts ??= [...this.#contexts].sort()
     return this.#sortedContexts
@@ -137,12 +137,12 @@ export class RegistryState {
     return this.subjectVersionsWithId(subject, id).length > 0
   }
 
-  /** Newest first. */
+  /** Returns the versions of a subject that have this id, newest first. */
   subjectVersionsWithId(subject: string, id: number): SchemaVersion[] {
     return this.#search(subject, this.#indexes.get(contextOf(subject))?.byId, 'id', id)
   }
 
-  /** Newest first. */
+  /** Returns the versions of a subject that have this content, newest first. */
   subjectVersionsWithContent(subject: string, content: Content): SchemaVersion[] {
     const byDigest = this.#indexes.get(contextOf(subject))?.byDigest
     return this.#search(subject, byDigest, 'digest', digestOf(content)).filter(old => isSameContent(old, content))
@@ -168,7 +168,7 @@ export class RegistryState {
     return this.#referrers.count(versionKey(subject, version)) > 0
   }
 
-  /** By subject or context. The key null stands for the whole registry. */
+  /** The configs by subject or context. The key null stands for the whole registry. */
   get configs(): ReadonlyMap<string | null, ConfigValue> {
     return this.#configs
   }
@@ -183,7 +183,7 @@ export class RegistryState {
     return alias ? qualify(alias, contextOf(subject)) : subject
   }
 
-  /** A schema can have many subjects, and a subject many versions, so this reads the shorter of the two lists. */
+  /** Finds a subject's versions by id or digest. It scans the subject or the index entry, whichever is shorter. */
   #search<F extends 'id' | 'digest'>(
     subject: string,
     index: MultiMap<SchemaVersion[F], SchemaVersion> | undefined,

@@ -1,7 +1,7 @@
 /** A subject outside the default context is written `:.context:name`. With an empty name it stands for the context. */
 
 export const DEFAULT_CONTEXT = '.'
-/** Only in the prefix of a search: `:*:name`. */
+/** The wildcard for all contexts. It is valid only in the prefix of a search: `:*:name`. */
 export const ANY_CONTEXT = '*'
 
 export interface SubjectName {

@@ -24,12 +24,12 @@ export class Subject {
     this.#versionMax = first.version
   }
 
-  /** Oldest first. Copy the array to use it after a wait. */
+  /** The versions, oldest first. The array changes in place, so copy it before an `await`. */
   get versions(): readonly SchemaVersion[] {
     return this.#versions
   }
 
-  /** Changes when a version number gets a new schema, unless the number is higher than all earlier ones. */
+  /** A counter that invalidates indexes. It grows when a version is replaced or inserted, but not on an append. */
   get revision(): number {
     return this.#revision
   }
@@ -44,7 +44,7 @@ export class Subject {
     return this.#versions[this.#indexFrom(version + 1)]
   }
 
-  /** The caller may add and remove versions between two steps of the iteration. */
+  /** Yields the versions, newest first. Versions may be added and removed during the iteration. */
   *newestFirst(): Generator<SchemaVersion> {
     for (let next = this.#versions.at(-1); next; next = this.#versions[this.#indexFrom(next.version) - 1]) yield next
   }

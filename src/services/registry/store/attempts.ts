@@ -30,7 +30,7 @@ export class Attempts {
     })
   }
 
-  /** Returns LATE if `work` fails or takes too long. Throws its StoreError, and throws one after the deadline. */
+  /** Calls `work` once. Returns LATE on a timeout or a temporary failure, and throws StoreError on a final one. */
   async once<T>(work: () => Promise<T>): Promise<T | typeof LATE> {
     const { leftMs } = this.#retry.deadline
     if (leftMs <= 0) throw this.#unavailable()

@@ -5,18 +5,18 @@ import { contextOf, qualify } from '../state/subject-name.js'
 
 /** The memory of a record beyond its text: objects and entries of indexes. */
 const RECORD_OVERHEAD_BYTES = 500
-/** One write saves the highest ids of at most this many contexts, besides the ids of its own deletions. */
+/** The most ids from `#unsaved` that one write saves as USED_ID records. */
 const SAVED_IDS_MAX = 100
 
-/** Knows what the topic holds after compaction: its size, the spellings of its keys, and the highest ids. */
+/** Tracks the content of the topic after compaction: its size, the spellings of its keys, and the highest ids. */
 export class Inventory {
   /** An estimate of the memory of the live records. */
   bytes = 0
   readonly #sizes = new Map<string, number>()
-  /** Keys that other registries wrote with another order of fields or another magic, by our text of the key. */
+  /** Maps our text of a key to the other spellings in the topic, which differ in field order or magic. */
   readonly #spellings = new Map<string, Set<string>>()
   readonly #highestIds = new Map<string, number>()
-  /** Contexts whose highest id may be in no record that survives compaction. */
+  /** Contexts that need a USED_ID record, because compaction may remove all records with their highest id. */
   readonly #unsaved = new Set<string>()
 
   /** Notes a record of the log. */
@@ -43,7 +43,7 @@ export class Inventory {
     else this.#spellings.set(ownKey, spellings)
   }
 
-  /** Notes the id of a lost schema. Registries count ids up, so an unknown id is the next one. */
+  /** Reserves the id of a lost schema. An unknown id is assumed to be the next one, because ids are sequential. */
   reserve({ subject, id }: Pick<Unreadable, 'subject' | 'id'>): RegistryRecord | null {
     if (id === 'none') return null
     const context = prefixOf(subject)
@@ -56,7 +56,7 @@ export class Inventory {
     return [...this.#highestIds].map(([subject, id]) => ({ subject, id }))
   }
 
-  /** Encodes the records of a write, and adds those that keep its result the same after compaction. */
+  /** Encodes the records of a write. Adds the tombstones and USED_ID records that make it safe from compaction. */
   prepare(records: readonly RegistryRecord[]): { readonly encoded: EncodedRecord[]; readonly addedBytes: number } {
     const encoded: EncodedRecord[] = []
     const contexts = new Set([...this.#unsaved].slice(0, SAVED_IDS_MAX))
@@ -102,7 +102,7 @@ function sizeOf(record: RegistryRecord, textBytes: number): number {
   return isTombstone ? 0 : textBytes + RECORD_OVERHEAD_BYTES
 }
 
-/** `:.name:`, or nothing for the default context. */
+/** Returns the context prefix of a subject: `:.name:`, or the empty string for the default context. */
 function prefixOf(subject: string): string {
   return qualify('', contextOf(subject))
 }

@@ -1,4 +1,4 @@
-/** What the operations of the registry know of the schemas topic. */
+/** The interface through which the operations of the registry read and write the schemas topic. */
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 
 export interface ReplayedState {
@@ -6,7 +6,7 @@ export interface ReplayedState {
 }
 
 export interface Decision<T> {
-  /** Appended as one batch. May be empty. */
+  /** The records to append as one batch. The list may be empty. */
   readonly records: readonly RegistryRecord[]
   readonly result: T
 }
@@ -14,7 +14,7 @@ export interface Decision<T> {
 export type Decide<S, T> = (state: S) => Decision<T> | Promise<Decision<T>>
 
 export interface RegistryLog<S extends ReplayedState> {
-  /** Replaced by a new object if the topic is deleted or truncated. */
+  /** The replayed state. It is replaced by a new object if the topic is deleted or truncated. */
   readonly state: S
   /**
    * Resolves when `state` has every write that was acknowledged on any node before the call. If the partition has no
@@ -29,7 +29,7 @@ export interface RegistryLog<S extends ReplayedState> {
   write<T>(decide: Decide<S, T>): Promise<T>
 }
 
-/** After `timeout` the write may still take effect. After the others it has none. */
+/** Why the topic could not be used. A failed write can still take effect only after 'timeout'. */
 export type StoreProblem = 'timeout' | 'unavailable' | 'too-large' | 'full'
 
 export class StoreError extends Error {

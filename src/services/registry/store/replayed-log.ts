@@ -11,10 +11,10 @@ import type { ReplayedState } from './log.js'
 
 const WARNINGS_MAX = 20
 
-/** A header of the first record of a write. The writer recognizes its batch by this random text. */
+/** A header with a random value in the first record of each write, by which the writer recognizes its batch. */
 export const WRITE_HEADER = 'ottla.write'
 
-/** The state after the batches below `offset`. A topic that is deleted or truncated gets a new one. */
+/** The state from replaying all batches below `offset`. It is replaced if the topic is deleted or truncated. */
 export class ReplayedLog<S extends ReplayedState> {
   readonly state: S
   readonly inventory = new Inventory()
@@ -24,7 +24,7 @@ export class ReplayedLog<S extends ReplayedState> {
   /** The leader epoch of the last batch. */
   lastEpoch = -1
   lastProducerId = batch.NO_PRODUCER_ID
-  /** The offset for which this node has sent a batch. `write` is the header of the record that was found there. */
+  /** The offset of this node's pending write. Replay sets `write` to the WRITE_HEADER that it finds there. */
   watched: { readonly offset: number; write?: string | null } | null = null
   readonly #logger: Logger
   #warnings = 0
@@ -35,12 +35,12 @@ export class ReplayedLog<S extends ReplayedState> {
     this.#logger = logger
   }
 
-  /** Keeps the ids of schemas that a truncation has removed. */
+  /** Reserves the ids that were used before a truncation, so that they are not assigned again. */
   keepIdsOf(earlier: ReplayedLog<S>): void {
     for (const used of earlier.inventory.usedIds) this.state.replay(this.inventory.reserve(used)!)
   }
 
-  /** Yields between records. The state changes in one step for each batch, so that nobody sees half of a write. */
+  /** Replays batches, and yields between records. Each batch is applied in one step, so writes are atomic. */
   *replay(bytes: Uint8Array): Generator<void, void, void> {
     for (const at of batch.batchPositions(bytes)) {
       const end = lastOffsetAt(bytes, at) + 1
@@ -68,10 +68,10 @@ export class ReplayedLog<S extends ReplayedState> {
         yield
       }
     } catch (error) {
-      // A compression type that is still loading is no damage: the batch is read again.
+      // If the compression codec is still loading, the batch is not damaged. Throw, so that it is read again.
       if (!(error instanceof InvalidRecordError) || error.kind === 'UNSUPPORTED_COMPRESSION_TYPE') throw error
       this.#warn(next, error.message)
-      // Each of the remaining records may have taken an id, in any context.
+      // Reserve one id in every context for each unreadable record, because any of them may have used one.
       for (const { subject, id } of [{ subject: '', id: 0 }, ...this.inventory.usedIds]) {
         records.push(this.inventory.reserve({ subject, id: id + end - next })!)
       }

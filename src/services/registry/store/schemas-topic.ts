@@ -55,7 +55,7 @@ export class SchemasTopic {
     this.name = this.#parts.config().get('registry.topic')
   }
 
-  /** Null if the topic does not exist. */
+  /** The leader of the partition, or null if the topic does not exist. */
   get leader(): Leader | null {
     const topic = this.#image
     const partition = topic?.partitions[0]
@@ -72,7 +72,7 @@ export class SchemasTopic {
     return topicConfigOf(this.#parts.config(), this.#parts.image().configs.of(ResourceType.TOPIC, this.name))
   }
 
-  /** Throws StoreError if the records of the topic have no single order. */
+  /** Throws StoreError if the topic has several partitions, because its records need a total order. */
   expectOnePartition(): void {
     const count = this.#image?.partitions.length ?? 1
     if (count <= 1) return
@@ -149,7 +149,7 @@ export class SchemasTopic {
     return result === LATE || result?.errorCode === ErrorCode.FENCED_LEADER_EPOCH
   }
 
-  /** A new leader refuses `end` until its high watermark covers all that earlier leaders have committed. */
+  /** Reads the start or end offset. A new leader refuses 'end' until its high watermark has caught up. */
   async offset(leader: Leader, which: 'start' | 'end'): Promise<number> {
     return successful(await this.#listOffset(leader, which === 'end' ? LATEST : EARLIEST)).offset
   }
@@ -158,7 +158,7 @@ export class SchemasTopic {
     return (await listFromLeader(this.#transport, [this.#ledBy(leader)], timestamp))[0]!
   }
 
-  /** Does not wait for records. Null if the leader's log does not continue what was read before. */
+  /** Fetches records without waiting. Returns null if the leader's log has diverged or lacks the offset. */
   async fetch(leader: Leader, offset: number, lastFetchedEpoch: number): Promise<FetchOutcome | null> {
     const position = { ...this.#ledBy(leader), offset, lastFetchedEpoch }
     const result = (await fetchFromLeader(this.#transport, [position], FETCH_LIMITS))[0]!
@@ -172,13 +172,13 @@ export class SchemasTopic {
     return partition?.isLeader && !partition.isOffline && partition.leaderEpoch === epoch ? partition.highWatermark : -1
   }
 
-  /** Returns the error code. */
+  /** Produces a batch to the leader, and returns the error code. */
   async append(leader: Leader, records: Buffer): Promise<number> {
     const batch = { ...this.#ledBy(leader), records }
     return (await produceToLeader(this.#transport, [batch], APPEND_WAIT_MS))[0]!.errorCode
   }
 
-  /** With the epoch, a broker refuses a read for another leader, and the transport gives up when the epoch ends. */
+  /** Returns the partition for a request. It includes the leader epoch, so that reads fail after a leader change. */
   #ledBy({ topicId, nodeId, epoch }: Leader) {
     if (nodeId === NO_LEADER) throw new Error('it has no leader')
     return { topic: this.name, topicId, partition: 0, leader: nodeId, leaderEpoch: epoch }

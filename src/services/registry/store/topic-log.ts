@@ -7,9 +7,7 @@ import { type RegistryBroker, SchemasTopic } from './schemas-topic.js'
 import { TopicReader } from './topic-reader.js'
 import { TopicWriter, type WriterOptions } from './topic-writer.js'
 
-/**
- * Each request catches up by itself. Polling keeps the state in memory fresh in case the partition loses its leader.
- */
+/** The poll interval. Polling keeps the state fresh for reads while the partition has no leader. */
 const POLL_PAUSES = doubling(10, 250)
 /** How long a read waits for the leader. The second, shorter time applies if the last read has waited in vain. */
 const READ_WAIT_MS: Millis = 2000
@@ -79,7 +77,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     if (!isCurrent) this.staleReads++
   }
 
-  /** Like `catchUp`, but rejects with StoreError without a leader. For answers that something does not exist. */
+  /** Like `catchUp`, but rejects with StoreError if no leader is reachable. Call it before answering "not found". */
   confirm(): Promise<void> {
     const { clock, timeoutMs } = this.#options
     return new Attempts(clock, Math.min(timeoutMs, CONFIRM_WAIT_MS)).repeat(this.#readCurrent)

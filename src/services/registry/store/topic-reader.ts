@@ -6,7 +6,7 @@ import { ReplayedLog } from './replayed-log.js'
 import { isSameLeader, type Leader, type SchemasTopic } from './schemas-topic.js'
 
 const SLICE_MS: Millis = 5
-/** The topic is not reloaded if the last read is more recent than this, however short `delete.retention.ms` is. */
+/** The shortest gap between reads that can force a reload because tombstones may have expired. */
 const ABSENCE_MS_MIN: Millis = 60_000
 const REMEDY = 'restore the topic from a copy, or import the schemas with their old ids in the mode IMPORT'
 
@@ -23,7 +23,7 @@ export interface ReaderOptions<S> {
 export class TopicReader<S extends ReplayedState> {
   /** The replayed log. When the topic is loaded again, it is replaced only after the load is complete. */
   log: ReplayedLog<S>
-  /** The leader whose log `log` was last compared with. */
+  /** The leader from which the last read came. */
   leader: Leader | null = null
   isLoaded = false
   isClosed = false
@@ -115,7 +115,7 @@ export class TopicReader<S extends ReplayedState> {
     this.isReplaying = true
     try {
       await this.exclusively(() => (slicing.isOver() ? null : inSlices(log.replay(records), slicing)))
-      // Requests to this node complete without a turn of the event loop.
+      // Yield to the event loop, because fetches from this node itself never do.
       await new Promise<void>(resolve => clock.soon(resolve))
     } finally {
       this.isReplaying = false

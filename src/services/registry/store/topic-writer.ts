@@ -32,7 +32,7 @@ const REFUSED: readonly number[] = [
 ]
 
 export interface WriterOptions<S> extends ReaderOptions<S> {
-  /** For the timestamps of records. */
+  /** The clock for the timestamps of records. */
   readonly dataClock: Clock
   readonly random: Random
   readonly timeoutMs: Millis
@@ -64,7 +64,7 @@ export class TopicWriter<S extends ReplayedState> {
     const attempts = new Attempts(clock, timeoutMs)
     this.#waiting++
     const written = this.#last.then(() => this.#write(decide, attempts))
-    // Decisions without records need no I/O, so a queue of them would block the event loop.
+    // Yield to the event loop between writes. Writes without records do no I/O, and would otherwise block it.
     const next = (): Promise<void> | null => (--this.#waiting > 0 ? new Promise(resolve => clock.soon(resolve)) : null)
     this.#last = written.then(next, next)
     return written
@@ -109,7 +109,7 @@ export class TopicWriter<S extends ReplayedState> {
     return { proposal: { log, watched: log.watched, condition, records: encoded, write: random.uuid() }, result }
   }
 
-  /** Returns false if another batch took the offset. */
+  /** Sends the batch until the log shows the outcome. Returns false if another batch took the offset. */
   async #append(proposal: Proposal<S>, attempts: Attempts, since: Millis): Promise<boolean> {
     const { topic, clock } = this.#options
     const { log, watched } = proposal

@@ -33,7 +33,7 @@ export interface SchemaIdCheckParts {
 
 interface Findings {
   readonly errors: RecordError[]
-  /** Schemas whose record names are needed for a verdict. */
+  /** Schemas that must be parsed first, because the check needs their record names. */
   readonly unparsed: Set<SchemaVersion>
   hasUnknownId: boolean
 }
