@@ -1,7 +1,7 @@
 import type { Broker } from '../broker/create-broker.js'
 import { ALL_PERMISSIONS } from '../security/acl/authorizer.js'
 import { ANONYMOUS } from '../security/principal.js'
-import type { RegistryAccess } from '../serde/registry/access.js'
+import type { RegistryAccess } from '../serde/registry/registry-calls.js'
 import type { Monitoring } from './http/monitoring.js'
 import type { Route } from './http/route.js'
 import type { HttpServer } from './http/server.js'

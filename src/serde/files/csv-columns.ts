@@ -8,9 +8,8 @@ import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-c
 import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
 import { isJson, objectOf } from './json-parts.js'
-import { inField, type PartInput, type RecordInput } from './record-input.js'
+import { inField, type PartInput, type RecordInput, timestampOf } from './record-input.js'
 import { unlessUnfit } from './stored-schema.js'
-import { timestampOf } from './times.js'
 
 export interface ColumnOptions {
   readonly keyColumn?: string | undefined

@@ -8,8 +8,7 @@ import { plainBytes } from '../plain.js'
 import { type Part, PLAIN_FORMATS, type RecordBytes } from '../types.js'
 import { membersOf } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
-import { inField, type Marks, type PartInput, type RecordInput } from './record-input.js'
-import { timestampOf } from './times.js'
+import { inField, type Marks, type PartInput, type RecordInput, timestampOf } from './record-input.js'
 
 /** The fields of a record, each as JSON text. */
 type Members = ReadonlyMap<string, string>

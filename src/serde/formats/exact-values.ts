@@ -1,6 +1,7 @@
 /** Converts JSON values for Avro and Protobuf, and detects values that the type of a field would change. */
+
 import { decimalOf, shortestFloat } from './java-numbers.js'
-import { isReadableNumber, type Json, JsonNumber } from './json-text.js'
+import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
 
 /** The most digits that `toExponential` prints. */
 const FLOAT_DIGITS_MAX = 101
@@ -77,4 +78,16 @@ function significantPart(text: string): { digits: string; exponent: number } {
   let length = all.length
   while (all[length - 1] === '0') length--
   return { digits: all.slice(0, length), exponent: length === 0 ? 0 : all.length - length - scale }
+}
+
+/** Parses `{"hex": …}` or `{"text": …}`. Returns the bytes, an error message, or undefined for other values. */
+export function labelledBytes(value: Json, mayBeText: boolean): Buffer | string | undefined {
+  if (!(value instanceof Map) || value.size !== 1) return undefined
+  const text = mayBeText ? textOf(value, 'text') : undefined
+  if (text !== undefined) return unicodeProblem(text) ?? Buffer.from(text)
+  const hex = textOf(value, 'hex')
+  if (hex === undefined) return undefined
+  return hex.length % 2 === 0 && !/[^\da-f]/i.test(hex)
+    ? Buffer.from(hex, 'hex')
+    : 'expected pairs of hexadecimal digits'
 }

@@ -3,8 +3,7 @@ import { basename, dirname } from 'node:path'
 import { PRIMITIVES } from '../formats/avro/types.js'
 import { FormatError } from '../formats/format.js'
 import { type Json, memberOf, printJson, textOf } from '../formats/json-text.js'
-import { packageRoot } from './roots.js'
-import { type FindUses, jsonIn, type SchemaSource, type SourceFiles, type Use } from './sources.js'
+import { type FindUses, jsonIn, packageRoot, type SchemaSource, type SourceFiles, type Use } from './sources.js'
 
 const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']
 

@@ -4,8 +4,15 @@ import { FormatError } from '../formats/format.js'
 import { builtInFiles } from '../formats/protobuf/built-ins.js'
 import { budget, TOKENS_MAX } from '../formats/protobuf/limits.js'
 import { parseProto } from '../formats/protobuf/parse.js'
-import { packageRoot, rootsAbove } from './roots.js'
-import { type FindUses, inFile, type SchemaSource, type SourceFiles, type Use } from './sources.js'
+import {
+  type FindUses,
+  inFile,
+  packageRoot,
+  rootsAbove,
+  type SchemaSource,
+  type SourceFiles,
+  type Use,
+} from './sources.js'
 
 export function protoImports(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
   const spend = budget(TOKENS_MAX, 'The schema with its imports', 'tokens')

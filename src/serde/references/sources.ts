@@ -1,6 +1,7 @@
 /** Reads schema files, with limits on their number and size. */
+
 import { opendir, readFile, realpath, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { decodeText } from '../../config/text-file.js'
 import { FormatError } from '../formats/format.js'
 import { type Json, parseJson } from '../formats/json-text.js'
@@ -120,4 +121,23 @@ export function inFile<T>({ path }: SchemaSource, work: () => T): T {
     const syntax = /^Could not parse Protobuf - Syntax error in (:.*)/s.exec(cause.message)
     throw new FormatError(syntax ? path + syntax[1] : `${path}: ${cause.message}`, { cause })
   }
+}
+
+/** Returns the root of a package: `src` for `com.acme` in `src/com/acme`. Empty if the folders do not match. */
+export function packageRoot(folder: string, name: string): string[] {
+  let root = folder
+  for (const part of name.split('.').reverse()) {
+    if (basename(resolve(root)) !== part) return []
+    root = join(root, '..')
+  }
+  return [root]
+}
+
+/** Returns the parent of each folder called `name` in the path of `folder`, nearest first. */
+export function rootsAbove(folder: string, name: string): string[] {
+  const roots: string[] = []
+  for (let inner = folder; basename(resolve(inner)) !== ''; inner = join(inner, '..')) {
+    if (basename(resolve(inner)) === name) roots.push(join(inner, '..'))
+  }
+  return roots
 }

@@ -1,7 +1,7 @@
 /** Finds out whether a registry would accept a schema, without changing the registry. */
 import { DIFFERENT_TYPE, loadFormat, type ParsedSchema } from '../formats/format.js'
-import type { RegistryAccess } from './access.js'
 import { findVersion, optionsOf, requestOf, type SchemaTexts, type Step, walk } from './register.js'
+import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, nullFor, segment } from './registry-calls.js'
 import { SchemaCache, SchemaLookup } from './schema-lookup.js'
 import { readLevel, readVersion, versionsOf } from './subjects.js'

@@ -1,7 +1,7 @@
 /** Registers schemas with calls that all Confluent-compatible registries have. */
 import { HttpError } from '../../base/http.js'
 import type { ResolvedReference, SchemaType } from '../formats/format.js'
-import type { RegistryAccess } from './access.js'
+import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, inContextOf, nullFor, segment } from './registry-calls.js'
 import type { NewVersion, Registered } from './types.js'
 

@@ -1,5 +1,4 @@
 import { HttpError, type Method } from '../../base/http.js'
-import type { RegistryAccess } from './access.js'
 import type { Reference } from './types.js'
 
 export const NO_REGISTRY = 'there is no schema registry: use --registry'
@@ -64,4 +63,15 @@ export function segment(subject: string): string {
 /** Qualifies the subject of a reference with the context of `parent`, unless it names a context itself. */
 export function inContextOf(parent: string, subject: string): string {
   return subject.startsWith(':.') ? subject : (/^:\.[^:]+:/.exec(parent)?.[0] ?? '') + subject
+}
+
+/** Confluent's REST API of a schema registry, in this process or elsewhere, with the permissions of one user. */
+export interface RegistryAccess {
+  /** Sends a request to an encoded `path` with any query. Rejects with HttpError only if no JSON comes back. */
+  request(method: Method, path: string, body?: unknown): Promise<RegistryResponse>
+}
+
+export interface RegistryResponse {
+  readonly status: number
+  readonly body: unknown
 }

@@ -1,7 +1,7 @@
 import { authorizationHeader, type Credentials, HttpError } from '../../base/http.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import type { TlsSettings } from '../../runtime/ports.js'
-import type { RegistryAccess } from './access.js'
+import type { RegistryAccess } from './registry-calls.js'
 
 const CONNECT_TIMEOUT_MS = 3000
 const TIMEOUT_MS = 30_000

@@ -8,7 +8,7 @@ import {
   type ResolvedReference,
   type SchemaType,
 } from '../formats/format.js'
-import type { RegistryAccess } from './access.js'
+import type { RegistryAccess } from './registry-calls.js'
 import {
   getList,
   getSchema,

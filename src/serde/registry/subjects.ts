@@ -1,6 +1,6 @@
 /** Reads subjects with calls that all Confluent-compatible registries have. */
 import { allFinished } from '../../base/concurrency.js'
-import type { RegistryAccess } from './access.js'
+import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, getList, getSchema, inContextOf, nullFor, segment, unexpected } from './registry-calls.js'
 import type { Level, Subject, SubjectList, SubjectVersion, Usage, Version } from './types.js'
 

@@ -4,7 +4,7 @@ import type { Method } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { Client } from '../../kafka-client/client.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
-import type { RegistryAccess } from '../../serde/registry/access.js'
+import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import type { HttpRequest, Route } from '../http/route.js'
 import type { History } from './history/history.js'
 

@@ -6,10 +6,9 @@ import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { pause, wallTime } from '../../runtime/node/real-time.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
-import { ALL_PERMISSIONS } from '../../security/acl/authorizer.js'
+import { ALL_PERMISSIONS, type Permissions } from '../../security/acl/authorizer.js'
 import { ANONYMOUS, type Principal } from '../../security/principal.js'
 import type { ClientMechanism, ListenerMechanisms } from '../../security/sasl/mechanism.js'
-import type { Caller } from './caller.js'
 import { credentialsOf, mechanismOf } from './credentials.js'
 import type { LoginListener } from './login-listener.js'
 import type { HttpRequest } from './route.js'
@@ -185,3 +184,13 @@ async function exchange(
   }
   return null
 }
+
+/** The user who sent an HTTP request, with the permissions from the broker's ACLs. */
+export interface Caller {
+  readonly principal: Principal
+  /** ALL_PERMISSIONS on a node without an authorizer. */
+  readonly permissions: Permissions
+}
+
+/** Authenticates a request. Rejects with HttpError 401 if the credentials are missing or wrong. */
+export type Identify = (request: HttpRequest) => Promise<Caller>

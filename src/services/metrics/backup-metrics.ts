@@ -1,8 +1,8 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import { backupNameOf, latestBackupMark, overdueMsOf } from '../../kafka-client/admin/backup-groups.js'
 import type { Report, Steps } from './catalog.js'
+import { labelOf } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
-import { labelOf } from './label.js'
 
 /** Reports the backups whose consumer groups this broker coordinates. */
 export function* reportBackups(shards: readonly GroupMachine[], ends: HighWatermarks, report: Report): Steps {

@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto'
+import { printable } from '../../runtime/text.js'
 /**
  * All metrics. Those that end with `_total` are counters, and those that end with `_seconds_bucket`, `_seconds_sum` and
  * `_seconds_count` form a histogram. The others are gauges. Names with `kafka_` are those of the JMX exporter's example
@@ -256,4 +258,18 @@ export function histogramOf(name: string): string | undefined {
 
 function metric(help: string, ...labels: readonly string[]) {
   return { help, labels }
+}
+
+const LABEL_LENGTH_MAX = 255
+const HASH_LENGTH = 12
+
+/**
+ * A name that a user chose, as the value of a label. A name that has to be escaped or shortened ends with its hash,
+ * because two series must not have the same labels.
+ */
+export function labelOf(name: string): string {
+  if (name.length <= LABEL_LENGTH_MAX && printable(name) === name) return name
+  const start = printable(name.slice(0, LABEL_LENGTH_MAX)).slice(0, LABEL_LENGTH_MAX - HASH_LENGTH - 1)
+  const hash = createHash('sha256').update(name).digest('hex').slice(0, HASH_LENGTH)
+  return `${start.replace(/[\ud800-\udbff]$/, '')}~${hash}`
 }

@@ -2,20 +2,18 @@ import { inSlices } from '../../base/slices.js'
 import type { Broker } from '../../broker/create-broker.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
+import type { ClientSeries } from '../../telemetry/pushed-metrics.js'
 import { reportBackups } from './backup-metrics.js'
-import { METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
-import { reportClients } from './client-metrics.js'
+import { labelOf, METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
 import { reportController } from './controller-metrics.js'
 import { EventLoopDelay } from './event-loop.js'
 import { consumedTopics, reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
 import { HighWatermarks, WAIT_MS_MAX } from './high-watermarks.js'
-import { labelOf } from './label.js'
 import { reportNode } from './node-metrics.js'
 import { reportProcess } from './process-metrics.js'
-import { reportReplicas } from './replica-metrics.js'
+import { reportReplicas, reportTraffic } from './replica-metrics.js'
 import { RequestMetrics } from './request-metrics.js'
 import { SharePositions } from './share-positions.js'
-import { reportTraffic } from './traffic-metrics.js'
 
 /** A metric reports at most this many series that name a topic or a group. */
 export const SERIES_MAX = 50_000
@@ -117,5 +115,14 @@ export class Collector {
     await pauseUntil(clock, deadline, Promise.all(shares.answers))
     await run(reportLag(consumedTopics(groups.machines(), shares.topics), ends, report))
     await run(reportBackups(groups.machines(), ends, report))
+  }
+}
+
+/** The metrics that clients have pushed (KIP-714). */
+export function* reportClients(series: Iterable<ClientSeries>, target: SeriesTarget): Steps {
+  for (const { name, labels, value } of series) {
+    const metric = { name, help: 'Pushed by a client.', labels: labels.map(([key]) => key) }
+    target(metric, value, ...labels.map(([, text]) => labelOf(text)))
+    yield
   }
 }

@@ -4,7 +4,7 @@ import type { NodeParts } from '../../broker/node-parts.js'
 import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/io-times.js'
 import type { Report } from './catalog.js'
-import { labelOf } from './label.js'
+import { labelOf } from './catalog.js'
 
 /** Reports the space, queue and state of each log directory. With inline I/O, the queue and state stay at 0. */
 export function reportDisks(parts: NodeParts, report: Report): void {

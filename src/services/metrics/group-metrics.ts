@@ -2,8 +2,8 @@ import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import type { Group } from '../../coordinator/group/group-types.js'
 import { backupNameOf } from '../../kafka-client/admin/backup-groups.js'
 import type { Report, Steps } from './catalog.js'
+import { labelOf } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
-import { labelOf } from './label.js'
 
 const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
   classic: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],

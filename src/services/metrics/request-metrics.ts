@@ -1,7 +1,7 @@
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { ApiCounters } from '../../server/request-metrics.js'
 import type { Report, Steps } from './catalog.js'
-import { labelOf } from './label.js'
+import { labelOf } from './catalog.js'
 import { RecentTimes } from './recent-times.js'
 
 /** The quantiles, spelled as the JMX exporter writes them. */

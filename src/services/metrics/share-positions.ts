@@ -4,8 +4,8 @@ import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import type { ShareKey, ShareStateClient } from '../../coordinator/share/share-state.js'
 import type { TopicsImage } from '../../metadata/image.js'
 import type { Steps } from './catalog.js'
+import { labelOf } from './catalog.js'
 import type { ConsumedTopic, Position } from './group-metrics.js'
-import { labelOf } from './label.js'
 
 /** The most pending reads. It leaves most of the share state client's capacity to acknowledgements. */
 const PENDING_MAX = 50_000

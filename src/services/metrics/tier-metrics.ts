@@ -4,7 +4,7 @@ import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
 import type { Tier, TierCounts, TierStatus } from '../../replication/tiered/tier.js'
 import type { MetricName, Report, Steps } from './catalog.js'
-import { labelOf } from './label.js'
+import { labelOf } from './catalog.js'
 
 const COUNTS: readonly (readonly [MetricName, keyof TierCounts])[] = [
   ['kafka_server_brokertopicmetrics_remotecopybytes_total', 'copyBytes'],

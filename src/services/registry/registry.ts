@@ -1,7 +1,7 @@
 import type { Broker } from '../../broker/create-broker.js'
 import { JobThread, scriptBeside } from '../../runtime/node/job-thread.js'
 import type { CompatibilityLevel } from '../../serde/registry/stored/records.js'
-import type { Identify } from '../http/caller.js'
+import type { Identify } from '../http/logins.js'
 import type { Route } from '../http/route.js'
 import { withConfirmedAbsence } from './confirmed-absence.js'
 import { ParsedSchemas, type SchemaThread } from './operations/parsed-schemas.js'

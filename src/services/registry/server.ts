@@ -1,7 +1,7 @@
 import { HttpError, type Method } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
 import { checkOrigin } from '../http/access.js'
-import type { Caller } from '../http/caller.js'
+import type { Caller } from '../http/logins.js'
 import { servingNode } from '../http/logins.js'
 import { type HttpRequest, type HttpResponse, json } from '../http/route.js'
 import { Router } from '../http/router.js'

@@ -2,7 +2,7 @@
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import type { RegistryAccess } from '../../serde/registry/access.js'
+import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { BackupRun } from './backup-run.js'
 import { Chain } from './chain.js'
 import { MANIFESTS, manifestKey, sequenceOf } from './format/keys.js'

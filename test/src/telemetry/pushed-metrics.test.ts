@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProtocolError } from '#protocol/errors.js'
-import { reportClients } from '#src/services/metrics/client-metrics.js'
+import { reportClients } from '#src/services/metrics/collector.js'
 import { PrometheusText } from '#src/services/metrics/prometheus-text.js'
 import { PushedMetrics, SERIES_PER_CLIENT_MAX } from '#src/telemetry/pushed-metrics.js'
 import { SeededRandom, testSeed } from '../../support/random.js'

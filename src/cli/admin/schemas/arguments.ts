@@ -1,7 +1,7 @@
 /** Finds the registry, the versions and the files that a command of `ottla schemas` names. */
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import { FormatError, type SchemaType } from '../../../serde/formats/format.js'
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { NO_REGISTRY, nullFor } from '../../../serde/registry/registry-calls.js'
 import { subjectNames, versionsOf } from '../../../serde/registry/subjects.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'

@@ -1,7 +1,7 @@
 /** Compares versions and files, together with all that they use. */
 import { Failure } from '../../../kafka-client/failure.js'
 import { FormatError, isSchemaType, loadFormat, type ResolvedReference } from '../../../serde/formats/format.js'
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { readVersion } from '../../../serde/registry/subjects.js'
 import type { Version } from '../../../serde/registry/types.js'
 import type { Session } from '../session.js'

@@ -2,7 +2,7 @@
 
 import { HttpError } from '../../../base/http.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { callRegistry, getSchema, nullFor, segment } from '../../../serde/registry/registry-calls.js'
 import { listSubjects, mapInGroups, readUsage, readVersion, versionsWithId } from '../../../serde/registry/subjects.js'
 import type { Reference } from '../../../serde/registry/types.js'

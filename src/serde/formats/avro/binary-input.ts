@@ -8,9 +8,8 @@
  * In Avro's encoding, "5" stands for 0.53 at the scale 2. People mean the number, so a type whose bytes stand for
  * numbers takes that encoding only if it cannot have been meant as text, such as "12,50" or "n/a".
  */
-import { numberOf } from '../exact-values.js'
+import { labelledBytes, numberOf } from '../exact-values.js'
 import type { Json } from '../json-text.js'
-import { labelledBytes } from '../readable/bytes.js'
 import { DECIMAL_DIGITS_MAX, readDecimal, twosComplement } from '../readable/decimals.js'
 import { durationBytes } from '../readable/times.js'
 import { unscaledOf } from './decimals.js'

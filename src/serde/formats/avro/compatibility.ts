@@ -1,7 +1,6 @@
 /** Avro's rules of schema resolution, with the error types, paths and texts of Confluent's registry. */
-import { Budget, REASONS_MAX } from '../budget.js'
+import { Budget, PairMap, REASONS_MAX } from '../budget.js'
 import type { Roles } from '../format.js'
-import { PairMap } from '../pair-map.js'
 import {
   type AvroType,
   branchName,

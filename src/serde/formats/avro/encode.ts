@@ -3,10 +3,9 @@
  * and booleans as text, as CSV has them.
  */
 import { Budget } from '../budget.js'
-import { floatProblem, keepsDigits, numberOf, unicodeProblem } from '../exact-values.js'
+import { floatProblem, keepsDigits, labelledBytes, numberOf, unicodeProblem } from '../exact-values.js'
 import { FormatError } from '../format.js'
 import { excerpt, type Json, JsonNumber, type JsonObject, parseJson, textOf } from '../json-text.js'
-import { labelledBytes } from '../readable/bytes.js'
 import { decimalAsWritten, twosComplement } from '../readable/decimals.js'
 import { expectedTime, type Long, type TimeType, timeCount } from '../readable/times.js'
 import { EXPECTED_UUID, expectedBytes, readableBytes, strictBytes, UUID_TEXT } from './binary-input.js'

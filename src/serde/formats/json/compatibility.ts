@@ -1,7 +1,6 @@
 /** Compares two JSON schemas by Confluent's rules: does the reader accept all values that the writer allows? */
-import { Budget, REASONS_MAX } from '../budget.js'
+import { Budget, PairMap, REASONS_MAX } from '../budget.js'
 import type { Roles } from '../format.js'
-import { PairMap } from '../pair-map.js'
 import { arrayReasons, type Comparer, objectReasons } from './container-rules.js'
 import type { SchemaDocument } from './document.js'
 import { Patterns } from './patterns.js'

@@ -1,8 +1,8 @@
 /** Turns JSON into a message. A value that its field would change is refused, with the path of the field. */
 import { ScalarType } from '@bufbuild/protobuf'
+import { labelledBytes } from '../exact-values.js'
 import { FormatError } from '../format.js'
 import { excerpt, type Json, type JsonObject, parseJson } from '../json-text.js'
-import { labelledBytes } from '../readable/bytes.js'
 import { formOf } from './forms.js'
 import { checkNesting, LISTED_NAMES_MAX, PAYLOAD_NESTING_MAX, type Spend } from './limits.js'
 import {

@@ -16,11 +16,11 @@ import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, 
 import { MessageInput } from './message-input.js'
 import { type Message, type MessageType, MessageTypes } from './message-types.js'
 import { MessageReader } from './read-message.js'
-import { runtimeTypes } from './runtime-types.js'
 import { messageJson, messageValue } from './show-message.js'
 import { enter, type Scope, type Symbols } from './symbols.js'
 import type { Container } from './syntax-tree.js'
 import { messageTemplate } from './template.js'
+import { runtimeTypes } from './to-descriptor.js'
 import { writeMessage } from './write-message.js'
 
 export class Payloads {

@@ -1,8 +1,7 @@
 /** The scalars in JSON. Numbers and booleans may be text, as they are in CSV and in the keys of maps. */
 import { ScalarType } from '@bufbuild/protobuf'
-import { floatProblem, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'
+import { floatProblem, labelledBytes, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'
 import type { Json } from '../json-text.js'
-import { labelledBytes } from '../readable/bytes.js'
 import { LISTED_NAMES_MAX } from './limits.js'
 import type { EnumType, Scalar } from './message-types.js'
 

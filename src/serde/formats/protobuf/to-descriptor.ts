@@ -2,10 +2,20 @@
  * Turns a syntax tree into a FileDescriptorProto. The layout is Confluent's, but types have their full names and map
  * entries have protoc's names, because some Protobuf libraries accept nothing else.
  */
-import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf'
+import {
+  create,
+  createFileRegistry,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  type Registry,
+} from '@bufbuild/protobuf'
 import * as wkt from '@bufbuild/protobuf/wkt'
+import { type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { FormatError } from '../format.js'
 import { BinaryOptions } from './binary-options.js'
+import { checkNesting } from './limits.js'
 import { escapeBytes, integerOf } from './literals.js'
 import { enter, type NamedType, type Scope, type Symbols } from './symbols.js'
 import {
@@ -208,4 +218,22 @@ function checkFields(fields: readonly Field[], scope: Scope): void {
     if (taken.has(name) || taken.has(number)) throw invalid('has the name or number of another field')
     taken.add(name).add(number)
   }
+}
+
+const IMPORT_DEPTH_MAX = 500
+
+/** Gives the types of a schema to the Protobuf library, which resolves the presence and the encoding of each field. */
+export function runtimeTypes(symbols: Symbols): Registry {
+  const builder = new DescriptorBuilder(symbols)
+  const seen = new Set<ProtoFile>()
+  const descriptors: FileDescriptorProto[] = []
+  const add = (file: ProtoFile | undefined, depth: number) => {
+    if (file === undefined || seen.has(file)) return
+    checkNesting(depth, IMPORT_DEPTH_MAX)
+    const { descriptor, used } = builder.build(file, `file ${seen.add(file).size}`)
+    for (const other of [...used, ...file.imports.map(({ path }) => symbols.importedFile(path))]) add(other, depth + 1)
+    descriptors.push(Object.assign(descriptor, { dependency: [] }))
+  }
+  add(symbols.file, 0)
+  return createFileRegistry(create(FileDescriptorSetSchema, { file: descriptors }))
 }

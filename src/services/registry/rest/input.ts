@@ -1,4 +1,6 @@
+import type { Method } from '../../../base/http.js'
 import type { HttpRequest } from '../../http/route.js'
+import type { Call } from '../operations/call.js'
 import { errors } from '../operations/errors.js'
 import type { Selection } from '../operations/listing.js'
 import type { Registration } from '../operations/registration.js'
@@ -123,3 +125,11 @@ function integerOf(text: string): number {
   if (number === undefined) throw errors.notFound()
   return number
 }
+
+/** The body of a response. A string is sent as it is, any other value as JSON. */
+type Body = string | number | object
+
+export type Endpoint = (call: Call, input: Input) => Body | Promise<Body>
+
+/** Handlers by method and path. They leave authorization to the operations that they call. */
+export type Endpoints = Readonly<Record<`${Method} /${string}`, Endpoint>>

@@ -5,8 +5,7 @@ import { idsOfGuid, versionByGuid, versionById } from '../operations/ids.js'
 import { listSchemas, listUses } from '../operations/listing.js'
 import type { SchemaVersion } from '../state/subject.js'
 import { contextOf } from '../state/subject-name.js'
-import type { Endpoints } from './endpoint.js'
-import type { Input } from './input.js'
+import type { Endpoints, Input } from './input.js'
 import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
 
 export const schemaEndpoints: Endpoints = {

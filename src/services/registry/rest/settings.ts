@@ -2,7 +2,7 @@ import { deleteConfig, readConfig, updateConfig } from '../operations/config.js'
 import { errors } from '../operations/errors.js'
 import { deleteMode, readMode, updateMode } from '../operations/mode.js'
 import { readConfigChanges, readNewMode } from './bodies.js'
-import type { Endpoints } from './endpoint.js'
+import type { Endpoints } from './input.js'
 
 /** The endpoints for settings. Without a subject, they apply to the context of the path, or to the whole registry. */
 export const settingsEndpoints: Endpoints = {

@@ -1,5 +1,7 @@
 import type { Call } from '../operations/call.js'
+import { testCompatibility } from '../operations/compatibility.js'
 import { deleteVersion, hardDeleteSubject, softDeleteSubject } from '../operations/deletion.js'
+import { isInvalidSchema } from '../operations/errors.js'
 import { listReferringIds, listSubjects, listVersions } from '../operations/listing.js'
 import { versionByMetadata, versionByNumber, versionBySchema } from '../operations/lookup.js'
 import { register } from '../operations/registration.js'
@@ -7,8 +9,7 @@ import { retag } from '../operations/tagging.js'
 import type { SchemaVersion } from '../state/subject.js'
 import { ANY_CONTEXT } from '../state/subject-name.js'
 import { readTagging } from './bodies.js'
-import type { Endpoints } from './endpoint.js'
-import type { Input } from './input.js'
+import type { Endpoints, Input } from './input.js'
 import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
 
 export const subjectEndpoints: Endpoints = {
@@ -61,4 +62,20 @@ function versionOfPath(call: Call, input: Input, includesDeleted = input.flag('d
 
 function registrationResponse({ subject: _, id, ...rest }: ReturnType<typeof entityOf>): object {
   return { id, ...rest }
+}
+
+export const compatibilityEndpoints: Endpoints = {
+  'POST /compatibility/subjects/:subject/versions': (call, input) => verdict(call, input),
+  'POST /compatibility/subjects/:subject/versions/:version': (call, input) => verdict(call, input, input.version()),
+}
+
+async function verdict(call: Call, input: Input, version?: number): Promise<object> {
+  const isVerbose = input.flag('verbose')
+  try {
+    const messages = await testCompatibility(call, await input.registration(), version)
+    return { is_compatible: messages.length === 0, messages: isVerbose ? messages : undefined }
+  } catch (error) {
+    if (isVerbose && isInvalidSchema(error)) return { is_compatible: false, messages: [error.message] }
+    throw error
+  }
 }

@@ -1,5 +1,5 @@
 /** The options that choose formats and schemas, and what the controls need for them. schemas/ has their code. */
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 
 export const ENCODING_FIELDS = ['Format', 'Schema', 'Subject', 'Message'].flatMap(name => [
   `key${name}`,

@@ -1,5 +1,5 @@
 import { HttpError } from '../../../base/http.js'
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
 import { NotYet, type Operation } from '../data/operation.js'

@@ -4,7 +4,7 @@
  */
 import { buildBatch } from '#protocol/records/build.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-import type { RegistryAccess } from '../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import {
   callRegistry,
   getList,

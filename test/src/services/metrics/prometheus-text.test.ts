@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { labelOf } from '#src/services/metrics/label.js'
+import { labelOf } from '#src/services/metrics/catalog.js'
 import { PrometheusText } from '#src/services/metrics/prometheus-text.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { parseSeries } from './scrape.js'

@@ -2,7 +2,7 @@ import { HttpError } from '../../../../base/http.js'
 import { LATE, within } from '../../../../base/waits.js'
 import { createNodeClock } from '../../../../runtime/node/clock.js'
 import type { Millis } from '../../../../runtime/ports.js'
-import type { RegistryAccess } from '../../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
 
 const WAIT_MS: Millis = 5000
 

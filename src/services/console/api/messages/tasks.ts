@@ -1,7 +1,7 @@
 /** The work of the routes for messages. Inputs and results are plain data, because they travel between threads. */
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { bufferOf } from '../../../../serde/plain.js'
-import type { RegistryAccess } from '../../../../serde/registry/access.js'
+import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { Decoder } from './decoder.js'
 import { type ExportPlan, planExport, writeExport } from './export.js'

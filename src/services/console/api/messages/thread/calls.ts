@@ -3,7 +3,7 @@
 import type { Method } from '../../../../../base/http.js'
 import type { Topic } from '../../../../../kafka-client/partitions.js'
 import type { PartitionWithLeader } from '../../../../../kafka-client/transport.js'
-import type { RegistryResponse } from '../../../../../serde/registry/access.js'
+import type { RegistryResponse } from '../../../../../serde/registry/registry-calls.js'
 import type { TaskName } from '../tasks.js'
 import type { ExportPiece } from '../types.js'
 
