@@ -22,6 +22,13 @@ export class DocumentError extends Error {
 
 /** 'file:line:column' for an offset in the text of a file. */
 export function positionIn(file: string, text: string, offset: number): string {
-  const lines = text.slice(0, offset).split('\n')
-  return `${file}:${lines.length}:${lines.at(-1)!.length + 1}`
+  return `${file}:${lineAndColumn(text, offset).join(':')}`
+}
+
+/** Converts an offset in a text to a line and a column, both counted from 1. */
+export function lineAndColumn(text: string, offset: number): [line: number, column: number] {
+  const before = text.slice(0, offset)
+  let line = 1
+  for (let at = before.indexOf('\n'); at >= 0; at = before.indexOf('\n', at + 1)) line++
+  return [line, before.length - before.lastIndexOf('\n')]
 }

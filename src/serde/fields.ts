@@ -1,7 +1,8 @@
 /** Single fields of a record, for the columns of the console and of CSV. Their paths are written as in a filter. */
+
 import { closestName } from '../config/closest-name.js'
 import { dateOf } from '../runtime/node/real-time.js'
-import { FormatError } from './formats/format.js'
+import { FormatError, unlessUnfit } from './formats/format.js'
 import { type Json, JsonNumber, parseJson, printJson } from './formats/json-text.js'
 import { isNumberFormat } from './numbers.js'
 import { bufferOf, plainContent } from './plain.js'
@@ -120,11 +121,7 @@ function jsonOf(content: Content | null): Json {
   const { format, text } = content
   if (format === 'text' || format === 'uuid' || format === 'bytes' || format === 'base64') return text
   if (isNumberFormat(format)) return Number.isFinite(Number(text)) ? new JsonNumber(text) : text
-  try {
-    return parseJson(text)
-  } catch (error) {
-    // Text that exceeds the limits of the parser is treated as a plain string.
-    if (error instanceof FormatError) return text
-    throw error
-  }
+  // Text that exceeds the limits of the parser is treated as a plain string.
+  const json = unlessUnfit(() => parseJson(text))
+  return json === undefined ? text : json
 }

@@ -3,6 +3,7 @@
  *
  *   0, id (4 bytes)   or   1, GUID (16 bytes);   in Protobuf, the indexes of the message follow
  */
+import { formatUuid } from './formats/values.js'
 import { bufferOf } from './plain.js'
 import type { Part } from './types.js'
 
@@ -18,9 +19,7 @@ export function schemaIdOf(bytes: Uint8Array): SchemaId | null {
     return (bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!
   }
   if (bytes[0] !== 1 || bytes.length < GUID_PREFIX_BYTES) return null
-  return bufferOf(bytes)
-    .toString('hex', 1, GUID_PREFIX_BYTES)
-    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+  return formatUuid(bufferOf(bytes).toString('hex', 1, GUID_PREFIX_BYTES))
 }
 
 export function prefixBytesOf(id: SchemaId): number {

@@ -1,9 +1,11 @@
 /** Keys, values and headers without a schema. JSON stays text all the way, so numbers keep their digits. */
+
 import { isUtf8 } from 'node:buffer'
 import { unicodeProblem } from './formats/exact-values.js'
 import { FormatError } from './formats/format.js'
 import { valueOfJsonText } from './formats/json-values.js'
 import type { Value } from './formats/values.js'
+import { UUID } from './formats/values.js'
 import { isNumberFormat, NUMBER_BYTES, numberBytes, numberText, readNumber } from './numbers.js'
 import type { Content, Decoding, PlainFormat } from './types.js'
 
@@ -11,7 +13,6 @@ import type { Content, Decoding, PlainFormat } from './types.js'
 const CHECKED_LENGTH_MAX = 256 * 1024
 const JSON_START = /^\s*("|\{\s*"|\[\s*([[{"]|[\w.+-]+\s*,))/
 const CONTAINER_START = /^\s*[[{]/
-export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 /** Control characters that indicate binary data. White space and ESC, which colored logs use, are left out. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/

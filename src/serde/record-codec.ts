@@ -1,5 +1,5 @@
 import { HttpError } from '../base/http.js'
-import { type DecodedPayload, FormatError, type ParsedSchema } from './formats/format.js'
+import { type DecodedPayload, FormatError, isSchemaType, type ParsedSchema } from './formats/format.js'
 import type { Value } from './formats/values.js'
 import { framed, ID_HEADERS, prefixBytesOf, type SchemaId, schemaIdOf } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
@@ -183,7 +183,7 @@ export class RecordCodec {
   async ownIds(part: Part): Promise<number[]> {
     const own = this.#ownIds[part]
     if (!own.isCurrent) await own.update()
-    return own.list().reverse()
+    return [...own.ids].reverse()
   }
 
   /** Returns the schema with this id. Rejects with FormatError if the lookup fails. */
@@ -231,7 +231,7 @@ export class RecordCodec {
     if (id === null) return undefined
     const own = this.#ownIds[part]
     const isDoubtful = this.#unknownIds[part] >= UNKNOWN_IDS_MAX && !this.#schemas[part].has(id)
-    if ((isDoubtful || this.#mayBeNumber(record, part)) && !own.has(id as number)) {
+    if ((isDoubtful || this.#mayBeNumber(record, part)) && !own.ids.has(id as number)) {
       return own.isCurrent ? undefined : own.update().then(() => this.#load(record, part))
     }
     return this.#schemas[part].has(id) ? undefined : this.#find(id, part)
@@ -274,7 +274,8 @@ export class RecordCodec {
     const id = this.#idOf(record, part)
     if (id === null) return isGuess ? undefined : 'It does not begin with a schema id.'
     const own = this.#ownIds[part]
-    if (this.#mayBeNumber(record, part) && !own.has(id as number)) return own.failure && `Schema ${id}: ${own.failure}`
+    if (this.#mayBeNumber(record, part) && !own.ids.has(id as number))
+      return own.failure && `Schema ${id}: ${own.failure}`
     const header = headerOf(record, part)
     const found = this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? this.#whyNotLookedUp(part)
     if (typeof found === 'string') return `Schema ${id}: ${found}`
@@ -312,8 +313,7 @@ export class RecordCodec {
 
 /** Converts decoded content to the input for `encode`. */
 export function inputOf({ format, text, schemaId, message }: Content): ContentInput {
-  const hasSchema = format === 'AVRO' || format === 'JSON' || format === 'PROTOBUF'
-  return hasSchema ? { format: 'schema', text, schemaId, message } : { format, text }
+  return isSchemaType(format) ? { format: 'schema', text, schemaId, message } : { format, text }
 }
 
 function decoded({ schema, payload }: Reading): DecodedPayload {

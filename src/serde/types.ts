@@ -3,24 +3,13 @@
 export type Part = 'key' | 'value'
 
 /** The formats of Kafka's serializers for numbers, such as LongSerializer. */
-export type NumberFormat = 'short' | 'integer' | 'long' | 'float' | 'double'
+export type NumberFormat = (typeof NUMBERS)[number]
 
 /** The formats without a schema. 'hex' is an alias of 'bytes', and 'uuid' matches Kafka's UUIDSerializer. */
-export type PlainFormat = 'text' | 'json' | 'bytes' | 'hex' | 'base64' | 'uuid' | NumberFormat
+export type PlainFormat = (typeof PLAIN_FORMATS)[number]
 
-export const PLAIN_FORMATS = [
-  'text',
-  'json',
-  'bytes',
-  'hex',
-  'base64',
-  'short',
-  'integer',
-  'long',
-  'float',
-  'double',
-  'uuid',
-] as const satisfies readonly PlainFormat[]
+const NUMBERS = ['short', 'integer', 'long', 'float', 'double'] as const
+export const PLAIN_FORMATS = ['text', 'json', 'bytes', 'hex', 'base64', ...NUMBERS, 'uuid'] as const
 
 /** How to read bytes. 'auto' tries a schema, a whole number, JSON, text and bytes in this order. */
 export type Decoding = 'auto' | 'schema' | PlainFormat

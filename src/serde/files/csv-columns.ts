@@ -1,7 +1,7 @@
 /** Turns the rows of a CSV file into records. Its columns are the fields of the value, or name parts of the record. */
 import { listed, shown, suggestion } from '../../base/place.js'
 import { parseFieldPath } from '../fields.js'
-import { type FieldType, FormatError, type ParsedSchema } from '../formats/format.js'
+import { type FieldType, FormatError, type ParsedSchema, unlessUnfit } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { cellOf, textOfCell } from './cells.js'
 import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-cells.js'
@@ -9,7 +9,6 @@ import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
 import { isJson, objectOf } from './json-parts.js'
 import { inField, type PartInput, type RecordInput, timestampOf } from './record-input.js'
-import { unlessUnfit } from './stored-schema.js'
 
 export interface ColumnOptions {
   readonly keyColumn?: string | undefined

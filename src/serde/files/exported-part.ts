@@ -1,10 +1,11 @@
 import { compact } from '../../base/json-scanner.js'
 import { printable } from '../../runtime/text.js'
+import { isSchemaType, unlessUnfit } from '../formats/format.js'
 import { isNumberFormat } from '../numbers.js'
 import { bufferOf, plainBytes } from '../plain.js'
 import { inputOf, type RecordCodec } from '../record-codec.js'
 import type { Content, Part, RecordBytes } from '../types.js'
-import { decodesTo, hashOf, idHeaderOf, storedBytes, unlessUnfit } from './stored-schema.js'
+import { decodesTo, hashOf, idHeaderOf, storedBytes } from './stored-schema.js'
 
 /** A field of a JSON record, with its JSON text. */
 export type Member = readonly [name: string, json: string]
@@ -22,10 +23,7 @@ export interface ExportedPart {
 export function exportedPart(record: RecordBytes, codec: RecordCodec, part: Part): ExportedPart | null {
   const content = codec.content(record, part)
   if (content === null) return null
-  const exported =
-    inputOf(content).format === 'schema'
-      ? withSchema(record, codec, part, content)
-      : withoutSchema(record, codec, part, content)
+  const exported = (isSchemaType(content.format) ? withSchema : asPlain)(record, codec, part, content)
   // Content that decodes to JSON null is exported as Base64, because null in a file means a tombstone.
   if (exported !== undefined && !(exported.kind === 'json' && exported.text === 'null')) return exported
   return { kind: 'base64', text: bufferOf(record[part]!).toString('base64'), marks: [] }
@@ -50,12 +48,7 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
   return { kind: 'json', text, marks }
 }
 
-function withoutSchema(
-  record: RecordBytes,
-  codec: RecordCodec,
-  part: Part,
-  content: Content,
-): ExportedPart | undefined {
+function asPlain(record: RecordBytes, codec: RecordCodec, part: Part, content: Content): ExportedPart | undefined {
   const bytes = record[part]!
   const { format } = inputOf(content)
   const isGuess = codec.decodingOf(part) === 'auto'

@@ -2,14 +2,13 @@
 import { isUtf8 } from 'node:buffer'
 import { DocumentError } from '../../base/document.js'
 import { compact } from '../../base/json-scanner.js'
-import { FormatError } from '../formats/format.js'
+import { FormatError, unlessUnfit } from '../formats/format.js'
 import { utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Entry, type Note, TOO_LARGE } from './entries.js'
 import { checkJson, isJson, membersOf } from './json-parts.js'
 import { isExportedRecord, recordOfJson } from './json-record.js'
 import { type JsonPiece, JsonSplitter } from './json-splitter.js'
 import type { RecordInput } from './record-input.js'
-import { unlessUnfit } from './stored-schema.js'
 
 export interface JsonOptions {
   /** With 'jsonl', a top-level array is one record. Otherwise each item is a record. */

@@ -1,13 +1,12 @@
 /** Input in which each line is a value, or a key and a value. Lines need not be text. */
 import { isUtf8 } from 'node:buffer'
-import { FormatError } from '../formats/format.js'
+import { FormatError, unlessUnfit } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { NAME_THE_ENCODING, utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Note, Pending, TOO_LARGE } from './entries.js'
 import { isJson, membersOf } from './json-parts.js'
 import { isExportedRecord } from './json-record.js'
 import type { PartInput, RecordInput } from './record-input.js'
-import { unlessUnfit } from './stored-schema.js'
 
 const LF = 0x0a
 const CR = 0x0d

@@ -1,6 +1,7 @@
 /** Encoding with a schema, shared by export and import so that a round trip gives the same bytes. */
+
 import { createHash } from 'node:crypto'
-import { FormatError, type ParsedSchema } from '../formats/format.js'
+import { FormatError, type ParsedSchema, unlessUnfit } from '../formats/format.js'
 import { framed, ID_HEADERS, prefixBytesOf, schemaIdOf } from '../framing.js'
 import { bufferOf } from '../plain.js'
 import type { Part, RecordBytes } from '../types.js'
@@ -58,14 +59,4 @@ export function decodesTo(stored: StoredSchema, bytes: Uint8Array, json: string)
 /** Returns the Protobuf message indexes, which a payload lacks if it has no id prefix. */
 function omittedIndexes({ schema, message, header }: StoredSchema): Uint8Array {
   return header?.subarray(prefixBytesOf(schemaIdOf(header)!)) ?? schema.indexesOf?.(message) ?? NOTHING
-}
-
-/** Returns the result of `work`, or undefined if it throws FormatError. */
-export function unlessUnfit<T>(work: () => T): T | undefined {
-  try {
-    return work()
-  } catch (error) {
-    if (error instanceof FormatError) return undefined
-    throw error
-  }
 }

@@ -2,9 +2,9 @@
  * Comparisons. A string is converted to the number, time or bytes that it represents, because users copy values from
  * JSON. Operands that cannot be compared give Unknown. CEL's `==` would return false and hide the mistake.
  */
-import { Instant } from '../formats/values.js'
+import { Instant, UUID } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
-import { bufferOf, UUID } from '../plain.js'
+import { bufferOf } from '../plain.js'
 import { compareNumbers, DIGITS_MAX, isNumeric, type Numeric, orderOf, stepsOf } from './decimals.js'
 import { Duration, described, misfit, type Operand, Unknown, unwrapped, worse } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'

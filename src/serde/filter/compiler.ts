@@ -16,6 +16,7 @@ import type { Syntax } from './syntax.js'
 import { NANOS_PER_MS } from './times.js'
 
 type Evaluate<T = Result> = () => T
+type Test = Evaluate<boolean | Unknown>
 type NodeOf<Op> = Extract<ASTNode, { readonly op: Op }>
 type Operation = (left: Operand, right: Operand, scope: Scope) => Result
 
@@ -75,7 +76,7 @@ export class Compiler {
     this.#patterns = patterns
   }
 
-  condition(node: ASTNode): Evaluate<boolean | Unknown> {
+  condition(node: ASTNode): Test {
     const evaluate = this.#compile(node)
     if (this.#constants.has(evaluate) && typeof evaluate() !== 'boolean') {
       const hint = 'Compare a field with it: value.status == "FAILED", or value.status in ["NEW", "FAILED"]'
@@ -226,12 +227,8 @@ export class Compiler {
     if (at < 0 || (op !== '==' && op !== '!=')) return undefined
     const tested = args[1 - at]!
     const wanted = op === '=='
-    if (
-      tested.op === 'id' &&
-      (tested.args === 'key' || tested.args === 'value') &&
-      !this.#locals.includes(tested.args)
-    ) {
-      const part = tested.args
+    const part = tested.op === 'id' && !this.#locals.includes(tested.args) ? tested.args : undefined
+    if (part === 'key' || part === 'value') {
       return () => (this.#scope.record[part] === null) === wanted
     }
     const evaluate = this.#compile(tested)
@@ -336,11 +333,7 @@ export class Compiler {
 }
 
 /** `||` if `decisive` is true, otherwise `&&`. As in CEL, the order of the operands does not change the result. */
-function logical(
-  leftOf: Evaluate<boolean | Unknown>,
-  rightOf: Evaluate<boolean | Unknown>,
-  decisive: boolean,
-): Evaluate {
+function logical(leftOf: Test, rightOf: Test, decisive: boolean): Evaluate {
   return () => {
     const left = leftOf()
     if (left === decisive) return decisive
@@ -350,7 +343,7 @@ function logical(
   }
 }
 
-function choice(condition: Evaluate<boolean | Unknown>, whenTrue: Evaluate, whenFalse: Evaluate): Evaluate {
+function choice(condition: Test, whenTrue: Evaluate, whenFalse: Evaluate): Evaluate {
   return () => {
     const result = condition()
     return result instanceof Unknown ? result : result ? whenTrue() : whenFalse()

@@ -109,3 +109,13 @@ export async function loadFormat(type: SchemaType): Promise<Format> {
   if (!isSchemaType(type)) throw new FormatError(`Invalid schema type ${type}`)
   return LOADERS[type]()
 }
+
+/** Returns the result of `work`, or undefined if it throws FormatError. */
+export function unlessUnfit<T>(work: () => T): T | undefined {
+  try {
+    return work()
+  } catch (error) {
+    if (error instanceof FormatError) return undefined
+    throw error
+  }
+}

@@ -1,4 +1,5 @@
 /** JSON that keeps what `JSON.parse` loses: the digits of numbers and the order of keys that look like numbers. */
+import { lineAndColumn } from '../../base/document.js'
 import { JsonScanner } from '../../base/json-scanner.js'
 import { Budget } from './budget.js'
 import { FormatError } from './format.js'
@@ -120,16 +121,8 @@ class Parser {
 
   #fail(expected: string): never {
     if (this.#syntax.comments && this.#scanner.text[this.#scanner.at] === '/') expected = 'a closed comment'
-    let line = 1
-    let lineStart = 0
-    for (let at = 0; at < this.#scanner.at; at++) {
-      if (this.#scanner.text[at] !== '\n') continue
-      line++
-      lineStart = at + 1
-    }
-    throw new FormatError(
-      `Invalid JSON at line ${line}, column ${this.#scanner.at - lineStart + 1}: expected ${expected}`,
-    )
+    const [line, column] = lineAndColumn(this.#scanner.text, this.#scanner.at)
+    throw new FormatError(`Invalid JSON at line ${line}, column ${column}: expected ${expected}`)
   }
 }
 

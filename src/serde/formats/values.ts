@@ -37,3 +37,10 @@ export type Value =
   | Uint8Array
   | Value[]
   | Map<string, Value>
+
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
+
+/** Inserts the hyphens into the 32 hexadecimal digits of a UUID. */
+export function formatUuid(hex: string): string {
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

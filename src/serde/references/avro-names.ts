@@ -1,9 +1,18 @@
 /** Avro has no imports, so types that a file uses but does not define are searched in nearby `.avsc` files. */
+
 import { basename, dirname } from 'node:path'
 import { PRIMITIVES } from '../formats/avro/types.js'
 import { FormatError } from '../formats/format.js'
 import { type Json, memberOf, printJson, textOf } from '../formats/json-text.js'
-import { type FindUses, jsonIn, packageRoot, type SchemaSource, type SourceFiles, type Use } from './sources.js'
+import {
+  type FindUses,
+  type JsonFile,
+  jsonIn,
+  packageRoot,
+  type SchemaSource,
+  type SourceFiles,
+  type Use,
+} from './sources.js'
 
 const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']
 
@@ -55,11 +64,7 @@ export function avroNames(root: SchemaSource, importPaths: readonly string[], fi
 }
 
 /** Chooses among files that define a type, and prefers one named after it. Throws if the choice is ambiguous. */
-function chosen(
-  name: string,
-  found: readonly { source: SchemaSource; json: Json }[],
-  user: SchemaSource,
-): SchemaSource {
+function chosen(name: string, found: readonly JsonFile[], user: SchemaSource): SchemaSource {
   const fileNames = [name, name.slice(name.lastIndexOf('.') + 1)].map(one => `${one.toLowerCase()}.avsc`)
   const named = found.filter(({ source }) => fileNames.includes(basename(source.path).toLowerCase()))
   const [first, ...others] = named.length > 0 ? named : found

@@ -23,6 +23,7 @@ export interface Use {
   readonly source: SchemaSource
 }
 
+export type JsonFile = { readonly source: SchemaSource; readonly json: Json }
 export type FindUses = (file: SchemaSource) => Promise<Use[]>
 
 export class SourceFiles {
@@ -66,7 +67,7 @@ export class SourceFiles {
    * The JSON files with this extension in a folder and below it, one list for each depth. Files that cannot be read or
    * parsed are left out, because they may have nothing to do with the schema.
    */
-  async *below(root: string, extension: string): AsyncIterable<{ source: SchemaSource; json: Json }[]> {
+  async *below(root: string, extension: string): AsyncIterable<JsonFile[]> {
     let entries = 0
     for (let folders = [root]; folders.length > 0 && entries < ENTRIES_MAX; ) {
       const paths: string[] = []

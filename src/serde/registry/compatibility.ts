@@ -17,14 +17,10 @@ export interface SubjectVerdict extends Verdict {
 }
 
 export async function check(registry: RegistryAccess, subject: string, version: NewVersion): Promise<Verdict> {
+  type Response = { is_compatible: boolean; messages?: string[] | null }
   const ask = (suffix: string) => {
     const path = `/compatibility/subjects/${segment(subject)}/versions${suffix}?verbose=true&${optionsOf(version)}`
-    return callRegistry<{ is_compatible: boolean; messages?: string[] | null }>(
-      registry,
-      'POST',
-      path,
-      requestOf(version),
-    )
+    return callRegistry<Response>(registry, 'POST', path, requestOf(version))
   }
   // The path without a version follows transitive compatibility levels, but not all registries have it. The path with
   // `/latest` fails for a new subject.

@@ -19,7 +19,7 @@ export class OwnSchemaIds {
   readonly #lookup: SchemaLookup
   readonly #topic: string
   readonly #subject: string
-  readonly #ids = new Set<number>()
+  readonly ids = new Set<number>()
   readonly #versions = new Set<string>()
   #currentUntil: Millis = -Infinity
 
@@ -27,14 +27,6 @@ export class OwnSchemaIds {
     this.#lookup = lookup
     this.#topic = topic
     this.#subject = subject
-  }
-
-  has(id: number): boolean {
-    return this.#ids.has(id)
-  }
-
-  list(): number[] {
-    return [...this.#ids]
   }
 
   get isCurrent(): boolean {
@@ -47,12 +39,12 @@ export class OwnSchemaIds {
   }
 
   async update(): Promise<void> {
-    const known = this.#ids.size
+    const known = this.ids.size
     try {
       for (const subject of await this.#subjects()) {
         for (const version of (await this.#lookup.versionsOf(subject)).slice(-VERSIONS_MAX)) {
           const name = `${version}/${subject}`
-          if (!this.#versions.has(name)) this.#ids.add(await this.#lookup.idOf(subject, version))
+          if (!this.#versions.has(name)) this.ids.add(await this.#lookup.idOf(subject, version))
           this.#versions.add(name)
         }
       }
@@ -62,7 +54,7 @@ export class OwnSchemaIds {
       this.failure = error.message
     }
     // If new ids were found, more may follow soon. So pause lookups only after a failure or an unchanged list.
-    if (this.failure !== undefined || this.#ids.size === known) this.#currentUntil = now() + CURRENT_MS
+    if (this.failure !== undefined || this.ids.size === known) this.#currentUntil = now() + CURRENT_MS
   }
 
   /** Lists the topic's subjects, including TOPIC-RECORDNAME. A further hyphen indicates another topic. */

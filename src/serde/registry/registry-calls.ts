@@ -1,5 +1,5 @@
 import { HttpError, type Method } from '../../base/http.js'
-import type { Reference } from './types.js'
+import type { SchemaReference } from './types.js'
 
 export const NO_REGISTRY = 'there is no schema registry: use --registry'
 
@@ -7,7 +7,7 @@ export const NO_REGISTRY = 'there is no schema registry: use --registry'
 export interface RegisteredSchema {
   readonly schema: string
   readonly schemaType?: string
-  readonly references?: readonly Reference[] | null
+  readonly references?: readonly SchemaReference[] | null
   readonly id?: number
   readonly subject?: string
   readonly version?: number

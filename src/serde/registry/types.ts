@@ -5,7 +5,7 @@ export interface SubjectVersion {
   readonly version: number
 }
 
-export interface Reference extends SubjectVersion {
+export interface SchemaReference extends SubjectVersion {
   readonly name: string
 }
 
@@ -37,7 +37,7 @@ export interface Version extends SubjectVersion {
   readonly type: string
   readonly schema: string
   /** `target` is the subject with its context. */
-  readonly references: readonly (Reference & { readonly target: string })[]
+  readonly references: readonly (SchemaReference & { readonly target: string })[]
   readonly metadata: unknown
   readonly ruleSet: unknown
 }
@@ -51,7 +51,7 @@ export interface Usage {
 export interface NewVersion {
   readonly type: string
   readonly schema: string
-  readonly references?: readonly Reference[] | undefined
+  readonly references?: readonly SchemaReference[] | undefined
   readonly normalize?: boolean | undefined
 }
 

@@ -1,25 +1,17 @@
 import { HttpError } from '../../base/http.js'
-import type { Broker } from '../../broker/create-broker.js'
-import type { BrokerConfig } from '../../config/broker-config.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
-import type { Logger } from '../../runtime/ports.js'
 import { Collector } from '../metrics/collector.js'
 import { PROMETHEUS_CONTENT_TYPE, PrometheusText } from '../metrics/prometheus-text.js'
 import { isLoopback } from './address.js'
 import { Health, type Reason } from './health.js'
 import { type HttpResponse, json, type Route } from './route.js'
 import { type HttpServer, startHttpServer } from './server.js'
+import type { ServiceOptions } from './service.js'
 import { type HttpSettings, httpSettingsOf, NODE_HEADER, nodeTagOf, otlpUrlOf } from './settings.js'
 
-export interface MonitoringOptions {
-  readonly config: BrokerConfig
-  readonly logger: Logger
-  /** The current run of the node; null if there is none. */
-  readonly broker: () => Broker | null
+export interface MonitoringOptions extends ServiceOptions {
   /** Further routes. They answer 503 until `ready` is called. */
   readonly routes?: readonly Route[] | undefined
-  /** In the image, the server is on by default and listens where the Kafka listeners do. */
-  readonly isImage?: boolean | undefined
 }
 
 /** The HTTP server and the export of metrics. They start before their node and end after it. */
@@ -104,7 +96,7 @@ function afterStart(route: Route, health: Health): Route {
 
 const NAMES_HIDDEN = '# This node uses TLS, SASL or ACLs. Set http.token to get the series of topics and groups.\n'
 
-export function healthRoutes(health: Health, nodeTag: string): readonly Route[] {
+function healthRoutes(health: Health, nodeTag: string): readonly Route[] {
   const respond = (reasons: readonly Reason[]): HttpResponse => {
     const ok = reasons.length === 0
     const response = json({ ok, reasons }, ok ? 200 : 503)
@@ -122,7 +114,7 @@ export function healthRoutes(health: Health, nodeTag: string): readonly Route[] 
 }
 
 /** Creates the route /metrics. Requests that arrive during a scrape share its result. */
-export function metricsRoute(collector: Collector, showsNames: boolean): Route {
+function metricsRoute(collector: Collector, showsNames: boolean): Route {
   let running: Promise<HttpResponse> | null = null
   const scrape = async (): Promise<HttpResponse> => {
     const text = new PrometheusText()

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { groupBy } from '../../base/lists.js'
 import type { Broker } from '../../broker/create-broker.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -48,10 +49,8 @@ export class HighWatermarks {
         while (wanted.length > 0 && clock.now() < deadline)
           await this.#ask(leader, wanted.splice(-PARTITIONS_PER_REQUEST))
       } catch (error) {
-        this.#broker.parts!.ports.logger.debug(
-          { err: error, leader },
-          'cannot get high watermarks for the consumer lag',
-        )
+        const { logger } = this.#broker.parts!.ports
+        logger.debug({ err: error, leader }, 'cannot get high watermarks for the consumer lag')
       }
       waiting.delete(leader)
       late.delete(leader)
@@ -72,12 +71,10 @@ export class HighWatermarks {
   }
 
   async #ask(leader: number, wanted: readonly Wanted[]): Promise<void> {
-    const byTopic = new Map<string, { partitionIndex: number; timestamp: number }[]>()
-    for (const { topic, partition } of wanted) {
-      if (!byTopic.has(topic)) byTopic.set(topic, [])
-      byTopic.get(topic)!.push({ partitionIndex: partition, timestamp: LATEST })
-    }
-    const topics = [...byTopic].map(([name, partitions]) => ({ name, partitions }))
+    const topics = [...groupBy(wanted, ({ topic }) => topic)].map(([name, same]) => ({
+      name,
+      partitions: same.map(({ partition }) => ({ partitionIndex: partition, timestamp: LATEST })),
+    }))
     const response = await this.#broker.call(leader, ListOffsets, { replicaId: CONSUMER, topics })
     for (const { name, partitions } of response.topics) {
       for (const { partitionIndex, errorCode, offset } of partitions) {

@@ -1,9 +1,9 @@
 import type { HttpRequest, Route } from '../http/route.js'
+import { errors } from './operations/errors.js'
 import type { ReplayedState } from './store/log.js'
 import type { TopicLog } from './store/topic-log.js'
 
 const NOT_FOUND = 404
-const STORE_ERROR = 50001
 
 /**
  * Wraps a route so that it never answers 404 from stale state, because clients take "not found" as final. If the
@@ -20,11 +20,8 @@ export function withConfirmedAbsence(
     try {
       await log.confirm()
     } catch (error) {
-      return {
-        ...response,
-        status: 500,
-        body: JSON.stringify({ error_code: STORE_ERROR, message: (error as Error).message }),
-      }
+      const { status, code, message } = errors.storeFailed((error as Error).message)
+      return { ...response, status, body: JSON.stringify({ error_code: code, message }) }
     }
     return route.handle(request)
   }

@@ -8,8 +8,7 @@ import { Router } from '../http/router.js'
 import { type HttpServer, startHttpServer } from '../http/server.js'
 import { listenAs, type ServiceParts } from '../http/service.js'
 import { openRegistry, type Registry } from './registry.js'
-
-const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
+import { REGISTRY_JSON } from './rest/media-types.js'
 
 /** The HTTP server of the registry. It keeps its port while the node restarts; each run has its own registry. */
 export class RegistryServer {
@@ -66,7 +65,7 @@ export class RegistryServer {
       signal,
       clientAddress: '',
       certificate: () => null,
-      header: name => (name === 'content-type' ? CONTENT_TYPE : undefined),
+      header: name => (name === 'content-type' ? REGISTRY_JSON : undefined),
       bytes: async () => Buffer.from(JSON.stringify(value) ?? ''),
       json: async () => value,
     })
@@ -89,5 +88,5 @@ export class RegistryServer {
 }
 
 function errorOf({ status, message }: HttpError): HttpResponse {
-  return { ...json({ error_code: status, message }, status), headers: { 'content-type': CONTENT_TYPE } }
+  return { ...json({ error_code: status, message }, status), headers: { 'content-type': REGISTRY_JSON } }
 }

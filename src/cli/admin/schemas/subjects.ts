@@ -5,7 +5,7 @@ import { Failure, usage } from '../../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { callRegistry, getSchema, nullFor, segment } from '../../../serde/registry/registry-calls.js'
 import { listSubjects, mapInGroups, readUsage, readVersion, versionsWithId } from '../../../serde/registry/subjects.js'
-import type { Reference } from '../../../serde/registry/types.js'
+import type { SchemaReference } from '../../../serde/registry/types.js'
 import type { Session } from '../session.js'
 import { type Columns, counted, table } from '../table.js'
 import { existingVersions, numberOf, registryIn, type Versions } from './arguments.js'
@@ -78,7 +78,7 @@ async function getById(session: Session, options: GetOptions, id: number, subjec
 }
 
 /** Only the text goes to standard output, so that it can be saved as a file. */
-async function showSchema<T extends { type: string; schema: string; references: readonly Reference[] }>(
+async function showSchema<T extends { type: string; schema: string; references: readonly SchemaReference[] }>(
   session: Session,
   { json }: GetOptions,
   title: string,

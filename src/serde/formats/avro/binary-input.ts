@@ -8,16 +8,17 @@
  * In Avro's encoding, "5" stands for 0.53 at the scale 2. People mean the number, so a type whose bytes stand for
  * numbers takes that encoding only if it cannot have been meant as text, such as "12,50" or "n/a".
  */
+
 import { labelledBytes, numberOf } from '../exact-values.js'
 import type { Json } from '../json-text.js'
 import { DECIMAL_DIGITS_MAX, readDecimal, twosComplement } from '../readable/decimals.js'
 import { durationBytes } from '../readable/times.js'
+import { UUID } from '../values.js'
 import { unscaledOf } from './decimals.js'
 import type { Layout } from './layout.js'
 import type { DecimalType } from './logical-types.js'
 import { WireReader } from './wire.js'
 
-export const UUID_TEXT = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 export const UUID_EXAMPLE = '123e4567-e89b-12d3-a456-426614174000'
 export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 
@@ -47,7 +48,7 @@ export function strictBytes({ logical, size }: Layout, value: Json, isDefault: b
 export function readableBytes({ logical }: Layout, value: Json): Outcome {
   if (typeof value !== 'string') return labelledBytes(value, logical === undefined)
   if (logical?.name === 'duration') return durationBytes(value)
-  return logical?.name === 'uuid' && UUID_TEXT.test(value) ? Buffer.from(value.replaceAll('-', ''), 'hex') : undefined
+  return logical?.name === 'uuid' && UUID.test(value) ? Buffer.from(value.replaceAll('-', ''), 'hex') : undefined
 }
 
 export function expectedBytes({ logical }: Layout): string {

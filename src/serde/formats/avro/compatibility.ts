@@ -74,13 +74,8 @@ class Resolution {
     }
     if (reader.kind === 'union') {
       if (this.#candidates(reader, writer).some(branch => this.reasons(branch, writer, '').length === 0)) return []
-      return [
-        {
-          type: 'MISSING_UNION_BRANCH',
-          path,
-          detail: `reader union lacking writer type: ${writer.kind.toUpperCase()}`,
-        },
-      ]
+      const detail = `reader union lacking writer type: ${writer.kind.toUpperCase()}`
+      return [{ type: 'MISSING_UNION_BRANCH', path, detail }]
     }
     if (reader.kind !== writer.kind) {
       if (PROMOTIONS[writer.kind]?.includes(reader.kind)) return []
@@ -115,19 +110,13 @@ class Resolution {
       reasons.push({ type: 'NAME_MISMATCH', path: `${path}/name`, detail: `expected: ${writer.fullName}` })
     }
     if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size) {
-      reasons.push({
-        type: 'FIXED_SIZE_MISMATCH',
-        path: `${path}/size`,
-        detail: `expected: ${writer.size}, found: ${reader.size}`,
-      })
+      const detail = `expected: ${writer.size}, found: ${reader.size}`
+      reasons.push({ type: 'FIXED_SIZE_MISMATCH', path: `${path}/size`, detail })
     } else if (reader.kind === 'enum' && writer.kind === 'enum') {
       reasons.push(...this.#symbols(reader, writer, `${path}/symbols`))
     } else if (reader.kind === 'record' && writer.kind === 'record') {
-      reasons.push(
-        ...this.#gather(reader.fields.values(), (field, index) =>
-          this.#field(field, writer, `${path}/fields/${index}`),
-        ),
-      )
+      const check = (field: Field, index: number) => this.#field(field, writer, `${path}/fields/${index}`)
+      reasons.push(...this.#gather(reader.fields.values(), check))
     }
     reasons.splice(REASONS_MAX)
     this.#results.set(reader, writer, reasons)

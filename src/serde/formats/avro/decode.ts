@@ -2,12 +2,13 @@
  * Reads an Avro payload. The result has the nesting of Avro's JSON encoding, except that an optional value has no
  * wrapper with the name of its type. A value that its logical type cannot express appears as the underlying type.
  */
+
 import { Budget } from '../budget.js'
 import { shortestFloat } from '../java-numbers.js'
 import { readDecimal } from '../readable/decimals.js'
 import type { Output } from '../readable/outputs.js'
 import { durationText, type TimeType } from '../readable/times.js'
-import { UUID_TEXT } from './binary-input.js'
+import { formatUuid, UUID } from '../values.js'
 import { readBigDecimal } from './decimals.js'
 import type { Layout, Member } from './layout.js'
 import type { EnumType } from './types.js'
@@ -196,7 +197,7 @@ class AvroDecoder<T> {
     if (typeof text !== 'string') return this.#bytes(text, false)
     this.#budget.text(text)
     if (logical === undefined) return this.#output.string(text)
-    return UUID_TEXT.test(text) ? this.#output.word(text) : this.#output.invalidUuid(text)
+    return UUID.test(text) ? this.#output.word(text) : this.#output.invalidUuid(text)
   }
 
   #binary({ logical }: Layout, size: number): T {
@@ -216,9 +217,7 @@ class AvroDecoder<T> {
       case 'duration':
         return this.#output.word(durationText(wire.since(start)))
       case 'uuid':
-        return this.#output.word(
-          wire.bytes.toString('hex', start, wire.at).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
-        )
+        return this.#output.word(formatUuid(wire.bytes.toString('hex', start, wire.at)))
       default:
         return this.#bytes(wire.since(start), logical === undefined)
     }

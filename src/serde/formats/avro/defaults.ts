@@ -1,9 +1,10 @@
 /** The defaults of fields. Confluent checks and rewrites them only when it normalizes a schema. */
+
 import { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
 import { doubleText, shortestFloat } from '../java-numbers.js'
 import { excerpt, type Json, JsonNumber, sortedKeys } from '../json-text.js'
-import { type AvroType, branchName, type NamedType } from './types.js'
+import { type AvroType, branchName, type Field, type NamedType } from './types.js'
 
 export function checkDefaults(types: Iterable<NamedType>): void {
   const budget = new Budget('A default value')
@@ -37,15 +38,11 @@ function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean
       return Array.isArray(value) && all(value, item => suits(item, type.element, budget), budget)
     case 'map':
       return value instanceof Map && all(value.values(), item => suits(item, type.element, budget), budget)
-    case 'record':
-      return (
-        value instanceof Map &&
-        all(
-          type.fields.values(),
-          field => suits(value.has(field.name) ? value.get(field.name) : field.default, field.type, budget),
-          budget,
-        )
-      )
+    case 'record': {
+      if (!(value instanceof Map)) return false
+      const member = (field: Field) => (value.has(field.name) ? value.get(field.name) : field.default)
+      return all(type.fields.values(), field => suits(member(field), field.type, budget), budget)
+    }
     default:
       return typeof value === 'string'
   }

@@ -2,13 +2,15 @@
  * JSON as an Avro payload. Accepts the output of decode.ts, Avro's JSON encoding, unions without wrappers, and numbers
  * and booleans as text, as CSV has them.
  */
+
 import { Budget } from '../budget.js'
-import { floatProblem, keepsDigits, labelledBytes, numberOf, unicodeProblem } from '../exact-values.js'
+import { floatProblem, keepsDigits, labelledBytes, NON_FINITE, numberOf, unicodeProblem } from '../exact-values.js'
 import { FormatError } from '../format.js'
 import { excerpt, type Json, JsonNumber, type JsonObject, parseJson, textOf } from '../json-text.js'
 import { decimalAsWritten, twosComplement } from '../readable/decimals.js'
 import { expectedTime, type Long, type TimeType, timeCount } from '../readable/times.js'
-import { EXPECTED_UUID, expectedBytes, readableBytes, strictBytes, UUID_TEXT } from './binary-input.js'
+import { UUID } from '../values.js'
+import { EXPECTED_UUID, expectedBytes, readableBytes, strictBytes } from './binary-input.js'
 import type { Layout, Member } from './layout.js'
 import { type EnumType, isNamed, type RecordType } from './types.js'
 import { WireWriter } from './wire.js'
@@ -29,7 +31,6 @@ interface Attempt {
   readonly wrapper?: string
 }
 
-const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
 const SYMBOLS_SHOWN_MAX = 20
 const PROBLEM_LENGTH_MAX = 300
 const NOT_NULL = expected('null')
@@ -204,7 +205,7 @@ class AvroEncoder {
 
   #string({ logical }: Layout, value: Json): Mismatch | undefined {
     if (typeof value === 'string') {
-      if (logical === undefined || this.#isInDefault || UUID_TEXT.test(value)) return writeText(value)
+      if (logical === undefined || this.#isInDefault || UUID.test(value)) return writeText(value)
       return unfit(`${EXPECTED_UUID}, or {"text": ${excerpt(value)}} to write this text anyway`)
     }
     this.#spendOnLabelled(value)

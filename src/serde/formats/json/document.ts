@@ -63,18 +63,14 @@ export class SchemaDocument {
   /** The keywords of `schema` that its draft defines. Up to draft 7, `$ref` disables the keywords next to it. */
   keywords(schema: JsonObject) {
     const draft = this.draftAt(schema)
+    const id = idKeyword(draft)
     const onlyRefers = draft <= 7 && schema.has('$ref')
     return [...schema].flatMap(([name, value]) => {
       const keyword = KEYWORDS[draft].get(name)
       if (keyword === undefined || (onlyRefers && keyword.group !== 'meta')) return []
       // Confluent ignores an id that was put among the properties by mistake.
-      if (
-        name === 'properties' &&
-        draft <= 7 &&
-        value instanceof Map &&
-        textOf(value, idKeyword(draft)) !== undefined
-      ) {
-        value = new Map([...value].filter(([key]) => key !== idKeyword(draft)))
+      if (name === 'properties' && draft <= 7 && value instanceof Map && textOf(value, id) !== undefined) {
+        value = new Map([...value].filter(([key]) => key !== id))
       }
       return [{ name, value, group: keyword.group, form: keyword.form }]
     })

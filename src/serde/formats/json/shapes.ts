@@ -8,22 +8,9 @@ import type { Budget } from '../budget.js'
 import { type Json, type JsonObject, printJson, sortedKeys } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 
-const COMBINERS = ['allOf', 'anyOf', 'oneOf'] as const
-export type Kind =
-  | (typeof COMBINERS)[number]
-  | 'empty'
-  | 'false'
-  | 'null'
-  | 'boolean'
-  | 'number'
-  | 'string'
-  | 'array'
-  | 'object'
-  | 'enum'
-  | 'const'
-  | 'not'
-  | 'conditional'
-  | 'reference'
+type Combiner = 'allOf' | 'anyOf' | 'oneOf'
+type JsonType = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
+export type Kind = Combiner | JsonType | 'empty' | 'false' | 'enum' | 'const' | 'not' | 'conditional' | 'reference'
 
 export class Shape {
   readonly kind: Kind

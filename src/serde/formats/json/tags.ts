@@ -37,15 +37,10 @@ export function changeJsonTags(document: SchemaDocument, changes: readonly TagCh
   const find = (shape: Shape, path: string, isRecord: boolean): Json | undefined => {
     if (path === 'object' && isRecord) return shape.source
     // A path may leave out the combinations that are only implied.
-    if (!steps.has(shape))
-      steps.set(
-        shape,
-        new Map(
-          withParts(shape)
-            .flatMap(stepsFrom)
-            .map(step => [step.path, step.shape]),
-        ),
-      )
+    if (!steps.has(shape)) {
+      const all = withParts(shape).flatMap(stepsFrom)
+      steps.set(shape, new Map(all.map(step => [step.path, step.shape])))
+    }
     const inner = steps.get(shape)!
     if (inner.has(path) && path.startsWith('object.')) return inner.get(path)!.source
     // The name of a property may contain dots.
@@ -99,10 +94,8 @@ function inPathOrder(members: readonly Shape[]): Shape[] {
 }
 
 function sortKey(shape: Shape): string {
-  const {
-    source,
-    shapes: { budget },
-  } = shape
+  const { source } = shape
+  const { budget } = shape.shapes
   const counted = (names: readonly Json[]) => [String(names.length).padStart(9), ...names.map(String).sort()]
   const fallback = memberOf(source, 'default')
   const head = [

@@ -7,19 +7,8 @@
  */
 import { createRegistry, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
-import {
-  type DecodedPayload,
-  DIFFERENT_TYPE,
-  type FieldType,
-  type Format,
-  FormatError,
-  type ParsedSchema,
-  type Roles,
-  type TagChange,
-} from '../format.js'
-import type { Value } from '../values.js'
+import { DIFFERENT_TYPE, type Format, FormatError, type ParsedSchema } from '../format.js'
 import { BinaryOptions } from './binary-options.js'
-import { builtInFiles } from './built-ins.js'
 import { incompatibilities } from './compatibility.js'
 import { fromDescriptor } from './from-descriptor.js'
 import { budget, DESCRIPTOR_BYTES_MAX, PAYLOAD_VALUES_MAX, type Spend, TOKENS_MAX, withFormatErrors } from './limits.js'
@@ -45,17 +34,17 @@ export const protobufFormat: Format = {
     const files = new Map<string, ProtoFile>()
     // The custom options of a reference have no effect on this schema, so their declarations are not needed.
     for (const reference of references) files.set(reference.name, readFile(reference.text, new Map(), spend))
-    const symbols = new Symbols(readFile(text, files, spend), files, builtInFiles)
+    const symbols = new Symbols(readFile(text, files, spend), files)
     // Normalizing resolves all types, which is the only check that Confluent makes.
     if (!lenient) normalize(symbols)
-    return new ProtobufSchema(symbols)
+    return createSchema(symbols)
   },
 }
 
 function readFile(text: string, references: Files, spend: Spend): ProtoFile {
   const descriptor = descriptorIn(text)
   if (descriptor === undefined) return parseProto(text, spend)
-  const options = new BinaryOptions(new Symbols(fromDescriptor(descriptor), references, builtInFiles))
+  const options = new BinaryOptions(new Symbols(fromDescriptor(descriptor), references))
   const file = withFormatErrors('Invalid options in the descriptor', () =>
     fromDescriptor(descriptor, (typeName, bytes) => options.decode(typeName, bytes)),
   )
@@ -80,87 +69,47 @@ function descriptorIn(text: string): FileDescriptorProto | undefined {
   }
 }
 
-class ProtobufSchema implements ParsedSchema {
-  readonly type = 'PROTOBUF'
-  readonly text: string
-  readonly #symbols: Symbols
-  #serialized: string | undefined
-  #lazyPayloads: Payloads | undefined
+interface ParsedProtobuf extends ParsedSchema {
+  readonly symbols: Symbols
+}
 
-  constructor(symbols: Symbols) {
-    this.#symbols = symbols
-    this.text = printProto(symbols.file)
-  }
-
-  get #payloads(): Payloads {
-    this.#lazyPayloads ??= new Payloads(this.#symbols)
-    return this.#lazyPayloads
-  }
-
-  get recordName(): string | undefined {
-    const { file } = this.#symbols
-    const name = (file.messages[0] ?? file.enums[0])?.name
-    return name === undefined || file.package === '' ? name : `${file.package}.${name}`
-  }
-
-  get messages(): string[] {
-    return this.#payloads.messages
-  }
-
-  get fieldNames(): string[] {
-    return this.#symbols.file.messages.flatMap(message => message.fields.map(field => field.name))
-  }
-
-  normalized(): string {
-    return printProto(normalize(this.#symbols))
-  }
-
-  formatted(format: string): string {
-    const { file } = this.#symbols
-    if (format === 'ignore_extensions') return printProto(withoutExtensions(file))
-    if (format !== 'serialized') return this.text
-    this.#serialized ??= withFormatErrors('Invalid Protobuf schema', () => {
-      const { descriptor } = new DescriptorBuilder(this.#symbols).build(file, FILE_NAME)
-      return Buffer.from(toBinary(FileDescriptorProtoSchema, descriptor)).toString('base64')
-    })
-    return this.#serialized
-  }
-
-  inlineTags(): TagChange[] {
-    return inlineTags(this.#symbols.file.messages)
-  }
-
-  withTags(changes: readonly TagChange[]): string {
-    return printProto(withTags(this.#symbols.file, changes))
-  }
-
-  incompatibilities(writer: ParsedSchema, roles: Roles): string[] {
-    return writer instanceof ProtobufSchema
-      ? incompatibilities(this.#symbols, writer.#symbols, roles)
-      : [DIFFERENT_TYPE]
-  }
-
-  decode(payload: Uint8Array): DecodedPayload {
-    return this.#payloads.decode(payload)
-  }
-
-  read(payload: Uint8Array): Value {
-    return this.#payloads.read(payload)
-  }
-
-  fieldType(path: readonly string[], message?: string): FieldType | undefined {
-    return this.#payloads.fieldType(path, message)
-  }
-
-  template(message?: string): string {
-    return this.#payloads.template(message)
-  }
-
-  indexesOf(message?: string): Uint8Array {
-    return this.#payloads.indexesOf(message)
-  }
-
-  encode(json: string, message?: string): Uint8Array {
-    return this.#payloads.encode(json, message)
+function createSchema(symbols: Symbols): ParsedProtobuf {
+  const { file } = symbols
+  const text = printProto(file)
+  const firstName = (file.messages[0] ?? file.enums[0])?.name
+  let serialized: string | undefined
+  let lazyPayloads: Payloads | undefined
+  const payloads = () => (lazyPayloads ??= new Payloads(symbols))
+  return {
+    type: 'PROTOBUF',
+    symbols,
+    text,
+    recordName: firstName === undefined || file.package === '' ? firstName : `${file.package}.${firstName}`,
+    get messages() {
+      return payloads().messages
+    },
+    fieldNames: file.messages.flatMap(message => message.fields.map(field => field.name)),
+    normalized: () => printProto(normalize(symbols)),
+    formatted(format) {
+      if (format === 'ignore_extensions') return printProto(withoutExtensions(file))
+      if (format !== 'serialized') return text
+      serialized ??= withFormatErrors('Invalid Protobuf schema', () => {
+        const { descriptor } = new DescriptorBuilder(symbols).build(file, FILE_NAME)
+        return Buffer.from(toBinary(FileDescriptorProtoSchema, descriptor)).toString('base64')
+      })
+      return serialized
+    },
+    inlineTags: () => inlineTags(file.messages),
+    withTags: changes => printProto(withTags(file, changes)),
+    incompatibilities: (writer, roles) =>
+      writer.type === 'PROTOBUF'
+        ? incompatibilities(symbols, (writer as ParsedProtobuf).symbols, roles)
+        : [DIFFERENT_TYPE],
+    decode: payload => payloads().decode(payload),
+    read: payload => payloads().read(payload),
+    fieldType: (path, message) => payloads().fieldType(path, message),
+    template: message => payloads().template(message),
+    indexesOf: message => payloads().indexesOf(message),
+    encode: (json, message) => payloads().encode(json, message),
   }
 }

@@ -2,6 +2,7 @@
  * Describes messages for our own encoder and decoder. The converters of the Protobuf library cannot be used for
  * payloads: they round numbers, sort the numeric keys of maps, and drop unknown fields.
  */
+
 import {
   type DescEnum,
   type DescExtension,
@@ -13,6 +14,7 @@ import {
 import { protoCamelCase } from '@bufbuild/protobuf/reflect'
 import { WireType } from '@bufbuild/protobuf/wire'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
+import { groupBy } from '../../../base/lists.js'
 import { FormatError } from '../format.js'
 import { NAME_LENGTH_MAX } from './limits.js'
 import { wireTypeOf } from './wire.js'
@@ -86,15 +88,12 @@ export class MessageTypes {
   readonly #registry: Registry
   readonly #messages = new Map<DescMessage, MessageType>()
   readonly #enums = new Map<DescEnum, EnumType>()
-  readonly #extensions = new Map<DescMessage, DescExtension[]>()
+  readonly #extensions: ReadonlyMap<DescMessage, DescExtension[]>
 
   constructor(registry: Registry) {
     this.#registry = registry
-    for (const type of registry) {
-      if (type.kind !== 'extension') continue
-      if (!this.#extensions.has(type.extendee)) this.#extensions.set(type.extendee, [])
-      this.#extensions.get(type.extendee)!.push(type)
-    }
+    const extensions = [...registry].filter(type => type.kind === 'extension')
+    this.#extensions = groupBy(extensions, ({ extendee }) => extendee)
   }
 
   named(name: string): MessageType | undefined {

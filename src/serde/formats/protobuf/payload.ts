@@ -7,16 +7,18 @@
  *   bytes ───────────────── Message ───────────────── JSON, Value
  *            write-message             message-input
  */
+
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { type DecodedPayload, type FieldType, FormatError } from '../format.js'
 import { parseJson } from '../json-text.js'
+import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
 import type { Value } from '../values.js'
 import { protobufFieldType } from './field-type.js'
 import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, withFormatErrors } from './limits.js'
 import { MessageInput } from './message-input.js'
 import { type Message, type MessageType, MessageTypes } from './message-types.js'
 import { MessageReader } from './read-message.js'
-import { messageJson, messageValue } from './show-message.js'
+import { Display } from './show-message.js'
 import { enter, type Scope, type Symbols } from './symbols.js'
 import type { Container } from './syntax-tree.js'
 import { messageTemplate } from './template.js'
@@ -42,12 +44,12 @@ export class Payloads {
   decode(payload: Uint8Array): DecodedPayload {
     const spend = valueBudget()
     const message = this.#message(payload, spend)
-    return { json: messageJson(message, spend), message: message.type.name }
+    return { json: new Display(JSON_OUTPUT, spend).message(message), message: message.type.name }
   }
 
   read(payload: Uint8Array): Value {
     const spend = valueBudget()
-    return messageValue(this.#message(payload, spend), spend)
+    return new Display(VALUE_OUTPUT, spend).message(this.#message(payload, spend))
   }
 
   indexesOf(message?: string): Uint8Array {

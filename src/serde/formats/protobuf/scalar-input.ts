@@ -1,26 +1,20 @@
 /** The scalars in JSON. Numbers and booleans may be text, as they are in CSV and in the keys of maps. */
+
 import { ScalarType } from '@bufbuild/protobuf'
-import { floatProblem, labelledBytes, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'
+import { floatProblem, labelledBytes, NON_FINITE, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'
 import type { Json } from '../json-text.js'
 import { LISTED_NAMES_MAX } from './limits.js'
 import type { EnumType, Scalar } from './message-types.js'
+import { SCALARS } from './syntax-tree.js'
 
 type IntegerType = readonly [bits: 32 | 64, isSigned: boolean]
 
-const INTEGERS = new Map<ScalarType, IntegerType>([
-  [ScalarType.INT32, [32, true]],
-  [ScalarType.SINT32, [32, true]],
-  [ScalarType.SFIXED32, [32, true]],
-  [ScalarType.UINT32, [32, false]],
-  [ScalarType.FIXED32, [32, false]],
-  [ScalarType.INT64, [64, true]],
-  [ScalarType.SINT64, [64, true]],
-  [ScalarType.SFIXED64, [64, true]],
-  [ScalarType.UINT64, [64, false]],
-  [ScalarType.FIXED64, [64, false]],
-])
+const INTEGERS = new Map<ScalarType, IntegerType>(
+  [...SCALARS]
+    .filter(([name]) => /32|64/.test(name))
+    .map(([name, type]) => [type, [name.endsWith('64') ? 64 : 32, !/^(uint|fixed)/.test(name)]]),
+)
 const INTEGER_DIGITS_MAX = 20
-const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
 
 /** Why a value does not fit its type. */
 export class Problem {

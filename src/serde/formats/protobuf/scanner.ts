@@ -1,4 +1,5 @@
 /** Cuts .proto text into words, strings and punctuation, with one token of lookahead. */
+import { lineAndColumn } from '../../../base/document.js'
 import { FormatError } from '../format.js'
 import { NAME_LENGTH_MAX, type Spend } from './limits.js'
 import { unescapeText } from './literals.js'
@@ -85,14 +86,7 @@ export class Scanner {
   }
 
   error(problem: string): FormatError {
-    let line = 1
-    let lineStart = 0
-    for (let index = 0; index < this.#start; index++) {
-      if (this.#text[index] !== '\n') continue
-      line++
-      lineStart = index + 1
-    }
-    const place = `${line}:${this.#start - lineStart + 1}`
+    const place = lineAndColumn(this.#text, this.#start).join(':')
     return new FormatError(`Could not parse Protobuf - Syntax error in :${place}: ${problem.slice(0, 200)}`)
   }
 

@@ -2,19 +2,10 @@
 import { ScalarType } from '@bufbuild/protobuf'
 import { FormatError } from '../format.js'
 import { shortestFloat } from '../java-numbers.js'
-import { JSON_OUTPUT, type Output, VALUE_OUTPUT } from '../readable/outputs.js'
-import type { Value } from '../values.js'
+import { JSON_OUTPUT, type Output } from '../readable/outputs.js'
 import { formOf } from './forms.js'
 import type { Spend } from './limits.js'
 import { type Item, type Message, type MessageField, type Scalar, UNKNOWN_FIELDS, zeroOf } from './message-types.js'
-
-export function messageJson(message: Message, spend: Spend): string {
-  return new Display(JSON_OUTPUT, true, spend).message(message)
-}
-
-export function messageValue(message: Message, spend: Spend): Value {
-  return new Display(VALUE_OUTPUT, false, spend).message(message)
-}
 
 export class Display<T> {
   readonly output: Output<T>
@@ -24,9 +15,9 @@ export class Display<T> {
   /** The number of messages around the current value. */
   depth = 0
 
-  constructor(output: Output<T>, isJson: boolean, spend: Spend) {
+  constructor(output: Output<T>, spend: Spend) {
     this.output = output
-    this.isJson = isJson
+    this.isJson = Object.is(output, JSON_OUTPUT)
     this.spend = spend
   }
 

@@ -1,5 +1,7 @@
 /** The names that a schema can use: its own, those of its references, and those of the built-in files. */
+
 import { FormatError } from '../format.js'
+import { builtInFiles } from './built-ins.js'
 import { checkNesting, NAME_LENGTH_MAX, NESTING_MAX } from './limits.js'
 import {
   allFields,
@@ -69,14 +71,12 @@ export class Symbols {
   readonly root: Scope = { fullName: '', parent: undefined, depth: 0 }
   readonly file: ProtoFile
   readonly references: Files
-  readonly #builtIns: () => Files
   readonly #extensions: Extension[] = []
   #hasBuiltIns = false
 
-  constructor(file: ProtoFile, references: Files, builtIns: () => Files) {
+  constructor(file: ProtoFile, references: Files) {
     this.file = file
     this.references = references
-    this.#builtIns = builtIns
     for (const each of [file, ...references.values()]) this.#add(each, each, this.scopeOf(each))
   }
 
@@ -85,7 +85,7 @@ export class Symbols {
   }
 
   importedFile(path: string): ProtoFile | undefined {
-    return this.references.get(path) ?? this.#builtIns().get(path)
+    return this.references.get(path) ?? builtInFiles().get(path)
   }
 
   /** Resolves a type name, or throws. As in Confluent's registry, a type needs no `import` to be found. */
@@ -126,7 +126,7 @@ export class Symbols {
   #addBuiltIns(): void {
     if (this.#hasBuiltIns) return
     this.#hasBuiltIns = true
-    for (const file of this.#builtIns().values()) this.#add(file, file, this.scopeOf(file))
+    for (const file of builtInFiles().values()) this.#add(file, file, this.scopeOf(file))
   }
 
   /** Registers the declarations of a file or message. If a name is declared twice, the first one wins. */

@@ -23,12 +23,9 @@ export function withTags(original: ProtoFile, changes: readonly TagChange[]): Pr
     const { name, meta, tags, others } = metaOf(node)
     for (const tag of same.flatMap(change => change.add)) tags.add(tag)
     for (const tag of same.flatMap(change => change.remove)) tags.delete(tag)
+    const literals = [...tags].map(text => ({ text, quoted: true }))
     if (tags.size === 0) meta.delete('tags')
-    else
-      meta.set(
-        'tags',
-        [...tags].map(text => ({ text, quoted: true })),
-      )
+    else meta.set('tags', literals)
     node.options = others
     if (meta.size > 0) node.options.push({ name, custom: true, path: [], value: meta })
   }

@@ -1,12 +1,16 @@
 /** Writes a message as Google's libraries do: fields by ascending number, and no zero values of implicit fields. */
+
 import { ScalarType } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { type Item, type Message, type MessageField, type Scalar, zeroOf } from './message-types.js'
+import { SCALARS } from './syntax-tree.js'
 import { wireTypeOf } from './wire.js'
 
 /** The bit patterns that are written for NaN. They are fixed here because JavaScript engines differ. */
 const FLOAT_NAN = 0x7fc00000
 const DOUBLE_NAN = 0x7ff8n << 48n
+/** The writer has a method for each scalar type, with the name of that type. */
+const WRITE_METHODS = new Map([...SCALARS].map(([name, type]) => [type, BinaryWriter.prototype[name as 'int32']]))
 
 export function writeMessage(message: Message): Buffer {
   const writer = new BinaryWriter()
@@ -64,34 +68,9 @@ function writeItem(writer: BinaryWriter, { scalar, wireType }: MessageField, num
 }
 
 function writeScalar(writer: BinaryWriter, scalar: ScalarType, value: Scalar): unknown {
-  switch (scalar) {
-    case ScalarType.INT32:
-      return writer.int32(value as number)
-    case ScalarType.UINT32:
-      return writer.uint32(value as number)
-    case ScalarType.SINT32:
-      return writer.sint32(value as number)
-    case ScalarType.FIXED32:
-      return writer.fixed32(value as number)
-    case ScalarType.SFIXED32:
-      return writer.sfixed32(value as number)
-    case ScalarType.INT64:
-      return writer.int64(value as bigint)
-    case ScalarType.UINT64:
-      return writer.uint64(value as bigint)
-    case ScalarType.SINT64:
-      return writer.sint64(value as bigint)
-    case ScalarType.FIXED64:
-      return writer.fixed64(value as bigint)
-    case ScalarType.SFIXED64:
-      return writer.sfixed64(value as bigint)
-    case ScalarType.BOOL:
-      return writer.bool(value as boolean)
-    case ScalarType.FLOAT:
-      return Number.isNaN(value) ? writer.fixed32(FLOAT_NAN) : writer.float(value as number)
-    case ScalarType.DOUBLE:
-      return Number.isNaN(value) ? writer.fixed64(DOUBLE_NAN) : writer.double(value as number)
-    default:
-      return typeof value === 'string' ? writer.string(value) : writer.bytes(value as Buffer)
-  }
+  if (typeof value === 'string') return writer.string(value)
+  if (typeof value === 'object') return writer.bytes(value)
+  if (scalar === ScalarType.FLOAT && Number.isNaN(value)) return writer.fixed32(FLOAT_NAN)
+  if (scalar === ScalarType.DOUBLE && Number.isNaN(value)) return writer.fixed64(DOUBLE_NAN)
+  return WRITE_METHODS.get(scalar)!.call(writer, value as number)
 }

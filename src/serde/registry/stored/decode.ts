@@ -1,5 +1,6 @@
 /** Reads the records of Confluent's registry in any version, and those of Karapace. Unknown fields are ignored. */
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+import type { SchemaReference } from '../types.js'
 import { USED_ID_PREFIX } from './encode.js'
 import {
   type ConfigValue,
@@ -8,7 +9,6 @@ import {
   type RegistryRecord,
   type Rule,
   type RuleSet,
-  type SchemaReference,
   type SchemaValue,
 } from './records.js'
 

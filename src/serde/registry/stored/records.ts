@@ -1,16 +1,12 @@
 /** Records of the schemas topic. A null `value` is a tombstone. Subjects include their context: `:.name:subject`. */
+
 import type { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+import type { SchemaReference } from '../types.js'
 
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
 export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
 export type Mode = (typeof MODES)[number]
-
-export interface SchemaReference {
-  readonly name: string
-  readonly subject: string
-  readonly version: number
-}
 
 export interface Metadata {
   readonly tags?: Readonly<Record<string, readonly string[]>> | undefined

@@ -1,5 +1,5 @@
 import { FormatError, type ResolvedReference } from '../../../serde/formats/format.js'
-import type { SchemaReference } from '../../../serde/registry/stored/records.js'
+import type { SchemaReference } from '../../../serde/registry/types.js'
 import { referenceKey } from '../state/content.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'

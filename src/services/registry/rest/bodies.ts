@@ -10,8 +10,8 @@ import {
   type Mode,
   type Rule,
   type RuleSet,
-  type SchemaReference,
 } from '../../../serde/registry/stored/records.js'
+import type { SchemaReference } from '../../../serde/registry/types.js'
 import { ANY_ID, ANY_VERSION } from '../operations/candidate.js'
 import {
   type Contract,

@@ -50,17 +50,8 @@ export async function page<T>(
 export function entityOf(stored: SchemaVersion) {
   const { subject, version, id, schemaType, metadata, ruleSet, schema } = stored
   const guid = guidOfDigest(stored.digest)
-  return {
-    subject,
-    version,
-    id,
-    guid,
-    schemaType,
-    references: unlessEmpty(stored.references),
-    metadata,
-    ruleSet,
-    schema,
-  }
+  const references = unlessEmpty(stored.references)
+  return { subject, version, id, guid, schemaType, references, metadata, ruleSet, schema }
 }
 
 /** Returns the response for a version, with its schema in the form that the query parameter `format` asks for. */

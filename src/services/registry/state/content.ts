@@ -1,6 +1,9 @@
 /** The content that a schema id identifies, and the GUID that Confluent's registry derives from it. */
+
 import { createHash } from 'node:crypto'
-import type { Metadata, Rule, RuleSet, SchemaReference, SchemaValue } from '../../../serde/registry/stored/records.js'
+import { formatUuid } from '../../../serde/formats/values.js'
+import type { Metadata, Rule, RuleSet, SchemaValue } from '../../../serde/registry/stored/records.js'
+import type { SchemaReference } from '../../../serde/registry/types.js'
 
 export type Content = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 
@@ -16,8 +19,7 @@ export function digestOf({ schema, references, metadata, ruleSet }: Content): st
 }
 
 export function guidOfDigest(digest: string): string {
-  const hex = Buffer.from(digest, 'binary').toString('hex')
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+  return formatUuid(Buffer.from(digest, 'binary').toString('hex'))
 }
 
 /** The digest that a GUID stands for. If the text is not a GUID, the result matches no content. */

@@ -1,10 +1,5 @@
-import type {
-  ConfigValue,
-  Mode,
-  RegistryRecord,
-  SchemaRecord,
-  SchemaReference,
-} from '../../../serde/registry/stored/records.js'
+import type { ConfigValue, Mode, RegistryRecord, SchemaRecord } from '../../../serde/registry/stored/records.js'
+import type { SchemaReference } from '../../../serde/registry/types.js'
 import { type Content, digestOf, isSameContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fromBinary, fromJsonString, toBinary, toJsonString } from '@bufbuild/protobuf'
 import { protoCamelCase } from '@bufbuild/protobuf/reflect'
-import { builtInFiles } from '#src/serde/formats/protobuf/built-ins.js'
 import { parseProto } from '#src/serde/formats/protobuf/parse.js'
 import { Symbols } from '#src/serde/formats/protobuf/symbols.js'
 import { runtimeTypes } from '#src/serde/formats/protobuf/to-descriptor.js'
@@ -18,7 +17,7 @@ function* randomCases(seed: number) {
   for (let round = 0; round < SCHEMAS; round++) {
     const text = randomProto(random)
     const file = parseProto(text, () => {})
-    const registry = runtimeTypes(new Symbols(file, new Map(), builtInFiles))
+    const registry = runtimeTypes(new Symbols(file, new Map()))
     // protoc would have put the default JSON names into the descriptors.
     for (const field of [...registry].flatMap(type => (type.kind === 'message' ? type.fields : []))) {
       Object.assign(field, { jsonName: field.jsonName || protoCamelCase(field.name) })
