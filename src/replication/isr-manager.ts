@@ -1,23 +1,64 @@
-import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
-import { AlterPartition, type AlterPartitionRequest } from '#protocol/messages/alter-partition.js'
-import { backOffMs } from '../base/back-off.js'
-import type { ControllerChannel } from '../peers/controller-channel.js'
-import type { Clock, Logger, Timer } from '../runtime/ports.js'
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import {
+  AlterPartition,
+  type AlterPartitionRequest,
+  type AlterPartitionResponse,
+} from '#protocol/messages/alter-partition.js'
+import { backOffMs, doubling } from '../base/back-off.js'
+import { groupBy } from '../base/lists.js'
+import type { Timer } from '../runtime/ports.js'
 import type { IsrProposal, IsrResponse } from './partition/isr.js'
 import type { Partition } from './partition/partition.js'
-import {
-  type AlterPartitionEvent,
-  AlterPartitionQueue,
-  BACK_OFF,
-  type IsrChange,
-} from './reports/alter-partition-queue.js'
+import { partitionKey, type ReportOutcome, type ReportRules } from './reports/controller-outbox.js'
+import { OutboxDriver, type ReporterParts } from './reports/outbox-driver.js'
 
-export interface IsrManagerParts {
-  readonly nodeId: number
-  readonly brokerEpoch: () => number
-  readonly controller: ControllerChannel
-  readonly clock: Clock
-  readonly logger: Logger
+/** An ISR change that the leader asks the controller for. */
+export interface IsrChange {
+  readonly topicId: string
+  readonly partition: number
+  readonly leaderEpoch: number
+  readonly partitionEpoch: number
+  /** Each member with its broker epoch, or -1 if the epoch is unknown. */
+  readonly isr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[]
+}
+
+export interface IsrReport {
+  readonly item: IsrChange
+  readonly request: Pick<AlterPartitionRequest, 'topics'>
+  readonly response: AlterPartitionResponse
+  readonly result: IsrResponse
+}
+
+export const ISR_REPORT: ReportRules<IsrReport> = {
+  apiName: AlterPartition.name,
+  itemsMax: 10_000,
+  backOff: doubling(50, 1000),
+  duplicateResult: { errorCode: ErrorCode.OPERATION_NOT_ATTEMPTED, leaderEpoch: -1, partitionEpoch: -1, isr: [] },
+  buildRequest: changes => ({
+    topics: [...groupBy(changes, ({ topicId }) => topicId)].map(([topicId, inTopic]) => ({
+      topicId,
+      partitions: inTopic.map(change => ({
+        partitionIndex: change.partition,
+        leaderEpoch: change.leaderEpoch,
+        newIsr: change.isr.map(({ brokerId }) => brokerId),
+        newIsrWithEpochs: change.isr.map(member => ({ ...member })),
+        // Log recovery is complete before a broker becomes leader.
+        leaderRecoveryState: 0,
+        partitionEpoch: change.partitionEpoch,
+      })),
+    })),
+  }),
+  indexResults(response) {
+    const responses = new Map<string, IsrResponse>()
+    for (const { topicId, partitions } of response.topics) {
+      for (const partition of partitions) responses.set(partitionKey(topicId, partition.partitionIndex), partition)
+    }
+    return ({ topicId, partition }) => responses.get(partitionKey(topicId, partition))
+  },
+  classify: () => 'settled',
+}
+
+export interface IsrManagerParts extends ReporterParts {
   /** Called when the controller has accepted or rejected an ISR change. */
   readonly onSettled: (partition: Partition) => void
 }
@@ -32,11 +73,10 @@ interface Proposed {
 /** Expands and shrinks the ISRs of the partitions that this broker leads. */
 export class IsrManager {
   readonly #parts: IsrManagerParts
-  readonly #queue = new AlterPartitionQueue()
+  readonly #outbox: OutboxDriver<IsrReport>
   readonly #proposed = new Map<IsrChange, Proposed>()
   /** Timers of changes that are proposed again after a pause. */
   readonly #retries = new Set<Timer>()
-  #timer: Timer | null = null
   #isClosed = false
   /** Counts of ISR changes, for metrics. */
   shrinks = 0
@@ -44,7 +84,12 @@ export class IsrManager {
   failedUpdates = 0
 
   constructor(parts: IsrManagerParts) {
+    const { controller, nodeId, brokerEpoch, clock, logger } = parts
+    const send = ({ topics }: IsrReport['request']) =>
+      controller.call(AlterPartition, { topics, brokerId: nodeId, brokerEpoch: brokerEpoch() }, Infinity)
+    const onOutcome = (outcome: ReportOutcome<IsrReport>) => this.#onOutcome(outcome)
     this.#parts = parts
+    this.#outbox = new OutboxDriver({ rules: ISR_REPORT, clock, logger, send, onOutcome })
   }
 
   /** Proposes to add a follower to the ISR if its fetch shows that it caught up. */
@@ -69,8 +114,7 @@ export class IsrManager {
 
   close(): void {
     this.#isClosed = true
-    this.#timer?.cancel()
-    this.#timer = null
+    this.#outbox.close()
     for (const timer of this.#retries) timer.cancel()
     this.#retries.clear()
     this.#proposed.clear()
@@ -94,27 +138,16 @@ export class IsrManager {
       })),
     }
     this.#proposed.set(change, { partition, proposal, attempts })
-    this.#run({ type: 'submit', change })
+    this.#outbox.submit(change)
   }
 
-  #run(event: AlterPartitionEvent): void {
-    if (this.#isClosed) return
-    for (const effect of this.#queue.step(event, this.#parts.clock.now())) {
-      switch (effect.type) {
-        case 'send':
-          this.#send(effect.request)
-          break
-        case 'settle':
-          this.#settle(effect.change, effect.response)
-          break
-        case 'report':
-          this.#reportRefusal(effect.errorCode as ErrorCode)
-          break
-        case 'missing':
-          this.#reportMissing(effect.change)
-      }
+  #onOutcome(outcome: ReportOutcome<IsrReport>): void {
+    if (outcome.type === 'settled') this.#settle(outcome.item, outcome.result)
+    else if (outcome.type === 'refused') this.#reportRefusal(outcome.errorCode as ErrorCode)
+    else {
+      const fields = { partition: this.#proposed.get(outcome.item)?.partition.name }
+      this.#parts.logger.warn(fields, 'the response to AlterPartition does not contain this partition; retrying')
     }
-    this.#watch()
   }
 
   /**
@@ -127,25 +160,6 @@ export class IsrManager {
     const text = 'the controller refused AlterPartition; retrying'
     if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) logger.error(fields, text)
     else logger.warn(fields, text)
-  }
-
-  #reportMissing(change: IsrChange): void {
-    const fields = { partition: this.#proposed.get(change)?.partition.name }
-    this.#parts.logger.warn(fields, 'the response to AlterPartition does not contain this partition; retrying')
-  }
-
-  #send(request: Omit<AlterPartitionRequest, 'brokerId' | 'brokerEpoch'>): void {
-    const { controller, nodeId, brokerEpoch, logger } = this.#parts
-    const whole = { ...request, brokerId: nodeId, brokerEpoch: brokerEpoch() }
-    controller.call(AlterPartition, whole, Infinity).then(
-      response => this.#run({ type: 'response', response }),
-      error => {
-        if (!(error instanceof ApiError) || error.code !== ErrorCode.BROKER_NOT_AVAILABLE) {
-          logger.error({ err: error }, 'sending AlterPartition failed; retrying')
-        }
-        this.#run({ type: 'failure' })
-      },
-    )
   }
 
   #settle(change: IsrChange, response: IsrResponse): void {
@@ -185,20 +199,11 @@ export class IsrManager {
   /** Sends a proposal again after a pause, which protects a controller that keeps failing. Kafka retries at once. */
   #retry({ partition, proposal, attempts }: Proposed): void {
     const { clock } = this.#parts
-    const pauseMs = backOffMs(BACK_OFF, attempts)
+    const pauseMs = backOffMs(ISR_REPORT.backOff, attempts)
     const timer = clock.at(clock.now() + pauseMs, () => {
       this.#retries.delete(timer)
       if (partition.leader?.isr.pending === proposal) this.#submit(partition, proposal, attempts + 1)
     })
     this.#retries.add(timer)
-  }
-
-  #watch(): void {
-    const { deadline } = this.#queue
-    if (deadline === Infinity || this.#timer !== null) return
-    this.#timer = this.#parts.clock.at(deadline, () => {
-      this.#timer = null
-      this.#run({ type: 'tick' })
-    })
   }
 }

@@ -1,27 +1,77 @@
-import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
-import { AssignReplicasToDirs } from '#protocol/messages/assign-replicas-to-dirs.js'
-import type { ControllerChannel } from '../../peers/controller-channel.js'
-import type { Clock, Logger, Timer } from '../../runtime/ports.js'
-import { type AssignmentEvent, type DirectoryAssignment, DirectoryAssignments } from './directory-assignments.js'
+import { ErrorCode, errorName } from '#protocol/errors.js'
+import {
+  AssignReplicasToDirs,
+  type AssignReplicasToDirsRequest,
+  type AssignReplicasToDirsResponse,
+} from '#protocol/messages/assign-replicas-to-dirs.js'
+import { doubling } from '../../base/back-off.js'
+import { groupBy } from '../../base/lists.js'
+import type { Logger } from '../../runtime/ports.js'
+import { partitionKey, type ReportOutcome, type ReportRules } from './controller-outbox.js'
+import { OutboxDriver, type ReporterParts } from './outbox-driver.js'
 
-export interface DirectoryReporterParts {
-  readonly nodeId: number
-  readonly brokerEpoch: () => number
-  readonly controller: ControllerChannel
-  readonly clock: Clock
-  readonly logger: Logger
+/** The log directory of a replica on this broker. */
+export interface DirectoryAssignment {
+  readonly topicId: string
+  readonly partition: number
+  readonly directoryId: string
 }
 
-/** Runs DirectoryAssignments: sends its requests and calls back when the controller knows a directory. */
-export class DirectoryReporter {
-  readonly #parts: DirectoryReporterParts
-  readonly #machine = new DirectoryAssignments()
-  readonly #callbacks = new Map<DirectoryAssignment, (isKnown: boolean) => void>()
-  #timer: Timer | null = null
-  #isClosed = false
+export interface DirectoryReport {
+  readonly item: DirectoryAssignment
+  readonly request: Pick<AssignReplicasToDirsRequest, 'directories'>
+  readonly response: AssignReplicasToDirsResponse
+  readonly result: number
+}
 
-  constructor(parts: DirectoryReporterParts) {
-    this.#parts = parts
+/** Errors that are not retried: the replica is gone, or cannot be handed over because no other replica can lead. */
+const FINAL_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
+])
+
+export const DIRECTORY_REPORT: ReportRules<DirectoryReport> = {
+  apiName: AssignReplicasToDirs.name,
+  itemsMax: 2250,
+  backOff: doubling(100, 10_000),
+  buildRequest: assignments => ({
+    directories: [...groupBy(assignments, ({ directoryId }) => directoryId)].map(([id, inDirectory]) => ({
+      id,
+      topics: [...groupBy(inDirectory, ({ topicId }) => topicId)].map(([topicId, inTopic]) => ({
+        topicId,
+        partitions: inTopic.map(({ partition }) => ({ partitionIndex: partition })),
+      })),
+    })),
+  }),
+  indexResults(response) {
+    const codes = new Map<string, number>()
+    for (const { id, topics } of response.directories) {
+      for (const { topicId, partitions } of topics) {
+        for (const { partitionIndex, errorCode } of partitions) {
+          codes.set(`${partitionKey(topicId, partitionIndex)}:${id}`, errorCode)
+        }
+      }
+    }
+    return ({ topicId, partition, directoryId }) => codes.get(`${partitionKey(topicId, partition)}:${directoryId}`)
+  },
+  classify: code => (code === ErrorCode.NONE ? 'settled' : FINAL_ERRORS.has(code) ? 'dropped' : 'failed'),
+}
+
+/** Tells the controller which log directory each replica is in (KIP-858). Only the latest directory is sent. */
+export class DirectoryReporter {
+  readonly #outbox: OutboxDriver<DirectoryReport>
+  readonly #callbacks = new Map<DirectoryAssignment, (isKnown: boolean) => void>()
+
+  constructor({ nodeId, brokerEpoch, controller, clock, logger }: ReporterParts) {
+    const send = ({ directories }: DirectoryReport['request']) => {
+      const request = { directories, brokerId: nodeId, brokerEpoch: brokerEpoch() }
+      // The controller refuses requests of unregistered brokers, so try later.
+      return request.brokerEpoch < 0 ? null : controller.call(AssignReplicasToDirs, request, Infinity)
+    }
+    const onOutcome = (outcome: ReportOutcome<DirectoryReport>) => this.#onOutcome(outcome, logger)
+    this.#outbox = new OutboxDriver({ rules: DIRECTORY_REPORT, clock, logger, send, onOutcome })
   }
 
   /**
@@ -30,68 +80,26 @@ export class DirectoryReporter {
    */
   report(assignment: DirectoryAssignment, done?: (isKnown: boolean) => void): void {
     if (done !== undefined) this.#callbacks.set(assignment, done)
-    this.#run({ type: 'assign', assignment })
+    this.#outbox.submit(assignment)
   }
 
   close(): void {
-    this.#isClosed = true
-    this.#timer?.cancel()
-    this.#timer = null
+    this.#outbox.close()
     this.#callbacks.clear()
   }
 
-  #run(event: AssignmentEvent): void {
-    if (this.#isClosed) return
-    const { clock, controller, logger, nodeId, brokerEpoch } = this.#parts
-    for (const effect of this.#machine.step(event, clock.now())) {
-      switch (effect.type) {
-        case 'send': {
-          const epoch = brokerEpoch()
-          // The controller refuses requests of unregistered brokers, so try later.
-          if (epoch < 0) {
-            this.#run({ type: 'failure' })
-            break
-          }
-          const request = { ...effect.request, brokerId: nodeId, brokerEpoch: epoch }
-          controller.call(AssignReplicasToDirs, request, Infinity).then(
-            response => this.#run({ type: 'response', response }),
-            error => {
-              if (!(error instanceof ApiError) || error.code !== ErrorCode.BROKER_NOT_AVAILABLE) {
-                logger.error({ err: error }, 'sending AssignReplicasToDirs failed; retrying')
-              }
-              this.#run({ type: 'failure' })
-            },
-          )
-          break
-        }
-        case 'settled':
-        case 'dropped': {
-          const done = this.#callbacks.get(effect.assignment)
-          this.#callbacks.delete(effect.assignment)
-          done?.(effect.type === 'settled')
-          break
-        }
-        case 'failed': {
-          const { assignment, errorCode } = effect
-          const code = errorCode === null ? null : errorName(errorCode as ErrorCode)
-          logger.error({ ...assignment, code }, 'the controller rejected the directory of a replica; retrying')
-          break
-        }
-        case 'report': {
-          const code = errorName(effect.errorCode as ErrorCode)
-          logger.error({ code }, 'the controller refuses AssignReplicasToDirs')
-        }
-      }
+  #onOutcome(outcome: ReportOutcome<DirectoryReport>, logger: Logger): void {
+    if (outcome.type === 'refused') {
+      logger.error({ code: errorName(outcome.errorCode as ErrorCode) }, 'the controller refuses AssignReplicasToDirs')
+    } else if (outcome.type === 'failed') {
+      // This error is normal: a replica can leave a missing directory only after a heartbeat of its leader.
+      if (outcome.result === ErrorCode.LEADER_NOT_AVAILABLE) return
+      const code = outcome.result === undefined ? null : errorName(outcome.result as ErrorCode)
+      logger.error({ ...outcome.item, code }, 'the controller rejected the directory of a replica; retrying')
+    } else {
+      const done = this.#callbacks.get(outcome.item)
+      this.#callbacks.delete(outcome.item)
+      done?.(outcome.type === 'settled')
     }
-    this.#watch()
-  }
-
-  #watch(): void {
-    const { deadline } = this.#machine
-    if (deadline === Infinity || this.#timer !== null) return
-    this.#timer = this.#parts.clock.at(deadline, () => {
-      this.#timer = null
-      this.#run({ type: 'tick' })
-    })
   }
 }

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ControllerOutbox, type OutboxEffect } from '#src/replication/reports/controller-outbox.js'
 import {
-  type AssignmentEffect,
+  DIRECTORY_REPORT,
   type DirectoryAssignment,
-  DirectoryAssignments,
-} from '#src/replication/reports/directory-assignments.js'
+  type DirectoryReport,
+} from '#src/replication/reports/directory-reporter.js'
 
 const assignment = (partition: number, directoryId: string): DirectoryAssignment => ({
   topicId: 'topic',
@@ -13,7 +14,7 @@ const assignment = (partition: number, directoryId: string): DirectoryAssignment
   directoryId,
 })
 
-function shortOf(effect: AssignmentEffect): string {
+function shortOf(effect: OutboxEffect<DirectoryReport>): string {
   switch (effect.type) {
     case 'send': {
       const lists = effect.request.directories.map(({ id, topics }) => {
@@ -22,12 +23,12 @@ function shortOf(effect: AssignmentEffect): string {
       })
       return `send ${lists.join(' ')}`
     }
-    case 'report':
-      return `report ${effect.errorCode}`
+    case 'refused':
+      return `refused ${effect.errorCode}`
     case 'failed':
-      return `failed ${effect.assignment.partition}@${effect.assignment.directoryId} ${effect.errorCode}`
+      return `failed ${effect.item.partition}@${effect.item.directoryId} ${effect.result ?? null}`
     default:
-      return `${effect.type} ${effect.assignment.partition}@${effect.assignment.directoryId}`
+      return `${effect.type} ${effect.item.partition}@${effect.item.directoryId}`
   }
 }
 
@@ -48,9 +49,9 @@ const answer = (directoryId: string, codes: Record<number, number>) => ({
 })
 
 test('assignments are sent by directory, one request at a time, until the controller accepts them', () => {
-  const machine = new DirectoryAssignments()
+  const machine = new ControllerOutbox(DIRECTORY_REPORT)
   const assign = (partition: number, directory: string) =>
-    machine.step({ type: 'assign', assignment: assignment(partition, directory) }, 0).map(shortOf)
+    machine.step({ type: 'submit', item: assignment(partition, directory) }, 0).map(shortOf)
   assert.deepEqual(assign(0, 'a'), ['send a:0'])
   assert.deepEqual(assign(1, 'a'), [])
   assert.deepEqual(assign(2, 'b'), [])
@@ -68,21 +69,21 @@ test('assignments are sent by directory, one request at a time, until the contro
 })
 
 test('only the latest directory of a replica is sent', () => {
-  const machine = new DirectoryAssignments()
-  machine.step({ type: 'assign', assignment: assignment(0, 'a') }, 0)
-  const moved = machine.step({ type: 'assign', assignment: assignment(0, 'b') }, 0)
+  const machine = new ControllerOutbox(DIRECTORY_REPORT)
+  machine.step({ type: 'submit', item: assignment(0, 'a') }, 0)
+  const moved = machine.step({ type: 'submit', item: assignment(0, 'b') }, 0)
   assert.deepEqual(moved.map(shortOf), ['dropped 0@a'])
   assert.deepEqual(machine.step({ type: 'response', response: answer('a', { 0: 0 }) }, 0).map(shortOf), ['send b:0'])
 })
 
 test('failed requests are retried with growing pauses', () => {
-  const machine = new DirectoryAssignments()
-  machine.step({ type: 'assign', assignment: assignment(0, 'a') }, 0)
+  const machine = new ControllerOutbox(DIRECTORY_REPORT)
+  machine.step({ type: 'submit', item: assignment(0, 'a') }, 0)
   machine.step({ type: 'failure' }, 0)
   assert.equal(machine.deadline, 100)
   machine.step({ type: 'tick' }, 100)
   const refused = { throttleTimeMs: 0, errorCode: ErrorCode.STALE_BROKER_EPOCH, directories: [] }
-  assert.deepEqual(machine.step({ type: 'response', response: refused }, 100).map(shortOf), ['report 77'])
+  assert.deepEqual(machine.step({ type: 'response', response: refused }, 100).map(shortOf), ['refused 77'])
   assert.equal(machine.deadline, 300)
   machine.step({ type: 'tick' }, 300)
   const failed = { type: 'response', response: answer('a', { 0: ErrorCode.UNKNOWN_SERVER_ERROR }) } as const
