@@ -85,7 +85,8 @@ async function verify(
   try {
     const replica = replicas.partitionOf(OFFSETS_TOPIC, partition)
     replica.requireLeader(-1)
-    const begin = () => replica.beginVerification({ producerId, producerEpoch, addsPartition }, replicas.wallTime())
+    const begin = () =>
+      replica.appender.beginVerification({ producerId, producerEpoch, addsPartition }, replicas.wallTime())
     const begun = lookUpIn(replica, begin)
     guard = begun instanceof Promise ? await begun : begun
   } catch (error) {

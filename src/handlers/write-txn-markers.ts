@@ -163,7 +163,11 @@ class MarkerAppends implements Parkable {
         void whileInPlace(partition, waiting).then(retry, fail)
         return
       }
-      const { lastOffset } = partition.appendFromCoordinator(batch, replicas.wallTime(), marker.transactionVersion)
+      const { lastOffset } = partition.appender.appendFromCoordinator(
+        batch,
+        replicas.wallTime(),
+        marker.transactionVersion,
+      )
       append.appended(partition, lastOffset)
     } catch (error) {
       fail(error)

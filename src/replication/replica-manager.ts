@@ -84,7 +84,7 @@ const SLICE_MS: Millis = 10
  * The replicas of this broker. The metadata creates and removes them; the request handlers write to and read from them.
  *
  *   metadata -> ReplicaUpdater -> Partition (leader or follower) -> PartitionLog in a LogDirectory
- *   Produce  -> ProduceHandler -> Partition.appendFromClient     -> appends.write at the end of the turn
+ *   Produce  -> ProduceHandler -> LeaderAppender                 -> appends.write at the end of the turn
  *   Fetch    -> FetchHandler   -> the log, or the partition's list of waiting fetches
  */
 export class ReplicaManager implements MetadataSubscriber, PartitionHost {
@@ -363,8 +363,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   markWaking(partition: Partition): void {
-    if (partition.isWaking) return
-    partition.isWaking = true
+    if (partition.waiting.isWaking) return
+    partition.waiting.isWaking = true
     this.#waking.push(partition)
     this.#options.turn.request()
   }
@@ -374,8 +374,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     const waking = this.#waking
     this.#waking = []
     for (const partition of waking) {
-      partition.isWaking = false
-      partition.wake()
+      partition.waiting.isWaking = false
+      partition.waiting.wakeFetches()
     }
   }
 
@@ -421,7 +421,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   /** Notifies the waiting requests and the fetcher after retention has raised a replica's log start offset. */
   onLogStartMoved(partition: Partition): void {
-    partition.onLogStartMoved()
+    partition.wakeLater()
     if (partition.isLeader) this.#deletions.onMoved(partition)
     else this.#cluster?.fetchers.touch(partition)
   }

@@ -45,7 +45,7 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
     append: (batch, { transactionVersion, guard, isUnlimited } = {}) => {
       excessBytes = isBehind() ? excessBytes + batch.length : 0
       try {
-        const info = partition.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
+        const info = partition.appender.appendFromCoordinator(batch, wallTime(), transactionVersion, guard, isUnlimited)
         return { baseOffset: info.baseOffset, lastOffset: info.lastOffset }
       } catch (error) {
         throw coordinatorWriteError(error)

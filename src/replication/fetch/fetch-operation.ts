@@ -107,7 +107,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     if (partition === undefined || asked.waitsAt !== null) return
     asked.operation = this
     asked.waitsAt = partition
-    partition.addWaiting(asked)
+    partition.waiting.addFetch(asked)
   }
 
   /** The session of a follower, which knows which partitions changed. */
@@ -199,7 +199,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
       return
     }
     for (const each of this.partitions) {
-      each.waitsAt?.removeWaiting(each)
+      each.waitsAt?.waiting.removeFetch(each)
       each.waitsAt = null
       each.operation = null
     }

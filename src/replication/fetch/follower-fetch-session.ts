@@ -47,9 +47,9 @@ export class FollowerFetchSession {
   /** Subscribes `asked` to the changes of `partition`, and ends its previous subscription. */
   attach(asked: FetchPartition, partition: Partition | undefined): void {
     if (asked.waitsAt === (partition ?? null)) return
-    asked.waitsAt?.removeWaiting(asked)
+    asked.waitsAt?.waiting.removeFetch(asked)
     asked.waitsAt = partition ?? null
-    partition?.addWaiting(asked)
+    partition?.waiting.addFetch(asked)
   }
 
   /** Marks a partition for reading, because its log, its high watermark or its leader has changed. */

@@ -1,7 +1,7 @@
 import { lookUp } from '#storage/log/unblocked-read.js'
 import { apiError } from '../replication-error.js'
 import type { Partition } from './partition.js'
-import type { WaitingFetch } from './waiting-fetches.js'
+import type { WaitingFetch } from './waiting-requests.js'
 
 /**
  * Runs `read`, which may use a replica's leader epochs, producer state and indexes, without blocking on the disk. If
@@ -24,7 +24,7 @@ export function whileInPlace<T>(partition: Partition, work: Promise<T>): Promise
   return new Promise((resolve, reject) => {
     let isWatching = true
     const stopWatching = (): void => {
-      if (isWatching) partition.removeWaiting(watcher)
+      if (isWatching) partition.waiting.removeFetch(watcher)
       isWatching = false
     }
     const onMoved = (): void => {
@@ -33,7 +33,7 @@ export function whileInPlace<T>(partition: Partition, work: Promise<T>): Promise
       reject(apiError(partition.isOffline ? 'KAFKA_STORAGE_ERROR' : 'NOT_LEADER_OR_FOLLOWER'))
     }
     const watcher: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved }
-    partition.addWaiting(watcher)
+    partition.waiting.addFetch(watcher)
     work.finally(stopWatching).then(resolve, reject)
   })
 }

@@ -1,19 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { producerId as producerIdAt } from '#protocol/records/batch.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import {
-  type AppendContext,
-  type AppendPolicy,
-  type CheckedRecords,
-  newValidatedBatch,
-  type ValidatedBatch,
-  validateBatch,
-} from '#protocol/records/validate.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import type { AppendInfo, AppendOptions } from '#storage/log/log-types.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
-import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { SHARE_TOPIC } from '../../controller/internal-topics.js'
 import type { PartitionImage } from '../../metadata/image.js'
@@ -21,17 +10,17 @@ import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
 import { alignCopy } from '../copied-log.js'
 import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
-import { ConditionalAppends, isConditional } from '../produce/conditional-append.js'
 import { guard } from '../replica-placement.js'
 import { apiError } from '../replication-error.js'
 import type { Tier } from '../tiered/tier.js'
 import type { HostedTopic } from '../topic-index.js'
+import { Durability } from './durability.js'
 import type { IsrOutcome, IsrProposal, IsrResponse } from './isr.js'
 import { LeaderState } from './leader.js'
-import { type OffsetWaiter, OffsetWaiters } from './offset-waiters.js'
+import { LeaderAppender } from './leader-appender.js'
+import type { OffsetWaiter } from './offset-waiters.js'
 import { appendPolicyOf, type PartitionConfig } from './partition-config.js'
-import { SyncProgress } from './sync-progress.js'
-import { type WaitingFetch, WaitingFetches } from './waiting-fetches.js'
+import { WaitingRequests } from './waiting-requests.js'
 
 /** What a partition needs from the broker. */
 export interface PartitionHost {
@@ -48,7 +37,7 @@ export interface PartitionHost {
   readonly tier?: Pick<Tier, 'reader'> | null
   /** Monotonic time. */
   now(): Millis
-  /** Asks the host to call `partition.write` at the end of the turn, to write the gathered batches. */
+  /** Asks the host to call `appender.write` at the end of the turn, to write the gathered batches. */
   markGathered(partition: Partition): void
   /** Asks the host to wake the partition's waiting fetches, after the responses of this turn are sent. */
   markWaking(partition: Partition): void
@@ -58,99 +47,55 @@ export interface PartitionHost {
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void
 }
 
-/** The producer of a transactional batch. */
-export interface TransactionalProducer {
-  readonly producerId: number
-  readonly producerEpoch: number
-  /** The first sequence of the batch. Offset commits have none. */
-  readonly baseSequence?: number
-  /** The client uses transaction version 2 (Produce 12+, TxnOffsetCommit 5+). */
-  readonly addsPartition?: boolean
-}
-
-/**
- * The limit for batches of coordinators that may exceed `max.message.bytes`. Recovery, the log cleaner and followers
- * accept at most 256 MiB.
- */
-const COORDINATOR_BATCH_BYTES_MAX = 128 * 1024 * 1024
-
-/** A reusable validation result. All partitions can share it, because validating and appending is synchronous. */
-const validated: ValidatedBatch = newValidatedBatch()
+type ControllerState = Pick<PartitionImage, 'leader' | 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'>
 
 /**
  * A replica of a partition on this broker: its log, its role as leader or follower, and the requests that wait for it.
  *
- *   log start        high watermark      counted end      log end
- *   |----- committed ------|------ not yet ---|-- not stored --|
+ *   log start        high watermark       stored end        log end
+ *   |----- committed ------|-- being replicated --|-- being stored --|
  *
- * The counted end is the log end, unless records are still in the queue of the log directory, or `flush.messages`
- * requires a sync first (see SyncProgress).
+ * The stored end equals the log end, unless records still wait for a queued write or a sync (see Durability). Only this
+ * class assigns its fields, unless the comment of a field names another class.
  */
 export class Partition {
   readonly topic: HostedTopic
   readonly index: number
-  /** As in log lines and file names: `topic-0`. */
+  /** The name in log messages and folder names, such as `topic-0`. */
   readonly name: string
+  readonly appender: LeaderAppender
+  readonly durability: Durability
+  readonly waiting = new WaitingRequests()
+
+  /** The log is always in `directory`. A move replaces both, so check them again after any wait. */
   log: PartitionLog
   directory: LogDirectory
+  /** The options of the topic. `updateConfig` passes each change on to the logs, the appender and the leader. */
   config: PartitionConfig
-  policy: AppendPolicy
-  /** The copy in another log directory that will replace the log (AlterReplicaLogDirs). */
+  /** The copy in another directory that will replace the log. It never ends after the log. FutureReplicas sets it. */
   future: { readonly log: PartitionLog; readonly directory: LogDirectory } | null = null
-
-  leaderId = -1
-  leaderEpoch = -1
-  partitionEpoch = -1
-  replicas: readonly number[] = []
-  isr: readonly number[] = []
-  /** Null while this broker is a follower. */
+  /** The state of the leader. It is null on a follower, after `resign`, and after the replica is removed. */
   leader: LeaderState | null = null
   /** The log end offset when this broker became leader in this epoch; -1 on a follower. */
   leaderEpochStartOffset = -1
+  /** Always between the log start offset and the log end offset. Only the truncation of a follower lowers it. */
   highWatermark: number
-  /** The log directory failed. */
+  /** True exactly while the partition is in the list for the next checkpoint. ReplicaManager sets it. */
+  isHighWatermarkMoved = false
+  /** True once the log or its directory has failed. It never becomes false again. */
   isOffline = false
-  /** The topic was deleted, or the replica was reassigned to another broker. */
+  /** True once the topic is deleted or the replica is reassigned. If the replica returns, it gets a new Partition. */
   isRemoved = false
-  /** An unclean election chose another replica, and this one has not been in the ISR since. */
+  /** True from an unclean election of another replica until this replica rejoins the ISR. ReplicaUpdater sets it. */
   isPassedOver = false
 
-  /** Whether the partition is in the host's lists for the end of the turn or the next checkpoint. */
-  isGathered = false
-  isWaking = false
-  isHighWatermarkMoved = false
-
-  /** They are called when this broker stops leading, or when the log directory fails. */
-  readonly lossListeners = new Set<() => void>()
-
   readonly #host: PartitionHost
-  readonly #context: { topicPartition: string; nowMs: number; isFromClient: boolean }
-  readonly #options: {
-    readonly origin: AppendOptions['origin']
-    readonly verification: { readonly transactionVerification: boolean }
-    leaderEpoch: number
-    nowMs: number
-    guard: VerificationGuard | null
-  }
-  readonly #progress = new SyncProgress()
-  /** Gathered records require a sync once they are written. */
-  #wantsSync = false
-  /** The same for records that go through the queue of the directory: they count once the system has them. */
-  readonly #queued = new SyncProgress()
-  #wantsWritten = false
-
-  readonly #commits = new OffsetWaiters()
-  readonly #syncs = new OffsetWaiters()
-  readonly #fetches = new WaitingFetches()
-  /** Whether the log's epoch history contains the epoch in which this broker leads. */
+  /** The controller's latest decision. Neither epoch ever decreases, and a leader epoch has only one leader. */
+  #state: ControllerState = { leader: -1, leaderEpoch: -1, partitionEpoch: -1, replicas: [], isr: [] }
+  /** False while the current leader epoch may be missing in the log's epoch history. See `logWithEpoch`. */
   #isEpochAssigned = true
-  #conditional: ConditionalAppends | null = null
-  /** The last leader epoch that `resign` ended. */
+  /** The last leader epoch that `resign` ended. This broker never leads in that epoch again. */
   #resignedEpoch = -1
-  /** The high watermark of this follower includes its last change of the log, which may not be stored yet. */
-  #isCatchingUp = false
-  /** Pending while a new leader stores such a change. It serves nobody until then. */
-  #storing: Promise<void> | null = null
 
   constructor(
     host: PartitionHost,
@@ -166,12 +111,11 @@ export class Partition {
     this.log = place.log
     this.directory = place.directory
     this.config = config
-    this.policy = appendPolicyOf(config)
+    this.appender = new LeaderAppender(this, host)
+    this.durability = new Durability(this, host)
     // The high watermark is at least the local start offset, because only committed records are uploaded.
     const { localStartOffset, logEndOffset } = place.log
     this.highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
-    this.#context = { topicPartition: this.name, nowMs: 0, isFromClient: true }
-    this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
   }
 
   get runJob(): RunBatchJob | undefined {
@@ -185,23 +129,39 @@ export class Partition {
     return reader
   }
 
+  get leaderId(): number {
+    return this.#state.leader
+  }
+
+  get leaderEpoch(): number {
+    return this.#state.leaderEpoch
+  }
+
+  get replicas(): readonly number[] {
+    return this.#state.replicas
+  }
+
+  get isr(): readonly number[] {
+    return this.#state.isr
+  }
+
   get isLeader(): boolean {
     return this.leader !== null
   }
 
   /** Whether this broker is the leader and is ready to answer clients. */
   get isServing(): boolean {
-    return this.leader !== null && this.#storing === null
+    return this.leader !== null && !this.durability.blocksServing
   }
 
   updateConfig(config: PartitionConfig): void {
     this.config = config
-    this.policy = appendPolicyOf(config)
+    this.appender.policy = appendPolicyOf(config)
     const wasTiered = this.log.isTiered
     this.log.updateConfig(config)
     this.future?.log.updateConfig(config)
     if (this.log.isTiered !== wasTiered) {
-      this.#wakeLater()
+      this.wakeLater()
       this.#checkpointStart()
     }
     if (this.leader !== null) {
@@ -217,21 +177,19 @@ export class Partition {
    * Throws LogError if gathered records cannot be written.
    */
   apply(image: PartitionImage): void {
-    if (image.partitionEpoch < this.partitionEpoch) return
+    if (image.partitionEpoch < this.#state.partitionEpoch) return
     expectSuccession(this, image)
     const isNewEpoch = image.leaderEpoch !== this.leaderEpoch
     const leads = image.leader === this.#host.nodeId && image.leaderEpoch !== this.#resignedEpoch
     // Gathered records have offsets and the old epoch already, so write them before the epoch ends.
     if (isNewEpoch || !leads) this.log.writeGathered()
-    this.leaderId = image.leader
-    this.leaderEpoch = image.leaderEpoch
-    this.partitionEpoch = image.partitionEpoch
-    this.replicas = image.replicas
+    const { leader, leaderEpoch, partitionEpoch, replicas } = image
+    this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
     if (leads) this.#lead(image, isNewEpoch)
     else this.#follow(isNewEpoch)
-    this.isr = this.leader?.isr.committed ?? image.isr
+    this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }
     if (leads) this.advanceHighWatermark()
-    this.#wakeLater()
+    this.wakeLater()
   }
 
   #lead(image: PartitionImage, isNewEpoch: boolean): void {
@@ -255,43 +213,14 @@ export class Partition {
       brokers: this.#host.brokers,
       now,
     })
-    if (this.#isCatchingUp) this.#storeBeforeServing()
-    if (!this.log.isWritten) {
-      this.#queued.require(this.log.logEndOffset)
-      this.#awaitWritten()
-    }
-    if (!this.log.needsSync) return
-    // Records from a killed process, or from the time as a follower, may not be on the device yet.
-    this.#progress.require(this.log.logEndOffset)
-    this.#sync()
-  }
-
-  /**
-   * Keeps a new leader from serving until its log is on the disk.
-   *
-   * A follower that is catching up receives records that are already committed, so its high watermark can be ahead of
-   * its files. After an unclean election, it may have the only copy of those records. If it served them and then
-   * crashed, it would reuse their offsets for other records.
-   */
-  #storeBeforeServing(): void {
-    const { log } = this
-    this.#isCatchingUp = false
-    if (log.isWritten && !log.needsSync) return
-    const storing = (log.needsSync ? log.sync() : log.whenWritten())
-      .catch(error => this.#host.onSyncFailure(this, log, error))
-      .then(() => {
-        if (this.#storing === storing) this.#storing = null
-      })
-    this.#storing = storing
+    this.durability.onLeading()
   }
 
   #follow(isNewEpoch: boolean): void {
     const wasLeader = this.leader !== null
     this.leader = null
     this.leaderEpochStartOffset = -1
-    // Only a leader promises that records are synced.
-    this.#progress.require(0)
-    this.#queued.require(0)
+    this.durability.onFollowing()
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
@@ -308,8 +237,7 @@ export class Partition {
     if (leader === null) return 'superseded'
     const outcome = leader.isr.settle(proposal, response)
     if (outcome === 'committed') {
-      this.isr = leader.isr.committed
-      this.partitionEpoch = leader.isr.partitionEpoch
+      this.#state = { ...this.#state, isr: leader.isr.committed, partitionEpoch: leader.isr.partitionEpoch }
     }
     if (outcome === 'committed' || outcome === 'rolled back') this.advanceHighWatermark()
     return outcome
@@ -352,7 +280,7 @@ export class Partition {
     if (epoch !== -1 && epoch !== this.leaderEpoch) {
       throw apiError(epoch < this.leaderEpoch ? 'FENCED_LEADER_EPOCH' : 'UNKNOWN_LEADER_EPOCH')
     }
-    if (this.leader === null ? onlyLeader : this.#storing !== null) throw apiError('NOT_LEADER_OR_FOLLOWER')
+    if (this.leader === null ? onlyLeader : this.durability.blocksServing) throw apiError('NOT_LEADER_OR_FOLLOWER')
   }
 
   /* ---- The log of a follower ---- */
@@ -368,8 +296,8 @@ export class Partition {
       else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
     }
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
-    this.#isCatchingUp = this.highWatermark > fetchOffset
-    this.#wakeLater()
+    this.durability.isCatchingUp = this.highWatermark > fetchOffset
+    this.wakeLater()
   }
 
   /**
@@ -378,10 +306,10 @@ export class Partition {
    */
   #pruneAfterSync(offset: number): void {
     const { log } = this
-    const { truncations } = this.#progress
+    const { truncations } = this.durability
     const prune = (): void => {
       if (this.log !== log || this.isRemoved || this.isOffline || this.leader !== null) return
-      if (truncations === this.#progress.truncations) log.advanceStart(Math.min(offset, this.highWatermark))
+      if (truncations === this.durability.truncations) log.advanceStart(Math.min(offset, this.highWatermark))
     }
     log
       .sync()
@@ -422,15 +350,14 @@ export class Partition {
 
   #afterTruncation(): void {
     const { localStartOffset, logEndOffset } = this.log
-    this.#progress.truncate(logEndOffset)
-    this.#queued.truncate(logEndOffset)
+    this.durability.onTruncated(logEndOffset)
     const highWatermark = Math.min(Math.max(this.highWatermark, localStartOffset), logEndOffset)
-    this.#isCatchingUp ||= highWatermark > this.highWatermark
+    this.durability.isCatchingUp ||= highWatermark > this.highWatermark
     if (highWatermark !== this.highWatermark) {
       this.highWatermark = highWatermark
       if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
     }
-    this.#wakeLater()
+    this.wakeLater()
   }
 
   /** Replaces the log with its copy in another directory, which has the same records, synced as far as required. */
@@ -446,230 +373,32 @@ export class Partition {
     guard(() => {
       // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
       directory.syncNames()
-      this.#countWhenRenamed()
+      this.durability.onRenamed()
     })
     if (log.isTiered) this.#checkpointStart()
   }
 
-  /** The records of a copy count when its rename is written, because that comes after them in the queue. */
-  #countWhenRenamed(): void {
-    const { log, directory } = this
-    const endOffset = log.logEndOffset
-    const { truncations } = this.#progress
-    const count = (): void => {
-      if (truncations !== this.#progress.truncations) return
-      this.#queued.advance(endOffset)
-      this.#advanceSynced(endOffset)
-    }
-    if (directory.io.isWritten(directory.path)) count()
-    // A failed write takes the directory offline, and this replica with it.
-    else directory.io.whenWritten(directory.path).then(count, () => {})
-  }
-
-  /* ---- Appending as leader ---- */
-
-  /**
-   * Call this before the append of a transactional batch, from a client or a coordinator (KIP-890):
-   *
-   * ```
-   * const guard = partition.beginVerification(producer, nowMs)
-   * if (guard !== null) await verifier.verify(...)              // append only if the result is NONE
-   * partition.appendFromCoordinator(batch, nowMs, 0, guard)
-   * ```
-   *
-   * Returns null if there is nothing to verify: the transaction has batches in this partition, or verification is
-   * disabled. A marker or a truncation makes the guard invalid, and then the append throws INVALID_TXN_STATE. After a
-   * new leader epoch it throws NOT_LEADER_OR_FOLLOWER, so that the client tries again. Throws ApiError or LogError
-   * (INVALID_PRODUCER_EPOCH).
-   */
-  beginVerification(producer: TransactionalProducer, nowMs: number): VerificationGuard | null {
-    this.requireLeader(-1)
-    const { producerId, producerEpoch, baseSequence = -1, addsPartition = false } = producer
-    if (!addsPartition && !this.#host.verification.transactionVerification) return null
-    const { leaderEpoch } = this
-    return this.log.beginVerification({ producerId, producerEpoch, baseSequence, addsPartition, leaderEpoch, nowMs })
-  }
-
-  /** Rejects a verification from another leader epoch, because a transaction marker may have been lost since then. */
-  #requireCurrent(guard: VerificationGuard): void {
-    if (guard.leaderEpoch !== this.leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
-  }
-
-  /**
-   * Validates the batch at `start` and gathers it for the write at the end of the turn. `needsAll` means acks=all.
-   * Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a LargeBatchError, validate
-   * the batch in a job (see jobs.ts) and call this again with the result as `checked`.
-   */
-  appendFromClient(
-    buffer: Buffer,
-    start: number,
-    nowMs: number,
-    needsAll: boolean,
-    checked: CheckedRecords | null = null,
-    guard: VerificationGuard | null = null,
-  ): AppendInfo {
-    const leader = this.leader
-    if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
-    if (guard !== null) this.#requireCurrent(guard)
-    if (needsAll && leader.isUnderMinInsync) {
-      const text =
-        `The size of the current ISR ${this.isr.length} is insufficient to satisfy ` +
-        `the min.isr requirement of ${leader.effectiveMinInsyncReplicas} for partition ${this.name}`
-      throw apiError('NOT_ENOUGH_REPLICAS', text)
-    }
-    const context = this.#context
-    context.nowMs = nowMs
-    validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
-    if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
-    const options = this.#options
-    options.leaderEpoch = this.leaderEpoch
-    options.nowMs = nowMs
-    options.guard = guard
-    const from = validated.position
-    const info = this.logWithEpoch.appendGathered(
-      validated.buffer as Buffer,
-      from,
-      from + validated.sizeInBytes,
-      options,
-    )
-    if (!info.isDuplicate) {
-      this.#onStaged(info)
-      if (!this.isGathered) this.#host.markGathered(this)
-    }
-    return info
-  }
-
-  #admit(buffer: Buffer, start: number): void {
-    // Write the gathered batches first, because the log end offset does not include them.
-    this.log.writeGathered()
-    this.#conditional ??= new ConditionalAppends()
-    this.#conditional.admit(buffer, start, this.log.logEndOffset, this.leaderEpoch)
-  }
-
-  /**
-   * Appends a batch of a coordinator on this broker, or a transaction marker. `transactionVersion` is for markers, and
-   * `guard` for transactional records (see `beginVerification`). Throws as `appendFromClient`.
-   */
-  appendFromCoordinator(
-    batch: Buffer,
-    nowMs: number,
-    transactionVersion = 0,
-    guard: VerificationGuard | null = null,
-    isUnlimited = false,
-  ): AppendInfo {
-    this.requireLeader(-1)
-    if (guard !== null) this.#requireCurrent(guard)
-    if (this.leader!.isUnderMinInsync) throw apiError('NOT_ENOUGH_REPLICAS')
-    const { leaderEpoch } = this
-    const { verification } = this.#host
-    const options: AppendOptions = {
-      leaderEpoch,
-      nowMs,
-      origin: 'coordinator',
-      isUnlimited: isUnlimited && batch.length <= COORDINATOR_BATCH_BYTES_MAX,
-      transactionVersion,
-      guard,
-      verification,
-    }
-    const info = this.logWithEpoch.append(batch, 0, batch.length, options)
-    this.#onStaged(info)
-    this.#onWritten()
-    return info
-  }
-
-  #onStaged({ baseOffset, lastOffset, byteCount, needsSync, isQueued }: AppendInfo): void {
-    const { traffic } = this.topic
-    traffic.recordsIn += lastOffset - baseOffset + 1
-    traffic.bytesIn += byteCount
-    if (needsSync) {
-      this.#progress.require(lastOffset + 1)
-      this.#wantsSync = true
-    }
-    if (isQueued) {
-      this.#queued.require(lastOffset + 1)
-      this.#wantsWritten = true
-    }
-  }
-
-  /** Writes the gathered batches. Throws LogError, and then the directory is offline. */
-  write(): void {
-    this.log.writeGathered()
-    this.#onWritten()
-  }
-
-  #onWritten(): void {
-    if (this.#wantsSync) {
-      this.#wantsSync = false
-      this.#sync()
-    }
-    if (this.#wantsWritten) {
-      this.#wantsWritten = false
-      this.#awaitWritten()
-    }
-    this.#onStored()
-  }
-
-  #awaitWritten(): void {
-    const { log } = this
-    const endOffset = log.logEndOffset
-    const { truncations } = this.#queued
-    log.whenWritten().then(
-      () => {
-        if (truncations !== this.#queued.truncations) return
-        this.#queued.advance(endOffset)
-        this.#onStored()
-      },
-      error => this.#host.onSyncFailure(this, log, error),
-    )
-  }
-
-  /** PartitionLog.sync combines calls: appends that arrive during a sync share the next one. */
-  #sync(): void {
-    const { log } = this
-    const endOffset = log.logEndOffset
-    const { truncations } = this.#progress
-    log.sync().then(
-      () => {
-        if (truncations === this.#progress.truncations) this.#advanceSynced(endOffset)
-      },
-      error => this.#host.onSyncFailure(this, log, error),
-    )
-  }
-
-  #advanceSynced(endOffset: number): void {
-    this.#progress.advance(endOffset)
-    this.#onStored()
-  }
-
-  #onStored(): void {
-    if (this.#syncs.size > 0) this.#syncs.advance(this.#countedEnd(0))
-    this.advanceHighWatermark()
-    this.#wakeLater()
-  }
-
-  /** The end of the records that count, but at least `lowest`. */
-  #countedEnd(lowest: number): number {
-    return this.#queued.countedEnd(this.#progress.countedEnd(this.log.logEndOffset, lowest), lowest)
-  }
-
   /* ---- High watermark, and the requests that wait for it ---- */
-
-  /** Whether records before `endOffset` count at the end of this turn, without waiting for the queue or a sync. */
-  isSynced(endOffset: number): boolean {
-    return this.#progress.isSynced(endOffset) && this.#queued.isSynced(endOffset)
-  }
 
   /** Whether written records are committed at once: there is no other replica, and nothing to wait for. */
   get commitsAtOnce(): boolean {
-    return this.leader!.isAlone && this.#progress.isComplete && this.#queued.isComplete
+    return this.leader!.isAlone && this.durability.synced.isComplete && this.durability.written.isComplete
+  }
+
+  /** Completes the requests whose records are stored or committed now. Durability calls this when it advances. */
+  onStored(): void {
+    const { stores } = this.waiting
+    if (stores.size > 0) stores.advance(this.durability.storedEnd(0))
+    this.advanceHighWatermark()
+    this.wakeLater()
   }
 
   /** Recalculates the high watermark of a leader. */
   advanceHighWatermark(): void {
     const { leader } = this
     if (leader === null || this.isOffline) return
-    const countedEnd = this.#countedEnd(this.highWatermark)
-    this.#setHighWatermark(leader.highWatermark(this.highWatermark, countedEnd, this.#host.now()))
+    const storedEnd = this.durability.storedEnd(this.highWatermark)
+    this.#setHighWatermark(leader.highWatermark(this.highWatermark, storedEnd, this.#host.now()))
   }
 
   /** Raises the high watermark and completes the requests that wait for it. A lower value is ignored. */
@@ -678,22 +407,22 @@ export class Partition {
     expectOrderedOffsets(this.log, highWatermark, highWatermark)
     this.highWatermark = highWatermark
     if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
-    this.#commits.advance(highWatermark)
-    this.#wakeLater()
+    this.waiting.commits.advance(highWatermark)
+    this.wakeLater()
   }
 
   /** Calls the waiter when its records are committed, at once if they are committed already. */
   whenCommitted(waiter: OffsetWaiter): void {
     if (waiter.endOffset <= this.highWatermark) waiter.onReached()
     else if (this.leader === null || this.isOffline) waiter.onLost(this.#lossCode)
-    else this.#commits.add(waiter)
+    else this.waiting.commits.add(waiter)
   }
 
   /** Calls the waiter when its records are written, and also synced if `flush.messages` asks for that. */
-  whenSynced(waiter: OffsetWaiter): void {
-    if (this.isSynced(waiter.endOffset)) waiter.onReached()
+  whenStored(waiter: OffsetWaiter): void {
+    if (this.durability.isStored(waiter.endOffset)) waiter.onReached()
     else if (this.leader === null || this.isOffline) waiter.onLost(this.#lossCode)
-    else this.#syncs.add(waiter)
+    else this.waiting.stores.add(waiter)
   }
 
   get #lossCode(): ErrorCode {
@@ -701,28 +430,13 @@ export class Partition {
   }
 
   #failWaiters(code: ErrorCode): void {
-    this.#syncs.lose(code)
-    this.#commits.lose(code)
-    for (const listener of this.lossListeners) listener()
-    this.#wakeLater()
+    this.waiting.failWrites(code)
+    this.wakeLater()
   }
 
-  /** Adds a fetch that waits for records of this partition. */
-  addWaiting(fetch: WaitingFetch): void {
-    this.#fetches.add(fetch)
-  }
-
-  removeWaiting(fetch: WaitingFetch): void {
-    this.#fetches.remove(fetch)
-  }
-
-  /** Makes the waiting fetches look again. */
-  wake(): void {
-    this.#fetches.wake()
-  }
-
-  #wakeLater(): void {
-    if (!this.#fetches.isEmpty) this.#host.markWaking(this)
+  /** Makes the waiting fetches check this partition again at the end of the turn. */
+  wakeLater(): void {
+    if (this.waiting.hasFetches) this.#host.markWaking(this)
   }
 
   /** Read limit of read_committed consumers. */
@@ -739,11 +453,6 @@ export class Partition {
     const { log, directory } = this
     if (directory.offline !== null || directory.isClosed) return
     directory.checkpointLogStartOffsets().catch(error => this.#host.onSyncFailure(this, log, error))
-  }
-
-  /** Retention raised the log start offset. */
-  onLogStartMoved(): void {
-    this.#wakeLater()
   }
 
   /**
@@ -767,7 +476,7 @@ export class Partition {
     this.log.advanceStart(to)
     // Advance the future replica too. The low watermark includes it, and it may need hours to catch up by itself.
     this.#alignCopy()
-    this.#wakeLater()
+    this.wakeLater()
     return to
   }
 

@@ -96,7 +96,7 @@ class DelayedPartition implements OffsetWaiter {
 
   start(): void {
     if (this.#needsAll) this.#partition.whenCommitted(this)
-    else this.#partition.whenSynced(this)
+    else this.#partition.whenStored(this)
   }
 
   onReached(): void {

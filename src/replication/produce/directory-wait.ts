@@ -79,7 +79,7 @@ export class DirectoryWait implements Parkable {
     if (this.#isReady || this.#hasChanged()) return Promise.resolve(true)
     return new Promise(resolve => {
       this.#resolve = resolve
-      for (const partition of this.#logs.keys()) partition.lossListeners.add(this.#wake)
+      for (const partition of this.#logs.keys()) partition.waiting.lossListeners.add(this.#wake)
       this.#park()
     })
   }
@@ -111,7 +111,7 @@ export class DirectoryWait implements Parkable {
   #end(isInTime: boolean): void {
     if (this.#resolve === null) return
     this.#options.parking.leave(this)
-    for (const partition of this.#logs.keys()) partition.lossListeners.delete(this.#wake)
+    for (const partition of this.#logs.keys()) partition.waiting.lossListeners.delete(this.#wake)
     this.#resolve(isInTime)
     this.#resolve = null
   }

@@ -33,7 +33,7 @@ export class GatheredAppends {
 
   /** Schedules the partition's gathered batches for the write at the end of the turn. */
   mark(partition: Partition): void {
-    partition.isGathered = true
+    partition.appender.isGathered = true
     this.#partitions.push(partition)
   }
 
@@ -62,9 +62,9 @@ export class GatheredAppends {
     let failed = false
     for (let i = 0; i < partitions.length; i++) {
       const partition = partitions[i]!
-      partition.isGathered = false
+      partition.appender.isGathered = false
       try {
-        partition.write()
+        partition.appender.write()
       } catch (error) {
         failed = true
         this.#onError(partition, error)

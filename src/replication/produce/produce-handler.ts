@@ -270,7 +270,7 @@ export class ProduceHandler {
     const bytes = raw.buffer.subarray(at, at + batch.sizeInBytes(raw.buffer, at))
     try {
       if (need === 'records') {
-        const { policy } = partition
+        const { policy } = partition.appender
         const context = { topicPartition: partition.name, nowMs: clock.wallTime(), isFromClient: true }
         findings.schemas.add(i)
         findings.records.set(i, { policy, checked: await runJob({ kind: 'check', bytes, policy, context }) })
@@ -296,7 +296,11 @@ export class ProduceHandler {
   /** Prepares a batch for the check of its schema ids. Throws InvalidRecordError if its header is invalid. */
   #schemaCheckedBatch({ buffer }: RawRequest, i: number, partition: Partition): SchemaCheckedBatch {
     const position = this.#request.recordsAt[i]!
-    validateHeader(buffer, position, partition.policy, { topicPartition: partition.name, nowMs: 0, isFromClient: true })
+    validateHeader(buffer, position, partition.appender.policy, {
+      topicPartition: partition.name,
+      nowMs: 0,
+      isFromClient: true,
+    })
     return { topic: partition.topic.name, validation: partition.config.schemaValidation!, buffer, position }
   }
 
@@ -486,11 +490,18 @@ export class ProduceHandler {
     try {
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
-      const checked = records !== undefined && records.policy === partition.policy ? records.checked : null
+      const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
       if (checked === null) this.#need = this.#needOf(raw, i, partition)
       if (this.#need !== null) return
       findings?.records.delete(i)
-      const info = partition.appendFromClient(raw.buffer, recordsAt[i]!, nowMs, acks === ACKS_ALL, checked, guard)
+      const info = partition.appender.appendFromClient(
+        raw.buffer,
+        recordsAt[i]!,
+        nowMs,
+        acks === ACKS_ALL,
+        checked,
+        guard,
+      )
       const end = info.lastOffset + 1
       partition.topic.traffic.produces++
       this.#results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
@@ -498,7 +509,7 @@ export class ProduceHandler {
       this.#ends[i] = end
       if (findings !== null) findings.leaders[i] = partition.leader
       if (acks === ACKS_ALL) this.#mustWait ||= !partition.commitsAtOnce && end > partition.highWatermark
-      else this.#mustWait ||= !partition.isSynced(end)
+      else this.#mustWait ||= !partition.durability.isStored(end)
     } catch (error) {
       if (error instanceof LargeBatchError) this.#need = 'records'
       else this.#failAppend(i, partition, error)
@@ -526,7 +537,7 @@ export class ProduceHandler {
     const isMetered =
       checksSchemas ||
       batch.compressionCode(raw.buffer, recordsAt[i]!) !== 0 ||
-      partition.policy.compression !== 'producer' ||
+      partition.appender.policy.compression !== 'producer' ||
       recordsBytes[i]! >= METERED_BYTES_MIN ||
       partitionCount >= METERED_PARTITIONS
     if (isMetered && !this.#options.work.admit()) return 'time'

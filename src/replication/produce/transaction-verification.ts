@@ -107,7 +107,7 @@ export class TransactionVerification {
     try {
       const { producerId, producerEpoch } = this.#producer
       const producer = { producerId, producerEpoch, baseSequence, addsPartition: this.#addsPartitions }
-      const guard = replica.beginVerification(producer, nowMs)
+      const guard = replica.appender.beginVerification(producer, nowMs)
       if (guard === null) return
       this.#verdicts.set(position, { code: ErrorCode.NONE, message: null, guard })
       this.#asked.push(batch)

@@ -4,7 +4,7 @@ import type { StateAccount } from '../../coordinator/state-budget.js'
 import type { Load, LoadWaiter } from '../../replication/fetch/record-load.js'
 import { findOffset } from '../../replication/partition/offset-lookup.js'
 import type { Partition } from '../../replication/partition/partition.js'
-import type { WaitingFetch } from '../../replication/partition/waiting-fetches.js'
+import type { WaitingFetch } from '../../replication/partition/waiting-requests.js'
 import { apiError, errorCodeOf, isExpectedError } from '../../replication/replication-error.js'
 import type { OnceLog } from '../../runtime/once-log.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
@@ -99,7 +99,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     this.key = { groupId, topicId: partition.topic.id, partition: partition.index }
     this.partition = partition
     this.#leaderEpoch = partition.leaderEpoch
-    partition.addWaiting(this)
+    partition.waiting.addFetch(this)
     this.#account(SHARE_PARTITION_BYTES)
     this.#load().catch(error => {
       if (!isExpectedError(error)) host.logger.error({ err: error }, 'unexpected error while loading a share partition')
@@ -363,7 +363,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     this.#account(0)
     this.#host.onClosed(this)
     // The partition may be iterating over its waiting fetches right now, so leave that list later.
-    this.#host.clock.soon(() => this.partition.removeWaiting(this))
+    this.#host.clock.soon(() => this.partition.waiting.removeFetch(this))
     for (const { done } of this.#queued.splice(0)) done?.({ errorCode, errorMessage: null })
     for (const waiter of [...this.waiters]) waiter.onChanged(this)
   }

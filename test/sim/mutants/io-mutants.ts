@@ -10,8 +10,8 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'acknowledges records that are still in the queue',
     seed: 4,
-    file: 'src/replication/partition/partition.js',
-    find: '&& this.#queued.isSynced(endOffset)',
+    file: 'src/replication/partition/durability.js',
+    find: '&& this.written.covers(endOffset)',
     put: '',
     nodes: 1,
     io: 'queued',
@@ -21,8 +21,8 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'advances the high watermark over records that are still in the queue',
     file: 'src/replication/partition/partition.js',
-    find: 'const countedEnd = this.#countedEnd(this.highWatermark);',
-    put: 'const countedEnd = this.#progress.countedEnd(this.log.logEndOffset, this.highWatermark);',
+    find: 'this.durability.storedEnd(this.highWatermark)',
+    put: 'this.durability.synced.limit(this.log.logEndOffset, this.highWatermark)',
     nodes: 1,
     io: 'queued',
     breaks: WRITTEN,

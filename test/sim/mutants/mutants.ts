@@ -154,8 +154,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'acknowledges unsynced records despite flush.messages',
     seed: 12,
-    file: 'src/replication/partition/sync-progress.js',
-    find: 'return this.#requiredEnd <= this.#syncedEnd || endOffset <= this.#syncedEnd;',
+    file: 'src/replication/partition/durability.js',
+    find: 'return this.requiredEnd <= this.doneEnd || endOffset <= this.doneEnd;',
     put: 'return true;',
     nodes: 1,
     focus: ['--faults', 'power,slow disk'],
@@ -163,8 +163,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'counts unsynced records of a killed process despite flush.messages',
     seed: 4,
-    file: 'src/replication/partition/partition.js',
-    find: 'if (!this.log.needsSync)',
+    file: 'src/replication/partition/durability.js',
+    find: 'if (!log.needsSync)',
     put: 'if (true)',
     nodes: 1,
     focus: ['--dirs', '1', '--faults', 'power after a kill'],

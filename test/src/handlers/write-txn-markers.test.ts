@@ -84,9 +84,9 @@ async function begin() {
 /** Appends a record within a transaction. */
 function append(partition: Partition, producerId: number, producerEpoch = 0): void {
   const nowMs = 1_700_000_000_000
-  const guard = partition.beginVerification({ producerId, producerEpoch }, nowMs)
+  const guard = partition.appender.beginVerification({ producerId, producerEpoch }, nowMs)
   const options = { producerId, producerEpoch, baseSequence: 0, isTransactional: true }
-  partition.appendFromCoordinator(batchOf(['a'], options), nowMs, 0, guard)
+  partition.appender.appendFromCoordinator(batchOf(['a'], options), nowMs, 0, guard)
 }
 
 test('a marker ends the transaction and wakes the read_committed consumers that wait', async () => {

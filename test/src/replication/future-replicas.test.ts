@@ -24,7 +24,8 @@ async function queuedBroker(count: number, config: Partial<PartitionConfig> = {}
   broker.createTopic('t', 2, { config })
   const partitions = [0, 1].map(index => broker.replicas.partitionOf('t', index))
   for (const partition of partitions) {
-    for (let at = 0; at < count; at++) partition.appendFromCoordinator(batchOf(['x'.repeat(300_000)]), clock.wallTime())
+    for (let at = 0; at < count; at++)
+      partition.appender.appendFromCoordinator(batchOf(['x'.repeat(300_000)]), clock.wallTime())
   }
   await clock.settle()
   const move = (index: number, path: string): void =>
@@ -76,7 +77,7 @@ async function movedFromStalled() {
   stalling.stall('/one')
   move(0, '/two')
   await clock.settle()
-  partition.appendFromCoordinator(batchOf(['new']), clock.wallTime())
+  partition.appender.appendFromCoordinator(batchOf(['new']), clock.wallTime())
   await clock.settle()
   assert.deepEqual([partition.directory.path, setting.disk.exists('/one/t-0')], ['/two', true])
   return setting
@@ -226,7 +227,7 @@ async function tieredBroker(recordBytes = 600_000) {
     broker.changePartition('t', 0, { leader: 1 })
     for (let left = count; left > 0; left--) {
       const producer = { producerId: partition.log.logEndOffset, producerEpoch: 0, baseSequence: 0 }
-      partition.appendFromCoordinator(
+      partition.appender.appendFromCoordinator(
         storedBatchOf({ values: ['x'.repeat(recordBytes)], ...producer }),
         clock.wallTime(),
       )
@@ -273,7 +274,7 @@ test('a moved log recognizes the repetition of a batch that is only remote', asy
     return appendTo(partition.log, batch, { leaderEpoch: partition.leaderEpoch })
   }
   for (const sequence of [0, 1]) send(sequence)
-  partition.appendFromCoordinator(batchOf(['v']), clock.wallTime())
+  partition.appender.appendFromCoordinator(batchOf(['v']), clock.wallTime())
   partition.log.roll(clock.wallTime())
   await retain(11)
   move(0, '/three')

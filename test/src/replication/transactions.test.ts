@@ -38,7 +38,7 @@ function write(client: WireClient, { producerId = 7, baseSequence = 0, timestamp
 
 function end(partition: Partition, type: 'COMMIT' | 'ABORT', producerId = 7): void {
   const marker = { type, producerId, producerEpoch: 0, coordinatorEpoch: 3, timestamp: T }
-  partition.appendFromCoordinator(buildEndTransactionMarker(marker), T)
+  partition.appender.appendFromCoordinator(buildEndTransactionMarker(marker), T)
 }
 
 function fetchRequest(fetchOffset: number, isolationLevel: number, maxWaitMs = 0) {
@@ -169,11 +169,11 @@ test('a replica that moves to another log directory keeps its transactions, also
     config: { transactionVerification: true },
   })
   const begin = (producerId: number, baseSequence = 0) =>
-    partition.beginVerification({ producerId, producerEpoch: 0, baseSequence }, clock.wallTime())
+    partition.appender.beginVerification({ producerId, producerEpoch: 0, baseSequence }, clock.wallTime())
   const append = (producerId: number, guard: ReturnType<typeof begin>) => {
     const batch = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true })
-    partition.appendFromClient(batch, 0, clock.wallTime(), false, null, guard)
-    partition.write()
+    partition.appender.appendFromClient(batch, 0, clock.wallTime(), false, null, guard)
+    partition.appender.write()
   }
   append(7, begin(7))
   end(partition, 'ABORT', 7)

@@ -150,7 +150,7 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
   }
   /** Appends batches with so many records. */
   const produce = async (sizes: readonly number[], index = 0) => {
-    for (const size of sizes) partition(index).appendFromCoordinator(batch(size), clock.wallTime())
+    for (const size of sizes) partition(index).appender.appendFromCoordinator(batch(size), clock.wallTime())
     await clock.settle()
   }
   /** Appends batches with their own offsets, as a follower would. */

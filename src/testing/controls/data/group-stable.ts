@@ -4,7 +4,7 @@ import type { GroupView } from '../../../kafka-client/admin/described-group.js'
 import type { FetchOperation } from '../../../replication/fetch/fetch-operation.js'
 import type { FetchPartition } from '../../../replication/fetch/fetch-partition.js'
 import type { Partition } from '../../../replication/partition/partition.js'
-import type { WaitingFetch } from '../../../replication/partition/waiting-fetches.js'
+import type { WaitingFetch } from '../../../replication/partition/waiting-requests.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { counted } from '../../../runtime/text.js'
 import type { StableGroup, StableGroupMember } from './data-types.js'
@@ -133,11 +133,11 @@ function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[
 function waitingFetches(partition: Partition): FetchOperation[] {
   const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
   const fetches: FetchOperation[] = []
-  partition.addWaiting(first)
+  partition.waiting.addFetch(first)
   for (let each = first.nextWaiting; each !== null; each = each.nextWaiting) {
     const { operation } = each as Partial<FetchPartition>
     if (operation && operation.parameters.replicaId < 0) fetches.push(operation)
   }
-  partition.removeWaiting(first)
+  partition.waiting.removeFetch(first)
   return fetches
 }

@@ -89,9 +89,9 @@ function beginTransaction(cluster: ReplicaCluster, producerId: number): void {
   for (const [index, leader] of [1, 2, 3].entries()) {
     const partition = cluster.replica(leader, `t${index}`)
     const nowMs = cluster.clock.wallTime()
-    const guard = partition.beginVerification({ producerId, producerEpoch: 0 }, nowMs)
+    const guard = partition.appender.beginVerification({ producerId, producerEpoch: 0 }, nowMs)
     const batch = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true })
-    partition.appendFromCoordinator(batch, nowMs, 0, guard)
+    partition.appender.appendFromCoordinator(batch, nowMs, 0, guard)
   }
 }
 

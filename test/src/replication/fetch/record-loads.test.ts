@@ -268,7 +268,7 @@ test('records that were loaded before a truncation are not sent', async () => {
   cold.isGuarded = false
   log.truncateTo(2)
   broker.replicas.partitionOf('slow', 0).highWatermark = 2
-  broker.replicas.partitionOf('slow', 0).appendFromCoordinator(batchOf(['new']), 0)
+  broker.replicas.partitionOf('slow', 0).appender.appendFromCoordinator(batchOf(['new']), 0)
   await clock.settle()
   send(client, [['slow', 0, 1]])
   await clock.settle()
@@ -315,7 +315,7 @@ test('one turn locates a limited number of partitions, and the others follow', a
   broker.createTopic('slow', count, { id: IDS.slow })
   await clock.settle()
   for (let partition = 0; partition < count; partition++) {
-    broker.replicas.partitionOf('slow', partition).appendFromCoordinator(batchOf(['x']), 0)
+    broker.replicas.partitionOf('slow', partition).appender.appendFromCoordinator(batchOf(['x']), 0)
   }
   send(client, allOf(count))
   await new Promise(resolve => setImmediate(resolve))

@@ -171,7 +171,7 @@ test('retention and checkpoints of one directory go on while the other is stalle
   assert.deepEqual([partition(0).log.logStartOffset, partition(1).log.logStartOffset], [0, 40])
   for (const endOffset of [41, 42]) {
     for (const index of [0, 1]) broker.replicas.markHighWatermarkMoved(partition(index))
-    partition(1).appendFromCoordinator(batchOf(['new']), clock.wallTime())
+    partition(1).appender.appendFromCoordinator(batchOf(['new']), clock.wallTime())
     await clock.advance(5000)
     stalling.isCold = false
     assert.match(disk.readFile('/two/replication-offset-checkpoint').toString(), new RegExp(`t 1 ${endOffset}`))
@@ -188,7 +188,7 @@ test('a coordinator takes commands while producers fill the queue, until its own
   const shardLog = createShardLog(partition(0), () => T)
   await shardLog.prepare!()
   stalling.stall('/one')
-  partition(0).appendFromCoordinator(batchOf(['x'.repeat(34_000_000)]), T)
+  partition(0).appender.appendFromCoordinator(batchOf(['x'.repeat(34_000_000)]), T)
   shardLog.append(batchOf(['small']))
   assert.equal(shardLog.isFull, false)
   shardLog.append(batchOf(['x'.repeat(300_000)]))

@@ -99,7 +99,7 @@ test('a follower prunes share state only when the newer snapshots are on its dev
   const { broker, disk, clock } = await replicaSetting()
   broker.createTopic('__share_group_state', 1, { replicas: [1, 2], isr: [1] })
   const partition = broker.replicas.partitionOf('__share_group_state', 0)
-  partition.appendFromCoordinator(batchOf(['old', 'new']), 0)
+  partition.appender.appendFromCoordinator(batchOf(['old', 'new']), 0)
   broker.changePartition('__share_group_state', 0, { leader: 2, isr: [1, 2] })
   partition.followLeader(3, 1)
   await clock.settle()
@@ -114,7 +114,7 @@ test('a follower prunes share state only when the newer snapshots are on its dev
 
 test('a batch of a coordinator above max.message.bytes is replicated and recovered', async () => {
   const { partition } = await leading()
-  partition.appendFromCoordinator(batchOf(['x'.repeat(3_000_000)]), 0, 0, null, true)
+  partition.appender.appendFromCoordinator(batchOf(['x'.repeat(3_000_000)]), 0, 0, null, true)
   const follower = await replicaSetting()
   const id = follower.broker.createTopic('t', 1)
   for (const offset of [0, 2]) {
@@ -134,5 +134,5 @@ test('a coordinator cannot append a batch that recovery and followers would refu
   const batch = Buffer.alloc(129 * 1024 * 1024)
   batchOf(['a']).copy(batch)
   batch.writeInt32BE(batch.length - 12, 8)
-  assert.throws(() => partition.appendFromCoordinator(batch, 0, 0, null, true), { code: 'MESSAGE_TOO_LARGE' })
+  assert.throws(() => partition.appender.appendFromCoordinator(batch, 0, 0, null, true), { code: 'MESSAGE_TOO_LARGE' })
 })

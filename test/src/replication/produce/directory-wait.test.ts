@@ -78,7 +78,7 @@ for (const [name, block] of [
     await clock.settle()
     assert.deepEqual(resultsOf(client), [0, 0, 1])
     assert.deepEqual(resultsOf(client), [2, 2])
-    assert.equal(slow.lossListeners.size, 0)
+    assert.equal(slow.waiting.lossListeners.size, 0)
   })
 
   test(`the wait for ${name} ends at once when the leadership moves or the directory fails`, async () => {
@@ -137,7 +137,7 @@ test('a batch is not acknowledged if its broker was a follower while the rest of
   broker.changePartition('t', 1, { leader: 2 })
   healthy.truncateTo(0)
   broker.changePartition('t', 1, { leader: 1, isr: [1] })
-  healthy.appendFromCoordinator(batchOf(['another record']), clock.wallTime())
+  healthy.appender.appendFromCoordinator(batchOf(['another record']), clock.wallTime())
   assert.equal(healthy.highWatermark, 1)
   makeRoom()
   await clock.settle()

@@ -9,7 +9,7 @@ test('pipelined requests for many partitions are read together, and share one wr
   const partitionData = Array.from({ length: 100 }, (_, index) => ({ index, records: batchOf(['x'.repeat(1000)]) }))
   const frame = () => client.frame(Produce, 9, { ...produceRequest(null), topicData: [{ name: 't', partitionData }] })
   client.transport.feed(frame())
-  const write = t.mock.method(broker.replicas.partitionOf('t', 99), 'write')
+  const write = t.mock.method(broker.replicas.partitionOf('t', 99).appender, 'write')
   const frames = Buffer.concat(Array.from({ length: 6 }, frame))
   for (const part of [frames.subarray(0, 1000), frames.subarray(1000)]) client.transport.feed(part, Infinity)
   assert.equal(write.mock.callCount(), 1)

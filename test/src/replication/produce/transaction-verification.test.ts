@@ -48,7 +48,7 @@ async function setting(options: BrokerSettingOptions = {}) {
     const { producerId } = PRODUCER
     const timestamp = clock.wallTime()
     const marker = buildEndTransactionMarker({ type, producerId, producerEpoch, coordinatorEpoch: 0, timestamp })
-    partition.appendFromCoordinator(marker, timestamp, transactionVersion)
+    partition.appender.appendFromCoordinator(marker, timestamp, transactionVersion)
   }
   return { ...rest, calls, receive, partition, end }
 }

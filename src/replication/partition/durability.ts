@@ -1,0 +1,168 @@
+import type { AppendInfo } from '#storage/log/log-types.js'
+import type { Partition, PartitionHost } from './partition.js'
+
+/**
+ * Tracks how far a log has got through one step of storing: the queued write, or the sync.
+ *
+ *   |---- done ----|-- must wait for the step --|-- need not wait --|
+ *               done end                   required end          log end
+ */
+class StoreProgress {
+  /** The end of the last append that needs this step; 0 on a follower, and if no append needs it. */
+  requiredEnd = 0
+  /** All records before this offset have passed the step. Only a truncation lowers it. */
+  doneEnd = 0
+  /** True from gathering a batch that needs this step until the step is started. */
+  isWanted = false
+
+  get isComplete(): boolean {
+    return this.requiredEnd <= this.doneEnd
+  }
+
+  covers(endOffset: number): boolean {
+    return this.requiredEnd <= this.doneEnd || endOffset <= this.doneEnd
+  }
+
+  /** Lowers `endOffset` to exclude the records that wait for this step, but not below `lowest`. */
+  limit(endOffset: number, lowest: number): number {
+    return this.isComplete ? endOffset : Math.min(endOffset, Math.max(this.doneEnd, lowest))
+  }
+
+  advance(endOffset: number): void {
+    this.doneEnd = Math.max(this.doneEnd, endOffset)
+  }
+}
+
+/**
+ * Tracks which records of a partition are stored, so that its leader may acknowledge and commit them. A record is
+ * stored when it has left the write queue of the log directory, and is also synced if `flush.messages` requires that.
+ */
+export class Durability {
+  readonly written = new StoreProgress()
+  readonly synced = new StoreProgress()
+  /** Counts truncations. A write or sync that began before a truncation proves nothing about later records. */
+  truncations = 0
+  /** True on a follower whose high watermark covers its latest change of the log, which may not be stored yet. */
+  isCatchingUp = false
+  /** Set while a follower that became leader during its catch-up stores its log. It must not serve meanwhile. */
+  #storing: Promise<void> | null = null
+  readonly #partition: Partition
+  readonly #host: PartitionHost
+
+  constructor(partition: Partition, host: PartitionHost) {
+    this.#partition = partition
+    this.#host = host
+  }
+
+  get blocksServing(): boolean {
+    return this.#storing !== null
+  }
+
+  /** Whether the records before `endOffset` are stored by the end of this turn, without a queued write or a sync. */
+  isStored(endOffset: number): boolean {
+    return this.synced.covers(endOffset) && this.written.covers(endOffset)
+  }
+
+  /** The end offset of the stored records. Records before `lowest` count as stored. */
+  storedEnd(lowest: number): number {
+    return this.written.limit(this.synced.limit(this.#partition.log.logEndOffset, lowest), lowest)
+  }
+
+  /** Starts to store the records that a new leader has inherited from its time as a follower or from a crash. */
+  onLeading(): void {
+    const { log } = this.#partition
+    if (this.isCatchingUp) this.#storeBeforeServing()
+    if (!log.isWritten) {
+      this.written.requiredEnd = log.logEndOffset
+      this.#start(this.written)
+    }
+    if (!log.needsSync) return
+    this.synced.requiredEnd = log.logEndOffset
+    this.#start(this.synced)
+  }
+
+  /**
+   * Keeps a new leader from serving until its log is on the disk.
+   *
+   * A follower that is catching up receives records that are already committed, so its high watermark can be ahead of
+   * its files. After an unclean election, it may have the only copy of those records. If it served them and then
+   * crashed, it would reuse their offsets for other records.
+   */
+  #storeBeforeServing(): void {
+    const { log } = this.#partition
+    this.isCatchingUp = false
+    if (log.isWritten && !log.needsSync) return
+    const storing = (log.needsSync ? log.sync() : log.whenWritten())
+      .catch(error => this.#host.onSyncFailure(this.#partition, log, error))
+      .then(() => {
+        if (this.#storing === storing) this.#storing = null
+      })
+    this.#storing = storing
+  }
+
+  /** Drops the requirements of a leader. On a follower, the fetcher waits for writes and syncs instead. */
+  onFollowing(): void {
+    this.synced.requiredEnd = 0
+    this.written.requiredEnd = 0
+  }
+
+  onTruncated(logEndOffset: number): void {
+    this.truncations++
+    for (const step of [this.synced, this.written]) step.doneEnd = Math.min(step.doneEnd, logEndOffset)
+  }
+
+  /** Counts the records of a moved log as stored once its rename is written, which follows them in the queue. */
+  onRenamed(): void {
+    const { log, directory } = this.#partition
+    const endOffset = log.logEndOffset
+    const { truncations } = this
+    const count = (): void => {
+      if (truncations !== this.truncations) return
+      this.written.advance(endOffset)
+      this.synced.advance(endOffset)
+      this.#partition.onStored()
+    }
+    if (directory.io.isWritten(directory.path)) count()
+    // Ignore a failed write here: it takes the directory offline, and this replica with it.
+    else directory.io.whenWritten(directory.path).then(count, () => {})
+  }
+
+  /** Notes which steps a new batch needs before it is stored. */
+  onAppended({ lastOffset, needsSync, isQueued }: AppendInfo): void {
+    if (needsSync) {
+      this.synced.requiredEnd = lastOffset + 1
+      this.synced.isWanted = true
+    }
+    if (isQueued) {
+      this.written.requiredEnd = lastOffset + 1
+      this.written.isWanted = true
+    }
+  }
+
+  /** Starts the steps that the latest batches need. Call this after the log has written or queued those batches. */
+  store(): void {
+    if (this.synced.isWanted) {
+      this.synced.isWanted = false
+      this.#start(this.synced)
+    }
+    if (this.written.isWanted) {
+      this.written.isWanted = false
+      this.#start(this.written)
+    }
+    this.#partition.onStored()
+  }
+
+  /** Runs a step for all records up to the current log end. Appends that arrive during a sync share the next sync. */
+  #start(step: StoreProgress): void {
+    const { log } = this.#partition
+    const endOffset = log.logEndOffset
+    const { truncations } = this
+    const onDone = (): void => {
+      if (truncations !== this.truncations) return
+      step.advance(endOffset)
+      this.#partition.onStored()
+    }
+    const running = step === this.synced ? log.sync() : log.whenWritten()
+    running.then(onDone, error => this.#host.onSyncFailure(this.#partition, log, error))
+  }
+}

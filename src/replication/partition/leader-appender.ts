@@ -1,0 +1,191 @@
+import { producerId as producerIdAt } from '#protocol/records/batch.js'
+import {
+  type AppendContext,
+  type AppendPolicy,
+  type CheckedRecords,
+  newValidatedBatch,
+  type ValidatedBatch,
+  validateBatch,
+} from '#protocol/records/validate.js'
+import type { AppendInfo, AppendOptions } from '#storage/log/log-types.js'
+import type { VerificationGuard } from '#storage/producers/verification-guards.js'
+import { ConditionalAppends, isConditional } from '../produce/conditional-append.js'
+import { apiError } from '../replication-error.js'
+import type { Partition, PartitionHost } from './partition.js'
+import { appendPolicyOf } from './partition-config.js'
+
+/** The producer of a transactional batch. */
+export interface TransactionalProducer {
+  readonly producerId: number
+  readonly producerEpoch: number
+  /** The first sequence of the batch. Offset commits have none. */
+  readonly baseSequence?: number
+  /** The client uses transaction version 2 (Produce 12+, TxnOffsetCommit 5+). */
+  readonly addsPartition?: boolean
+}
+
+/**
+ * The limit for batches of coordinators that may exceed `max.message.bytes`. Recovery, the log cleaner and followers
+ * accept at most 256 MiB.
+ */
+const COORDINATOR_BATCH_BYTES_MAX = 128 * 1024 * 1024
+
+/** A reusable validation result. All partitions can share it, because validating and appending is synchronous. */
+const validated: ValidatedBatch = newValidatedBatch()
+
+/** Validates the batches of clients and coordinators, and appends them to the log of a partition's leader. */
+export class LeaderAppender {
+  /** The validation rules of the topic. Each change of the topic's options replaces this object. */
+  policy: AppendPolicy
+  /** True exactly while the partition is in the host's list of logs to write at the end of the turn. */
+  isGathered = false
+  readonly #partition: Partition
+  readonly #host: PartitionHost
+  /** `#context` and `#options` are reused for each batch, so that an append does not allocate them. */
+  readonly #context: { topicPartition: string; nowMs: number; isFromClient: boolean }
+  readonly #options: {
+    readonly origin: AppendOptions['origin']
+    readonly verification: { readonly transactionVerification: boolean }
+    leaderEpoch: number
+    nowMs: number
+    guard: VerificationGuard | null
+  }
+  #conditional: ConditionalAppends | null = null
+
+  constructor(partition: Partition, host: PartitionHost) {
+    this.policy = appendPolicyOf(partition.config)
+    this.#partition = partition
+    this.#host = host
+    this.#context = { topicPartition: partition.name, nowMs: 0, isFromClient: true }
+    this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
+  }
+
+  /**
+   * Call this before the append of a transactional batch, from a client or a coordinator (KIP-890):
+   *
+   * ```
+   * const guard = appender.beginVerification(producer, nowMs)
+   * if (guard !== null) await verifier.verify(...)              // append only if the result is NONE
+   * appender.appendFromCoordinator(batch, nowMs, 0, guard)
+   * ```
+   *
+   * Returns null if there is nothing to verify: the transaction has batches in this partition, or verification is
+   * disabled. A marker or a truncation makes the guard invalid, and then the append throws INVALID_TXN_STATE. After a
+   * new leader epoch it throws NOT_LEADER_OR_FOLLOWER, so that the client tries again. Throws ApiError or LogError
+   * (INVALID_PRODUCER_EPOCH).
+   */
+  beginVerification(producer: TransactionalProducer, nowMs: number): VerificationGuard | null {
+    this.#partition.requireLeader(-1)
+    const { producerId, producerEpoch, baseSequence = -1, addsPartition = false } = producer
+    if (!addsPartition && !this.#host.verification.transactionVerification) return null
+    const { leaderEpoch } = this.#partition
+    return this.#partition.log.beginVerification({
+      producerId,
+      producerEpoch,
+      baseSequence,
+      addsPartition,
+      leaderEpoch,
+      nowMs,
+    })
+  }
+
+  /** Rejects a verification from another leader epoch, because a transaction marker may have been lost since then. */
+  #requireCurrent(guard: VerificationGuard): void {
+    if (guard.leaderEpoch !== this.#partition.leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
+  }
+
+  /**
+   * Validates the batch at `start` and gathers it for the write at the end of the turn. `needsAll` means acks=all.
+   * Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a LargeBatchError, validate
+   * the batch in a job (see jobs.ts) and call this again with the result as `checked`.
+   */
+  appendFromClient(
+    buffer: Buffer,
+    start: number,
+    nowMs: number,
+    needsAll: boolean,
+    checked: CheckedRecords | null = null,
+    guard: VerificationGuard | null = null,
+  ): AppendInfo {
+    const leader = this.#partition.leader
+    if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
+    if (guard !== null) this.#requireCurrent(guard)
+    if (needsAll && leader.isUnderMinInsync) {
+      const text =
+        `The size of the current ISR ${this.#partition.isr.length} is insufficient to satisfy ` +
+        `the min.isr requirement of ${leader.effectiveMinInsyncReplicas} for partition ${this.#partition.name}`
+      throw apiError('NOT_ENOUGH_REPLICAS', text)
+    }
+    const context = this.#context
+    context.nowMs = nowMs
+    validateBatch(buffer, start, this.policy, context as AppendContext, validated, checked)
+    if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
+    const options = this.#options
+    options.leaderEpoch = this.#partition.leaderEpoch
+    options.nowMs = nowMs
+    options.guard = guard
+    const from = validated.position
+    const info = this.#partition.logWithEpoch.appendGathered(
+      validated.buffer as Buffer,
+      from,
+      from + validated.sizeInBytes,
+      options,
+    )
+    if (!info.isDuplicate) {
+      this.#onAppended(info)
+      if (!this.isGathered) this.#host.markGathered(this.#partition)
+    }
+    return info
+  }
+
+  #admit(buffer: Buffer, start: number): void {
+    // Write the gathered batches first, because the log end offset does not include them.
+    this.#partition.log.writeGathered()
+    this.#conditional ??= new ConditionalAppends()
+    this.#conditional.admit(buffer, start, this.#partition.log.logEndOffset, this.#partition.leaderEpoch)
+  }
+
+  /**
+   * Appends a batch of a coordinator on this broker, or a transaction marker. `transactionVersion` is for markers, and
+   * `guard` for transactional records (see `beginVerification`). Throws as `appendFromClient`.
+   */
+  appendFromCoordinator(
+    batch: Buffer,
+    nowMs: number,
+    transactionVersion = 0,
+    guard: VerificationGuard | null = null,
+    isUnlimited = false,
+  ): AppendInfo {
+    this.#partition.requireLeader(-1)
+    if (guard !== null) this.#requireCurrent(guard)
+    if (this.#partition.leader!.isUnderMinInsync) throw apiError('NOT_ENOUGH_REPLICAS')
+    const { leaderEpoch } = this.#partition
+    const { verification } = this.#host
+    const options: AppendOptions = {
+      leaderEpoch,
+      nowMs,
+      origin: 'coordinator',
+      isUnlimited: isUnlimited && batch.length <= COORDINATOR_BATCH_BYTES_MAX,
+      transactionVersion,
+      guard,
+      verification,
+    }
+    const info = this.#partition.logWithEpoch.append(batch, 0, batch.length, options)
+    this.#onAppended(info)
+    this.#partition.durability.store()
+    return info
+  }
+
+  #onAppended(info: AppendInfo): void {
+    const { topic, durability } = this.#partition
+    topic.traffic.recordsIn += info.lastOffset - info.baseOffset + 1
+    topic.traffic.bytesIn += info.byteCount
+    durability.onAppended(info)
+  }
+
+  /** Writes the gathered batches. Throws LogError, and then the directory is offline. */
+  write(): void {
+    this.#partition.log.writeGathered()
+    this.#partition.durability.store()
+  }
+}

@@ -1,0 +1,58 @@
+import type { ErrorCode } from '#protocol/errors.js'
+import { OffsetWaiters } from './offset-waiters.js'
+
+/** A fetch that waits for records of a partition. It is a node of the partition's linked list. */
+export interface WaitingFetch {
+  nextWaiting: WaitingFetch | null
+  previousWaiting: WaitingFetch | null
+  /** The partition changed: checks whether the fetch can complete. May remove it from the list. */
+  onMoved(): void
+}
+
+/** The requests that wait for a change of one partition. */
+export class WaitingRequests {
+  /** Writes that wait for the high watermark. Empty unless this broker leads the partition. */
+  readonly commits = new OffsetWaiters()
+  /** Writes with acks=1 that wait until their records are stored. Empty unless this broker leads the partition. */
+  readonly stores = new OffsetWaiters()
+  /** Callbacks for when this broker stops leading the partition, or its log directory fails. */
+  readonly lossListeners = new Set<() => void>()
+  /** True exactly while the partition is in ReplicaManager's list of partitions to wake. */
+  isWaking = false
+  /** The head of the linked list of fetches, which are added and removed in constant time. */
+  #first: WaitingFetch | null = null
+
+  get hasFetches(): boolean {
+    return this.#first !== null
+  }
+
+  failWrites(code: ErrorCode): void {
+    this.stores.lose(code)
+    this.commits.lose(code)
+    for (const listener of this.lossListeners) listener()
+  }
+
+  addFetch(fetch: WaitingFetch): void {
+    fetch.previousWaiting = null
+    fetch.nextWaiting = this.#first
+    if (this.#first !== null) this.#first.previousWaiting = fetch
+    this.#first = fetch
+  }
+
+  removeFetch(fetch: WaitingFetch): void {
+    if (fetch.previousWaiting !== null) fetch.previousWaiting.nextWaiting = fetch.nextWaiting
+    else this.#first = fetch.nextWaiting
+    if (fetch.nextWaiting !== null) fetch.nextWaiting.previousWaiting = fetch.previousWaiting
+    fetch.nextWaiting = null
+    fetch.previousWaiting = null
+  }
+
+  /** Makes every waiting fetch check the partition. */
+  wakeFetches(): void {
+    for (let fetch = this.#first; fetch !== null; ) {
+      const next: WaitingFetch | null = fetch.nextWaiting
+      fetch.onMoved()
+      fetch = next
+    }
+  }
+}
