@@ -1,4 +1,5 @@
 import type { ListenerKind } from '#protocol/schema.js'
+import { FrameSizeReader } from '../base/frame-size.js'
 import type { Login } from '../request/login.js'
 import type { RequestOrder } from '../request/raw-handler.js'
 import type { ClientConnection } from '../request/request-context.js'
@@ -8,6 +9,8 @@ import type { Clock, Connection, ConnectionHandler, Millis, Timer } from '../run
 import type { Turn } from '../runtime/turn.js'
 import type { Throttle } from '../security/quota/throttle.js'
 import { anonymousSession, type Session } from '../security/session.js'
+import { ConnectionActivity } from './connection-activity.js'
+import { HeldInput, PartialFrame } from './connection-input.js'
 import type { Gate } from './gate.js'
 import { otherProtocol } from './other-protocol.js'
 import type { BufferWaiter, RequestBuffers } from './request-buffers.js'
@@ -71,38 +74,14 @@ export interface FrameHandler {
   onFrame(connection: ServerConnection, buffer: Buffer, start: number, end: number): void
 }
 
-/**
- * A larger request gets a buffer of only this size at first, until the client has shown that it really sends as many
- * bytes as it announces.
- */
-const FIRST_BYTES = 65536
-/** When at least this much of a frame is missing, the next read goes straight into its buffer. */
-const DIRECT_BYTES_MIN = 32768
 /** After a frame of this size, the next read is kept small, so that little of the next large frame must be copied. */
 const LARGE_FRAME_BYTES = 262144
-const PEEK_BYTES = 8192
+export const PEEK_BYTES = 8192
 /**
  * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
  * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
  */
-const WIDE_BYTES = 1048576
-/**
- * A connection makes progress when it has moved this many bytes, or as many as it holds if that is less. When memory is
- * short, connections without progress are closed.
- */
-const MOVED_BYTES_MIN = 65536
-
-const NO_BYTES = Buffer.alloc(0)
-
-/** Makes the `peekBuffer` of a host. */
-export function newPeekBuffer(): Buffer {
-  return Buffer.allocUnsafeSlow(PEEK_BYTES)
-}
-
-/** Makes the `wideBuffer` of a host. */
-export function newWideBuffer(): Buffer {
-  return Buffer.allocUnsafeSlow(WIDE_BYTES)
-}
+export const WIDE_BYTES = 1048576
 
 /**
  * The connection of one client. It splits the byte stream into requests, starts them in order and sends their responses
@@ -121,20 +100,20 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   readonly listenerKind: ListenerKind
   readonly transport: Connection
   readonly responses: ResponseQueue
+  readonly activity: ConnectionActivity
+  /** The identity of the client. It is anonymous until the Gate of a secured listener replaces it. */
   session: Session
   software: ClientConnection['software'] = null
   /** The client id of the first request after the login; null before that request, and empty if it has no client id. */
   clientId: string | null = null
   /** Set until the TLS handshake and the first login are complete. */
   gate: Gate | null = null
-  /** Null on listeners without SASL. */
+  /** The state of the SASL login; null on listeners without SASL. */
   login: Login | null = null
+  /** The client's quotas, which the Dispatcher updates before each request; null if no quota applies. */
   throttle: Throttle | null = null
-  /** When bytes were last received or sent, by the coarse clock. */
-  lastActive: Millis
-  /** When the connection last made progress; see `checkProgress`. */
-  lastProgress: Millis
   hasWideRequests = false
+  /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false
   /** Whether the connection is in the server's lists of connections to flush and to resume at the end of the turn. */
@@ -145,43 +124,24 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   /** The size of the frame that is being received; -1 between frames. */
   #frameSize = -1
-  /** The size field of a frame may arrive in parts. These are its value so far and the number of its bytes received. */
-  #sizeSoFar = 0
-  #sizeBytes = 0
-  #frame: Buffer | null = null
-  #filled = 0
-  /**
-   * The bytes that `RequestBuffers` has granted for this frame; 0 for none. The frame may still be in its first, small
-   * buffer.
-   */
-  #requestBytes = 0
-  /** Whether the buffer has room for the whole frame and counts as `#requestBytes`. */
-  #isWhole = false
-  /** The view that `nextBuffer` returned. */
-  #direct: Buffer | null = null
-  /** The largest frame that arrived whole: frames up to this size get their whole buffer at once. */
-  #trustedBytes = FIRST_BYTES
+  /** The size of the previous request, from which the buffer for the next read is chosen. */
   #lastFrameBytes = 0
-  /** The buffer of the request that is being handled, unless its handler has kept it, and its `#requestBytes`. */
-  #started: Buffer | null = null
-  #startedBytes = 0
-
-  /** Bytes that were read and belong to requests that may not start yet. */
-  #held: Buffer = NO_BYTES
-  #heldAt = 0
+  readonly #sizeReader = new FrameSizeReader()
+  /** The request that arrives in parts. It has no buffer while `#frameSize` is -1. */
+  readonly #partial: PartialFrame
+  /** The unprocessed input. It is empty unless the connection is paused or is just resuming. */
+  readonly #held = new HeldInput()
+  /** True while the socket is not read because the next request must wait. Only `resume` clears it. */
   #paused = false
-  #isResuming = false
-  /** Nothing more is read. Responses to earlier requests are still sent. */
+  /** True once no more requests are accepted; `#paused` then stays true. Earlier requests still get their responses. */
   #refused = false
+  /** True from the first Fetch of a follower on. */
   #isFollower = false
+  /** True from the end of the TLS handshake on. */
   #isSecure = false
-  /** Set while a quota keeps new requests from starting. */
+  /** Set while a quota keeps new requests from starting. It fires at `#mutedUntil`, which never decreases. */
   #unmute: Timer | null = null
   #mutedUntil: Millis = 0
-  /** Unsent bytes at the last check, and bytes received or sent since the last progress. */
-  #bytesLeaving = 0
-  #movedBytes = 0
-
   readonly #closeListeners = new Set<() => void>()
 
   constructor(id: number, transport: Connection, listenerName: string, kind: ListenerKind, host: ConnectionHost) {
@@ -191,8 +151,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.listenerKind = kind
     this.session = anonymousSession(transport.remoteAddress)
     this.#host = host
-    this.lastActive = host.coarseNow
-    this.lastProgress = host.coarseNow
+    this.activity = new ConnectionActivity(host.coarseNow)
+    this.#partial = new PartialFrame(this, host)
     const events = { onReady: () => host.flushLater(this), onRoom: () => this.#resumeLater() }
     this.responses = new ResponseQueue(transport, host.pool, host.budget, host.queued, events)
   }
@@ -210,10 +170,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   keepBuffer(buffer: Buffer): (() => void) | null {
-    const requestBytes = this.#startedBytes
-    if (buffer !== this.#started || requestBytes === 0) return null
-    this.#started = null
-    return () => this.#host.releaseAfterWrites(buffer, requestBytes)
+    return this.#partial.keep(buffer)
   }
 
   get isMemoryShort(): boolean {
@@ -255,34 +212,17 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.#refused
   }
 
-  /**
-   * Updates `lastActive` and `lastProgress`; called regularly. A client that reads a large response slowly is active.
-   * To make progress it has to move more than a byte now and then.
-   */
-  checkProgress(): void {
-    const { coarseNow } = this.#host
-    const leaving = this.transport.bytesLeaving
-    if (leaving > 0 && leaving !== this.#bytesLeaving) {
-      this.lastActive = coarseNow
-      this.#movedBytes += Math.abs(leaving - this.#bytesLeaving)
-    }
-    this.#bytesLeaving = leaving
-    if (this.#movedBytes < Math.min(MOVED_BYTES_MIN, this.stalledBytes)) return
-    this.#movedBytes = 0
-    this.lastProgress = coarseNow
-  }
-
   /** The memory that the client holds by being slow: a partly sent request, and responses that it has not read. */
   get stalledBytes(): number {
     const unread = this.transport.bytesWaiting
     // The request does not count while it waits for a buffer, because the client cannot send the rest until then.
     if (this.#host.buffers.isWaiting(this)) return unread
-    return (this.#frame === null ? 0 : this.#frame.length) + this.#held.length + unread
+    return (this.#partial.buffer?.length ?? 0) + this.#held.buffer.length + unread
   }
 
   /** Whether the current request holds memory of `RequestBuffers`, for which other connections may wait. */
   get holdsRequestBuffer(): boolean {
-    return this.#requestBytes > 0
+    return this.#partial.requestBytes > 0
   }
 
   /** Calls `forget` once when the connection is closed. The function returned cancels this. */
@@ -300,8 +240,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   onData(buffer: Buffer, start: number, end: number): boolean {
     if (this.closed || this.#refused) return false
     const { turn } = this.#host
-    this.lastActive = this.#host.coarseNow
-    this.#movedBytes += end - start
+    this.activity.onMoved(end - start, this.#host.coarseNow)
     turn.enter()
     if (this.#paused) this.#hold(buffer, start, end)
     else this.#consume(buffer, start, end)
@@ -310,22 +249,19 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   nextBuffer(): Buffer | null {
-    const frame = this.#frame
-    this.#direct = null
+    const frame = this.#partial.buffer
+    this.#partial.direct = null
     if (this.#paused) return null
     const isWide = this.hasWideRequests && Math.max(this.#lastFrameBytes, this.#frameSize) <= WIDE_BYTES / 2
     // Do not use the wide buffer with TLS, which would then deliver its records one by one instead of in bulk.
     if (isWide && !this.#isSecure) return this.#host.wideBuffer
     if (frame === null) return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? this.#host.peekBuffer : null
-    if (this.#frameSize - this.#filled < DIRECT_BYTES_MIN || this.#filled === frame.length) return null
-    this.#direct = frame.subarray(this.#filled, Math.min(frame.length, this.#frameSize))
-    return this.#direct
+    return this.#partial.offerDirect(this.#frameSize)
   }
 
   onDrain(): void {
     const { turn, coarseNow } = this.#host
-    this.lastActive = coarseNow
-    this.#movedBytes = MOVED_BYTES_MIN
+    this.activity.onDrain(coarseNow)
     turn.enter()
     this.#resumeLater()
     turn.leave()
@@ -337,11 +273,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   onBuffer(): void {
-    this.#requestBytes = this.#frameSize
-    this.#movedBytes = 0
-    this.lastProgress = this.#host.coarseNow
-    this.#host.resumeLater(this)
-    this.#host.turn.request()
+    this.#partial.requestBytes = this.#frameSize
+    this.activity.onProgress(this.#host.coarseNow)
+    this.onMemory()
   }
 
   onClose(error: Error | null): void {
@@ -362,20 +296,12 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #forget(): void {
     this.closed = true
     this.#unmute?.cancel()
-    const { budget, buffers, pool } = this.#host
+    const { budget, buffers } = this.#host
     budget.forget(this)
     buffers.forget(this)
     this.responses.close()
-    if (this.#frame !== null) {
-      pool.give(this.#frame)
-      if (!this.#isWhole) budget.give(this.#frame.length)
-    }
-    if (this.#requestBytes > 0) buffers.give(this.#requestBytes)
-    this.#requestBytes = 0
-    this.#frame = null
-    this.#direct = null
-    budget.give(this.#held.length)
-    this.#held = NO_BYTES
+    this.#partial.release()
+    this.#held.release(budget)
     for (const forget of this.#closeListeners) forget()
     this.#closeListeners.clear()
     // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
@@ -385,10 +311,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Processes `buffer[start, end)`: the view that `nextBuffer` returned, the shared buffer, or held bytes. */
   #consume(buffer: Buffer, start: number, end: number): void {
     let at = start
-    if (this.#direct !== null && buffer === this.#direct) {
-      this.#filled += end - start
+    if (this.#partial.direct !== null && buffer === this.#partial.direct) {
+      this.#partial.filled += end - start
       at = end
-      this.#direct = null
+      this.#partial.direct = null
     }
     while (!this.closed && !this.#refused) {
       if (this.#frameSize === -1) {
@@ -400,7 +326,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
         if (this.#frameSize === -1) return
       }
       const size = this.#frameSize
-      if (this.#frame === null && end - at >= size) {
+      if (this.#partial.buffer === null && end - at >= size) {
         if (!this.#mayStart(buffer, at, size)) {
           this.#hold(buffer, at, end)
           return
@@ -409,43 +335,30 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
         this.#lastFrameBytes = size
         this.#host.frames.onFrame(this, buffer, at, at + size)
         at += size
-      } else if (this.#frame !== null && this.#filled === size) {
-        if (!this.#mayStart(this.#frame, 0, size)) {
+      } else if (this.#partial.buffer !== null && this.#partial.filled === size) {
+        if (!this.#mayStart(this.#partial.buffer, 0, size)) {
           this.#hold(buffer, at, end)
           return
         }
-        this.#startFrame(this.#frame, size)
+        this.#frameSize = -1
+        this.#lastFrameBytes = size
+        this.#partial.start(size)
       } else {
-        if (!this.#makeRoom(end - at)) {
+        if (!this.#partial.makeRoom(size, end - at)) {
           this.#hold(buffer, at, end)
           return
         }
-        const frame = this.#frame!
-        const taken = Math.min(end - at, Math.min(frame.length, size) - this.#filled)
-        if (taken > 0) buffer.copy(frame, this.#filled, at, at + taken)
-        this.#filled += taken
-        at += taken
-        if (at === end && this.#filled < size) return
+        at = this.#partial.fill(size, buffer, at, end)
+        if (at === end && this.#partial.filled < size) return
       }
     }
   }
 
   /** Reads the size of a frame, which may arrive in parts. Returns the position after it. */
   #readSize(buffer: Buffer, at: number, end: number): number {
-    let size: number
-    if (this.#sizeBytes === 0 && end - at >= 4) {
-      size = (buffer[at]! << 24) | (buffer[at + 1]! << 16) | (buffer[at + 2]! << 8) | buffer[at + 3]!
-      at += 4
-    } else {
-      while (this.#sizeBytes < 4 && at < end) {
-        this.#sizeSoFar = (this.#sizeSoFar << 8) | buffer[at++]!
-        this.#sizeBytes++
-      }
-      if (this.#sizeBytes < 4) return at
-      size = this.#sizeSoFar
-      this.#sizeSoFar = 0
-      this.#sizeBytes = 0
-    }
+    at = this.#sizeReader.read(buffer, at, end)
+    const { isComplete, size } = this.#sizeReader
+    if (!isComplete) return at
     const { gate } = this
     const bytesMax = gate === null ? this.#host.limits.requestBytesMax : gate.messageBytesMax
     if (size < 0 || size > bytesMax) {
@@ -456,61 +369,6 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     gate?.charge(this, size)
     if (!this.closed) this.#frameSize = size
     return at
-  }
-
-  /** Makes sure that the frame has a buffer with room for at least one more byte; false if it has to wait for one. */
-  #makeRoom(coming: number): boolean {
-    const frame = this.#frame
-    if (frame !== null && this.#filled < frame.length) return true
-    const size = this.#frameSize
-    const isKnownToSend = frame !== null || size <= this.#trustedBytes || coming > FIRST_BYTES
-    return size > FIRST_BYTES && isKnownToSend ? this.#takeWhole(size) : this.#takeFirst(Math.min(size, FIRST_BYTES))
-  }
-
-  #takeFirst(bytes: number): boolean {
-    const { pool, budget } = this.#host
-    // Before the login, allocate the exact size. Only that size is limited, and a pooled buffer can be far larger.
-    const frame = this.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
-    if (!budget.tryTake(frame.length)) {
-      pool.give(frame)
-      budget.wait(this, frame.length)
-      return false
-    }
-    this.#frame = frame
-    this.#isWhole = false
-    return true
-  }
-
-  #takeWhole(size: number): boolean {
-    const { pool, budget, buffers } = this.#host
-    if (this.#requestBytes === 0) {
-      if (!buffers.take(this, size)) return false
-      this.#requestBytes = size
-    }
-    const first = this.#frame
-    const frame = pool.take(size)
-    if (first !== null) {
-      first.copy(frame, 0, 0, this.#filled)
-      pool.give(first)
-      budget.give(first.length)
-    }
-    this.#frame = frame
-    this.#isWhole = true
-    return true
-  }
-
-  #startFrame(frame: Buffer, size: number): void {
-    if (size > this.#trustedBytes) this.#trustedBytes = size
-    this.#started = frame
-    this.#startedBytes = this.#requestBytes
-    this.#requestBytes = 0
-    this.#frame = null
-    this.#filled = 0
-    this.#frameSize = -1
-    this.#lastFrameBytes = size
-    this.#host.frames.onFrame(this, frame, 0, size)
-    if (this.#started !== null) this.#host.releaseAfterWrites(frame, this.#startedBytes)
-    this.#started = null
   }
 
   #mayStart(buffer: Buffer, at: number, size: number): boolean {
@@ -525,7 +383,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
     }
     // A request in its own large buffer never waits for memory, because handling it frees that buffer.
-    if (budget.leftForConsumers > 0 || this.#requestBytes > 0) return true
+    if (budget.leftForConsumers > 0 || this.#partial.requestBytes > 0) return true
     if (!this.#isFollower && this.#orderOf(buffer, at, size) === 'alone') {
       budget.waitAsConsumer(this)
       return false
@@ -543,18 +401,11 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Keeps bytes of requests that may not start yet, and stops reading. */
   #hold(buffer: Buffer, at: number, end: number): void {
     this.#paused = true
-    if (this.#isResuming && buffer === this.#held) {
-      this.#heldAt = at
+    if (this.#held.isReplaying && buffer === this.#held.buffer) {
+      this.#held.at = at
       return
     }
-    // A read was under way when reading stopped: append its bytes to those that are held.
-    const left = this.#held.length - this.#heldAt
-    const held = Buffer.allocUnsafe(left + end - at)
-    this.#held.copy(held, 0, this.#heldAt)
-    buffer.copy(held, left, at, end)
-    this.#host.budget.take(held.length - this.#held.length)
-    this.#held = held
-    this.#heldAt = 0
+    this.#held.append(buffer, at, end, this.#host.budget)
     this.gate?.charge(this, end - at)
   }
 
@@ -573,15 +424,13 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     }
     const { budget } = this.#host
     this.#paused = false
-    this.#isResuming = true
-    this.#consume(this.#held, this.#heldAt, this.#held.length)
-    this.#isResuming = false
+    this.#held.isReplaying = true
+    this.#consume(this.#held.buffer, this.#held.at, this.#held.buffer.length)
+    this.#held.isReplaying = false
     if (this.closed) return
     if (!this.#paused) {
       // Drop the held bytes. Batches that are not written yet keep their own reference to that buffer.
-      budget.give(this.#held.length)
-      this.#held = NO_BYTES
-      this.#heldAt = 0
+      this.#held.release(budget)
       this.transport.resume()
     }
     budget.pass()
@@ -609,9 +458,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     const { budget, buffers } = this.#host
     budget.forget(this)
     buffers.forget(this)
-    budget.give(this.#held.length)
-    this.#held = NO_BYTES
-    this.#heldAt = 0
+    this.#held.release(budget)
     // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
     budget.pass()
     this.#closeIfDone()

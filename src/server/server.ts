@@ -9,9 +9,9 @@ import {
   type ConnectionHost,
   type ConnectionLimits,
   type FrameHandler,
-  newPeekBuffer,
-  newWideBuffer,
+  PEEK_BYTES,
   ServerConnection,
+  WIDE_BYTES,
 } from './connection.js'
 import {
   addressLimit,
@@ -101,7 +101,7 @@ export class Server implements ConnectionHost {
   readonly turn: Turn
   /** Handles the requests. The console's timeline replaces it with a wrapper while it is recording. */
   frames: FrameHandler
-  readonly peekBuffer = newPeekBuffer()
+  readonly peekBuffer = Buffer.allocUnsafeSlow(PEEK_BYTES)
   coarseNow: Millis = 0
   readonly counters: ConnectionCounters = {
     open: 0,
@@ -158,7 +158,7 @@ export class Server implements ConnectionHost {
   }
 
   get wideBuffer(): Buffer {
-    return (this.#wideBuffer ??= newWideBuffer())
+    return (this.#wideBuffer ??= Buffer.allocUnsafeSlow(WIDE_BYTES))
   }
 
   get limits(): ServerLimits {
@@ -323,14 +323,15 @@ export class Server implements ConnectionHost {
     for (const connection of this.#connections) {
       if (!this.#mayMakeRoom(connection, kind)) continue
       if (connection.closed) closing++
-      else if (longestIdle === null || connection.lastActive < longestIdle.lastActive) longestIdle = connection
+      else if (longestIdle === null || connection.activity.lastActive < longestIdle.activity.lastActive)
+        longestIdle = connection
     }
     const needed = excess - closing
     // Usually only one connection must go. Avoid sorting all connections in that case.
     if (needed === 1 && longestIdle !== null) this.#closeForRoom(longestIdle)
     if (needed <= 1) return
     const open = [...this.#connections].filter(each => !each.closed && this.#mayMakeRoom(each, kind))
-    open.sort((a, b) => a.lastActive - b.lastActive)
+    open.sort((a, b) => a.activity.lastActive - b.activity.lastActive)
     for (const connection of open.slice(0, needed)) this.#closeForRoom(connection)
   }
 
@@ -448,8 +449,8 @@ export class Server implements ConnectionHost {
     const now = this.clock.now()
     const idleBefore = now - this.#limits.idleMs
     for (const connection of this.#connections) {
-      connection.checkProgress()
-      if (connection.lastActive >= idleBefore) continue
+      connection.activity.check(connection.transport.bytesLeaving, connection.stalledBytes, this.coarseNow)
+      if (connection.activity.lastActive >= idleBefore) continue
       if (connection.responses.pending > 0 && !connection.isRefused) continue
       this.counters.closedIdle++
       connection.close()
@@ -465,7 +466,7 @@ export class Server implements ConnectionHost {
    */
   #closeStalled(now: Millis): void {
     const stalled = [...this.#connections]
-      .filter(({ lastProgress, stalledBytes }) => lastProgress < now - STALLED_MS && stalledBytes > 0)
+      .filter(({ activity, stalledBytes }) => activity.lastProgress < now - STALLED_MS && stalledBytes > 0)
       .sort(
         (a, b) =>
           Number(this.budget.isWaiting(a)) - Number(this.budget.isWaiting(b)) || b.stalledBytes - a.stalledBytes,

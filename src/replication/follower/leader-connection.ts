@@ -1,3 +1,4 @@
+import { FrameSizeReader } from '../../base/frame-size.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Connection, ConnectionHandler } from '../../runtime/ports.js'
@@ -5,7 +6,6 @@ import type { Turn } from '../../runtime/turn.js'
 
 /** Maximum size of a response. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
-const SIZE_BYTES = 4
 /** If at least this much of a response is missing, the socket reads directly into its buffer. */
 const DIRECT_BYTES_MIN = 16_384
 /** After a response of this size, the next one is probably large too. */
@@ -38,9 +38,7 @@ export class LeaderConnection implements ConnectionHandler {
   #lastFrameBytes = 0
   /** Buffer for the start of a large response. */
   #peek: Buffer | null = null
-  /** The size field may arrive in several parts. */
-  #sizeSoFar = 0
-  #sizeBytes = 0
+  readonly #sizeReader = new FrameSizeReader()
   #isClosed = false
 
   constructor(connection: Connection, parts: LeaderConnectionParts) {
@@ -150,16 +148,11 @@ export class LeaderConnection implements ConnectionHandler {
     this.#release()
   }
 
-  /** Returns the position of the next byte. */
+  /** Reads the size of the next response, and returns the position after the bytes that it has read. */
   #readSize(buffer: Buffer, at: number, end: number): number {
-    while (this.#sizeBytes < SIZE_BYTES && at < end) {
-      this.#sizeSoFar = (this.#sizeSoFar << 8) | buffer[at++]!
-      this.#sizeBytes++
-    }
-    if (this.#sizeBytes < SIZE_BYTES) return at
-    const size = this.#sizeSoFar
-    this.#sizeSoFar = 0
-    this.#sizeBytes = 0
+    at = this.#sizeReader.read(buffer, at, end)
+    const { isComplete, size } = this.#sizeReader
+    if (!isComplete) return at
     if (size < 4 || size > RESPONSE_BYTES_MAX) this.#fail(`the leader announced a response of ${size} bytes`)
     else this.#frameSize = size
     return at

@@ -1,0 +1,47 @@
+import type { Millis } from '../runtime/ports.js'
+
+/**
+ * A connection makes progress when it has moved this many bytes, or as many as it holds if that is less. When memory is
+ * short, connections without progress are closed.
+ */
+const MOVED_BYTES_MIN = 65536
+
+/** Tracks the traffic of a connection, so that the server can close idle and stalled connections. */
+export class ConnectionActivity {
+  /** When any byte was last received or sent, by the server's coarse clock. */
+  lastActive: Millis
+  /** When the connection last made progress, which takes more than a byte now and then (see MOVED_BYTES_MIN). */
+  lastProgress: Millis
+  /** The bytes received or sent since `lastProgress`. */
+  #movedBytes = 0
+  /** The unsent bytes of the socket at the last `check`. */
+  #bytesLeaving = 0
+
+  constructor(now: Millis) {
+    this.lastActive = now
+    this.lastProgress = now
+  }
+
+  onMoved(bytes: number, now: Millis): void {
+    this.lastActive = now
+    this.#movedBytes += bytes
+  }
+
+  /** Records that all responses have been sent, which always counts as progress at the next `check`. */
+  onDrain(now: Millis): void {
+    this.onMoved(MOVED_BYTES_MIN, now)
+  }
+
+  onProgress(now: Millis): void {
+    this.#movedBytes = 0
+    this.lastProgress = now
+  }
+
+  /** Updates both times; call it periodically. A client that slowly reads a large response counts as active. */
+  check(bytesLeaving: number, heldBytes: number, now: Millis): void {
+    const change = Math.abs(bytesLeaving - this.#bytesLeaving)
+    if (bytesLeaving > 0 && change > 0) this.onMoved(change, now)
+    this.#bytesLeaving = bytesLeaving
+    if (this.#movedBytes >= Math.min(MOVED_BYTES_MIN, heldBytes)) this.onProgress(now)
+  }
+}

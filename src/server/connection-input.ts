@@ -1,0 +1,154 @@
+/** The received bytes that a connection must keep beyond one read from its socket. */
+import type { MemoryBudget } from '../runtime/memory-budget.js'
+import type { ConnectionHost, ServerConnection } from './connection.js'
+
+/**
+ * A larger request gets a buffer of only this size at first, until the client has shown that it really sends as many
+ * bytes as it announces.
+ */
+const FIRST_BYTES = 65536
+/** When at least this much of a frame is missing, the next read goes straight into its buffer. */
+const DIRECT_BYTES_MIN = 32768
+const NO_BYTES = Buffer.alloc(0)
+
+/** Collects a request that arrives in several reads, and accounts for the memory of its buffer. */
+export class PartialFrame {
+  /** The buffer of the incomplete request, or null. Its first `filled` bytes have arrived. */
+  buffer: Buffer | null = null
+  filled = 0
+  /** The memory that RequestBuffers has granted: 0 or the whole size of the request. It may not be allocated yet. */
+  requestBytes = 0
+  /** True if `buffer` is charged to RequestBuffers. A small, first buffer is charged to the memory budget instead. */
+  #isWhole = false
+  /** The empty part of `buffer`, while the socket reads directly into it. */
+  direct: Buffer | null = null
+  /** The size of the largest request collected so far. Requests up to this size get their whole buffer at once. */
+  #trustedBytes = FIRST_BYTES
+  /** The buffer of the request that is being handled, and its `requestBytes`. Null once the handler has kept it. */
+  #started: Buffer | null = null
+  #startedBytes = 0
+  readonly #connection: ServerConnection
+  readonly #host: ConnectionHost
+
+  constructor(connection: ServerConnection, host: ConnectionHost) {
+    this.#connection = connection
+    this.#host = host
+  }
+
+  /** Makes sure that the frame has a buffer with room for at least one more byte; false if it has to wait for one. */
+  makeRoom(size: number, coming: number): boolean {
+    const frame = this.buffer
+    if (frame !== null && this.filled < frame.length) return true
+    const isKnownToSend = frame !== null || size <= this.#trustedBytes || coming > FIRST_BYTES
+    return size > FIRST_BYTES && isKnownToSend ? this.#takeWhole(size) : this.#takeFirst(Math.min(size, FIRST_BYTES))
+  }
+
+  #takeFirst(bytes: number): boolean {
+    const { pool, budget } = this.#host
+    // Before the login, allocate the exact size. Only that size is limited, and a pooled buffer can be far larger.
+    const frame = this.#connection.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
+    if (!budget.tryTake(frame.length)) {
+      pool.give(frame)
+      budget.wait(this.#connection, frame.length)
+      return false
+    }
+    this.buffer = frame
+    this.#isWhole = false
+    return true
+  }
+
+  #takeWhole(size: number): boolean {
+    const { pool, budget, buffers } = this.#host
+    if (this.requestBytes === 0) {
+      if (!buffers.take(this.#connection, size)) return false
+      this.requestBytes = size
+    }
+    const first = this.buffer
+    const frame = pool.take(size)
+    if (first !== null) {
+      first.copy(frame, 0, 0, this.filled)
+      pool.give(first)
+      budget.give(first.length)
+    }
+    this.buffer = frame
+    this.#isWhole = true
+    return true
+  }
+
+  /** Returns the empty part of the buffer for the next read from the socket, or null if copying is cheaper. */
+  offerDirect(size: number): Buffer | null {
+    const frame = this.buffer!
+    if (size - this.filled < DIRECT_BYTES_MIN || this.filled === frame.length) return null
+    this.direct = frame.subarray(this.filled, Math.min(frame.length, size))
+    return this.direct
+  }
+
+  /** Copies bytes of the request from `source[at, end)`, as far as they fit. Returns the position after them. */
+  fill(size: number, source: Buffer, at: number, end: number): number {
+    const frame = this.buffer!
+    const taken = Math.min(end - at, Math.min(frame.length, size) - this.filled)
+    if (taken > 0) source.copy(frame, this.filled, at, at + taken)
+    this.filled += taken
+    return at + taken
+  }
+
+  /** Handles the complete request. Its buffer is freed at the end of the turn, unless the handler calls `keep`. */
+  start(size: number): void {
+    const frame = this.buffer!
+    if (size > this.#trustedBytes) this.#trustedBytes = size
+    this.#started = frame
+    this.#startedBytes = this.requestBytes
+    this.requestBytes = 0
+    this.buffer = null
+    this.filled = 0
+    this.#host.frames.onFrame(this.#connection, frame, 0, size)
+    if (this.#started !== null) this.#host.releaseAfterWrites(frame, this.#startedBytes)
+    this.#started = null
+  }
+
+  /** Implements `Channel.keepBuffer`. */
+  keep(buffer: Buffer): (() => void) | null {
+    const requestBytes = this.#startedBytes
+    if (buffer !== this.#started || requestBytes === 0) return null
+    this.#started = null
+    return () => this.#host.releaseAfterWrites(buffer, requestBytes)
+  }
+
+  /** Drops the incomplete request and frees its memory. */
+  release(): void {
+    const { budget, buffers, pool } = this.#host
+    if (this.buffer !== null) {
+      pool.give(this.buffer)
+      if (!this.#isWhole) budget.give(this.buffer.length)
+    }
+    if (this.requestBytes > 0) buffers.give(this.requestBytes)
+    this.requestBytes = 0
+    this.buffer = null
+    this.direct = null
+  }
+}
+
+/** Bytes that were read from the socket, but belong to requests that may not start yet. */
+export class HeldInput {
+  /** The held bytes are those from the index `at` on. The whole buffer is charged to the memory budget. */
+  buffer: Buffer = NO_BYTES
+  at = 0
+  /** True while the connection is processing `buffer`. */
+  isReplaying = false
+
+  append(source: Buffer, at: number, end: number, budget: MemoryBudget): void {
+    const left = this.buffer.length - this.at
+    const joined = Buffer.allocUnsafe(left + end - at)
+    this.buffer.copy(joined, 0, this.at)
+    source.copy(joined, left, at, end)
+    budget.take(joined.length - this.buffer.length)
+    this.buffer = joined
+    this.at = 0
+  }
+
+  release(budget: MemoryBudget): void {
+    budget.give(this.buffer.length)
+    this.buffer = NO_BYTES
+    this.at = 0
+  }
+}
