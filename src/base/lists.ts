@@ -39,3 +39,13 @@ export function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   }
   return value
 }
+
+/** Binary search: the first index in `[low, high)` for which `isBefore` is false, or `high` if there is none. */
+export function bisect(low: number, high: number, isBefore: (index: number) => boolean): number {
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (isBefore(middle)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

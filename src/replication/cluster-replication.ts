@@ -3,36 +3,21 @@ import { directoryOfReplica, isDirectoryGone } from '../controller/cluster-view.
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
-import type { BufferPool } from '../runtime/buffer-pool.js'
-import type { MemoryBudget } from '../runtime/memory-budget.js'
-import type { Clock, Logger } from '../runtime/ports.js'
-import type { Turn } from '../runtime/turn.js'
 import type { ClusterLink, StallLink } from './cluster-link.js'
+import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions } from './health/hand-over.js'
 import { electPreferred } from './health/preferred-elections.js'
 import { IsrManager } from './isr-manager.js'
 import type { Partition } from './partition/partition.js'
 import { guard } from './replica-placement.js'
-import type { ReplicationConfig } from './replication-config.js'
 import { ReplicationQuota } from './replication-quota.js'
 import { DirectoryReporter } from './reports/directory-reporter.js'
-import type { Tier } from './tiered/tier.js'
-import type { TopicIndex } from './topic-index.js'
 
-export interface ClusterReplicationParts {
-  readonly nodeId: number
+export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 'quota' | 'brokerEpoch' | 'versions'> {
   readonly cluster: ClusterLink
-  readonly clock: Clock
-  readonly logger: Logger
-  readonly turn: Turn
-  readonly pool: BufferPool
-  readonly budget: MemoryBudget
-  readonly config: ReplicationConfig
-  readonly topics: TopicIndex
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
-  readonly tier: () => Tier | null
   /** Called when this broker stops leading a partition before the metadata shows the change. */
   readonly onResigned: (partition: Partition) => void
 }
@@ -57,7 +42,7 @@ export class ClusterReplication {
   constructor(parts: ClusterReplicationParts) {
     const { cluster, config, image } = parts
     this.#image = image
-    const { nodeId, clock, logger, turn, pool, budget, topics } = parts
+    const { nodeId, clock, logger, turn } = parts
     this.#nodeId = nodeId
     const { controller, brokerEpoch, network, interBrokerListener } = cluster
     const quota = new ReplicationQuota({
@@ -65,22 +50,8 @@ export class ClusterReplication {
       windowCount: config.quotaWindowCount,
       windowMs: config.quotaWindowMs,
     })
-    this.fetchers = new FetcherManager({
-      nodeId,
-      network,
-      clock,
-      logger,
-      turn,
-      pool,
-      budget,
-      config,
-      quota,
-      topics,
-      brokerEpoch,
-      interBrokerListener,
-      tier: parts.tier,
-      versions: () => fetchVersionsOf(image()?.features.metadataVersion ?? 0),
-    })
+    const versions = () => fetchVersionsOf(image()?.features.metadataVersion ?? 0)
+    this.fetchers = new FetcherManager({ ...parts, network, quota, brokerEpoch, interBrokerListener, versions })
     const onSettled = (): void => turn.request()
     this.isrManager = new IsrManager({ nodeId, brokerEpoch, controller, clock, logger, onSettled })
     this.#reporter = new DirectoryReporter({ nodeId, brokerEpoch, controller, clock, logger })

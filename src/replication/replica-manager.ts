@@ -15,7 +15,7 @@ import type { Turn } from '../runtime/turn.js'
 import { WorkBudget } from '../runtime/work-budget.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { batchJobRunner } from './batch-jobs.js'
-import { type BrokerView, brokerViewOf } from './broker-view.js'
+import { brokerViewOf } from './broker-view.js'
 import type { ClusterLink } from './cluster-link.js'
 import { ClusterReplication } from './cluster-replication.js'
 import { FetchHandler } from './fetch/fetch-handler.js'
@@ -102,17 +102,18 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly cleaner: BackgroundCleaner
   readonly retention: LogRetention
   readonly futures: FutureReplicas
+  readonly brokers = brokerViewOf(() => this.#image)
+  /** Replication with other brokers; null if this broker runs alone. */
+  readonly cluster: ClusterReplication | null
   /** Validates the schema ids of produced records. The schema registry sets it when it opens. */
   schemaCheck: SchemaCheck | null = null
   /** The broker's tiered storage, or null. It is set before the first metadata arrives. */
   tier: Tier | null = null
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
-  readonly #brokers = brokerViewOf(() => this.#image)
   readonly #updater: ReplicaUpdater
   readonly #deletions: DelayedDeletions
   readonly #placement: ReplicaPlacement
-  readonly #cluster: ClusterReplication | null
   /** Partitions whose waiting fetches are woken at the end of the turn. */
   #waking: Partition[] = []
   /** Partitions whose high watermark moved since the last checkpoint. */
@@ -138,15 +139,15 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
     this.#placement = new ReplicaPlacement(options)
-    this.#cluster = cluster === null ? null : this.#createClusterReplication(cluster)
+    this.cluster = cluster === null ? null : this.#createClusterReplication(cluster)
     this.futures = new FutureReplicas({
       clock,
       logger,
       bytesPerSecondMax: () => config.moveBytesPerSecondMax,
       onPromoted: (partition, from) => this.#onPromoted(partition, from),
       announce: (partition, directory, done) => {
-        if (this.#cluster === null) done()
-        else this.#cluster.reportDirectory(partition, directory, done)
+        if (this.cluster === null) done()
+        else this.cluster.reportDirectory(partition, directory, done)
       },
     })
     this.#updater = new ReplicaUpdater({
@@ -157,7 +158,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       placement: this.#placement,
       futures: this.futures,
       deletions: this.#deletions,
-      cluster: this.#cluster,
+      cluster: this.cluster,
       configOf: options.configOf,
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),
     })
@@ -223,15 +224,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   startHousekeeping(): void {
     addChores(this.housekeeping, this, this.#options)
     this.cleaner.start()
-  }
-
-  get brokers(): BrokerView {
-    return this.#brokers
-  }
-
-  /** Replication with other brokers; null without other brokers. */
-  get cluster(): ClusterReplication | null {
-    return this.#cluster
   }
 
   get directories(): readonly LogDirectory[] {
@@ -320,7 +312,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   #onPromoted(partition: Partition, from: LogDirectory): void {
     this.#placement.count(from, -1)
     this.#placement.count(partition.directory, 1)
-    this.#cluster?.fetchers.touch(partition)
+    this.cluster?.fetchers.touch(partition)
     if (!partition.isHighWatermarkMoved) this.markHighWatermarkMoved(partition)
     const fields = { partition: partition.name, from: from.path, to: partition.directory.path }
     this.#options.logger.info(fields, 'moved a replica to another log directory')
@@ -334,7 +326,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       if (partition.directory !== directory) continue
       const wasLeader = partition.isLeader
       partition.goOffline()
-      this.#cluster?.fetchers.stop(partition)
+      this.cluster?.fetchers.stop(partition)
       this.#deletions.onMoved(partition)
       if (wasLeader) this.#options.onLeadership?.(partition, false)
     }
@@ -414,7 +406,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     const { fetchOffset, followerLogStartOffset: logStartOffset } = asked
     const fetch = { fetchOffset, logStartOffset, brokerEpoch: replicaEpoch }
     leader.onFollowerFetch(replicaId, fetch, partition.log.logEndOffset, this.now())
-    this.#cluster?.isrManager.maybeExpand(partition, replicaId)
+    this.cluster?.isrManager.maybeExpand(partition, replicaId)
     partition.advanceHighWatermark()
     this.#deletions.onMoved(partition)
   }
@@ -423,7 +415,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   onLogStartMoved(partition: Partition): void {
     partition.wakeLater()
     if (partition.isLeader) this.#deletions.onMoved(partition)
-    else this.#cluster?.fetchers.touch(partition)
+    else this.cluster?.fetchers.touch(partition)
   }
 
   /**
@@ -442,7 +434,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   /** Stops all background work: fetchers, chores, log cleaner, moves between directories, deadlines of requests. */
   halt(): void {
     this.#isHalted = true
-    this.#cluster?.close()
+    this.cluster?.close()
     this.housekeeping.close()
     this.cleaner.close()
     this.retention.close()

@@ -59,18 +59,18 @@ export interface ListenerOptions {
 }
 
 /** Counts connections, and why they were closed. */
-export interface ConnectionCounters {
-  open: number
-  accepted: number
+class ConnectionCounters {
+  open = 0
+  accepted = 0
   /** Connections that were closed because of `max.connections.per.ip`. */
-  refusedByIp: number
+  refusedByIp = 0
   /** Connections that were closed because of `max.connections`. */
-  refusedByCount: number
-  closedIdle: number
+  refusedByCount = 0
+  closedIdle = 0
   /** Connections that were closed because they held memory that others waited for, and made no progress. */
-  closedStalled: number
+  closedStalled = 0
   /** Connections that were closed because they sent invalid requests. */
-  closedBad: number
+  closedBad = 0
 }
 
 /** An accepted connection that waits because of `max.connections` or `max.connection.creation.rate`. */
@@ -103,15 +103,7 @@ export class Server implements ConnectionHost {
   frames: FrameHandler
   readonly peekBuffer = Buffer.allocUnsafeSlow(PEEK_BYTES)
   coarseNow: Millis = 0
-  readonly counters: ConnectionCounters = {
-    open: 0,
-    accepted: 0,
-    refusedByIp: 0,
-    refusedByCount: 0,
-    closedIdle: 0,
-    closedStalled: 0,
-    closedBad: 0,
-  }
+  readonly counters = new ConnectionCounters()
   #limits: ServerLimits
   readonly #network: Network
   readonly #logger: Logger

@@ -173,7 +173,8 @@ export class FetchHandler {
     const { apiVersion: version, correlationId } = raw
     const head = { version, correlationId, errorCode, sessionId: 0, throttleMs: 0 }
     const response = new FetchResponse(this.#options.pool, head, partitions)
-    this.#send(response, chunks => raw.channel.responses.send(chunks, () => this.#release(response)))
+    this.#options.budget.take(response.bufferBytes)
+    raw.channel.responses.send(response.frames(), () => this.#release(response))
   }
 
   #operation(raw: RawRequest, request: FetchRequestData, context: FetchContext): FetchOperation {
@@ -427,11 +428,6 @@ export class FetchHandler {
     if (piece.partition.remote !== null) return
     const { partition, target, at } = piece
     this.#ahead.follow(partition.log!, partition.location!, target, at)
-  }
-
-  #send(response: FetchResponse, send: (chunks: readonly Uint8Array[]) => void): void {
-    this.#options.budget.take(response.bufferBytes)
-    send(response.frames())
   }
 
   #release(response: FetchResponse): void {

@@ -2,7 +2,7 @@ import { ProtocolError } from '#protocol/errors.js'
 import { Reader, textAt } from '#protocol/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { TopicIndex } from '../topic-index.js'
-import { readTaggedFields, skipTaggedFields } from '../wire.js'
+import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
 import { FetchPartition } from './fetch-partition.js'
 
 /** Maximum number of partitions in a request, including forgotten ones. */
@@ -127,12 +127,6 @@ function readReplicaState(reader: Reader, request: FetchRequestData): void {
 function readInt64(reader: Reader): number {
   const high = reader.int32()
   return high * 0x1_0000_0000 + (reader.int32() >>> 0)
-}
-
-function readCount(reader: Reader, flexible: boolean): number {
-  const count = flexible ? reader.unsignedVarint() - 1 : reader.int32()
-  if (count < 0) throw new ProtocolError(`an array of ${count} elements`)
-  return reader.count(count)
 }
 
 function readLength(reader: Reader, flexible: boolean): number {

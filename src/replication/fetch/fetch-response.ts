@@ -1,11 +1,11 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { writeUnsignedVarint } from '#protocol/writer.js'
 import { LogFileRange } from '#storage/log/log-range.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
-import type { LeaderHint } from '../partition/leader-hint.js'
+import { CURRENT_LEADER_BYTES, encodeEndpoints, writeCurrentLeader, writeEndpoints } from '../partition/leader-hint.js'
 import type { Loan } from '../tiered/reading/chunk-cache.js'
+import { writeCount, writeText } from '../wire.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 const LOG_START_FROM = 5
@@ -30,7 +30,6 @@ const MAX_VARINT_BYTES = 5
 const DIVERGING_EPOCH_TAG = 0
 const CURRENT_LEADER_TAG = 1
 const DIVERGING_EPOCH_BYTES = 13
-const CURRENT_LEADER_BYTES = 9
 
 type Loans = Map<FetchPartition, Loan>
 
@@ -180,11 +179,7 @@ export class FetchResponse {
 
   #writeCount(count: number, flexible: boolean): void {
     const at = this.#need(MAX_VARINT_BYTES)
-    if (flexible) this.#at = writeUnsignedVarint(this.#chunk, at, count + 1)
-    else {
-      writeInt32(this.#chunk, at, count)
-      this.#at = at + 4
-    }
+    this.#at = writeCount(this.#chunk, at, count, flexible)
   }
 
   #writeTopicKey({ topicName, topicId }: FetchPartition, version: number): void {
@@ -194,19 +189,9 @@ export class FetchResponse {
       this.#at = at + 16
       return
     }
-    this.#writeText(topicName, version >= FLEXIBLE_FROM)
-  }
-
-  #writeText(text: string, flexible: boolean): void {
-    const bytes = Buffer.byteLength(text)
-    let at = this.#need(bytes + MAX_VARINT_BYTES)
-    if (flexible) at = writeUnsignedVarint(this.#chunk, at, bytes + 1)
-    else {
-      writeInt16(this.#chunk, at, bytes)
-      at += 2
-    }
-    this.#chunk.utf8Write(text, at, bytes)
-    this.#at = at + bytes
+    const bytes = Buffer.byteLength(topicName)
+    const at = this.#need(bytes + MAX_VARINT_BYTES)
+    this.#at = writeText(this.#chunk, at, topicName, version >= FLEXIBLE_FROM)
   }
 
   #writePartition(partition: FetchPartition, version: number): void {
@@ -229,12 +214,7 @@ export class FetchResponse {
       writeInt32(this.#chunk, at, partition.preferredReadReplica)
       at += 4
     }
-    if (flexible) at = writeUnsignedVarint(this.#chunk, at, partition.bytes + 1)
-    else {
-      writeInt32(this.#chunk, at, partition.bytes)
-      at += 4
-    }
-    this.#at = at
+    this.#at = writeCount(this.#chunk, at, partition.bytes, flexible)
     this.#reserveRecords(partition)
     if (flexible) this.#writeTags(partition, version)
   }
@@ -242,9 +222,7 @@ export class FetchResponse {
   #writeAborted({ abortedTransactions }: FetchPartition, flexible: boolean): void {
     if (abortedTransactions === null) {
       const at = this.#need(4)
-      if (flexible) this.#chunk[at] = 0
-      else writeInt32(this.#chunk, at, -1)
-      this.#at = at + (flexible ? 1 : 4)
+      this.#at = writeCount(this.#chunk, at, -1, flexible)
       return
     }
     this.#writeCount(abortedTransactions.length, flexible)
@@ -298,12 +276,7 @@ export class FetchResponse {
     }
     if (hint !== null) {
       count++
-      target[at] = CURRENT_LEADER_TAG
-      target[at + 1] = CURRENT_LEADER_BYTES
-      writeInt32(target, at + 2, hint.leaderId)
-      writeInt32(target, at + 6, hint.leaderEpoch)
-      target[at + 10] = 0
-      at += 11
+      at = writeCurrentLeader(target, at, CURRENT_LEADER_TAG, hint)
     }
     target[countAt] = count
     this.#at = at
@@ -311,19 +284,9 @@ export class FetchResponse {
 
   /** Writes the tagged fields at the end, which have the addresses of the leaders. */
   #writeEndpoints(partitions: readonly FetchPartition[], version: number): void {
-    const leaders = version >= LEADER_FROM ? leadersOf(partitions) : []
-    if (leaders.length === 0) {
-      this.#chunk[this.#need(1)] = 0
-      this.#at++
-      return
-    }
-    const body = endpointsBody(leaders)
-    let at = this.#need(2 + MAX_VARINT_BYTES + body.length)
-    this.#chunk[at] = 1
-    this.#chunk[at + 1] = 0
-    at = writeUnsignedVarint(this.#chunk, at + 2, body.length)
-    body.copy(this.#chunk, at)
-    this.#at = at + body.length
+    const endpoints = encodeHints(partitions, version)
+    const at = this.#need(endpoints === null ? 1 : 2 + MAX_VARINT_BYTES + endpoints.length)
+    this.#at = writeEndpoints(this.#chunk, at, endpoints)
   }
 }
 
@@ -381,43 +344,11 @@ function bytesMax(
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
     if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
   }
-  if (head.version >= LEADER_FROM) {
-    const leaders = leadersOf(partitions)
-    if (leaders.length > 0) bytes += endpointsBody(leaders).length + MAX_VARINT_BYTES
-  }
-  return bytes
+  const endpoints = encodeHints(partitions, head.version)
+  return endpoints === null ? bytes : bytes + endpoints.length + MAX_VARINT_BYTES
 }
 
-/** A shared empty list for the usual response, which has no leader hints. */
-const NO_LEADERS: readonly LeaderHint[] = []
-
-function leadersOf(partitions: readonly FetchPartition[]): readonly LeaderHint[] {
-  if (!partitions.some(({ hint }) => hint !== null)) return NO_LEADERS
-  const leaders = new Map<number, LeaderHint>()
-  for (const { hint } of partitions) {
-    if (hint !== null && hint.endpoint !== null) leaders.set(hint.leaderId, hint)
-  }
-  return [...leaders.values()]
-}
-
-function endpointsBody(leaders: readonly LeaderHint[]): Buffer {
-  const parts: Buffer[] = [varint(leaders.length + 1)]
-  for (const { leaderId, endpoint } of leaders) {
-    const { host, port, rack } = endpoint!
-    const ports = Buffer.alloc(4)
-    const ids = Buffer.alloc(4)
-    ids.writeInt32BE(leaderId)
-    ports.writeInt32BE(port)
-    const hostBytes = Buffer.from(host)
-    parts.push(ids, varint(hostBytes.length + 1), hostBytes, ports)
-    if (rack === null) parts.push(varint(0))
-    else parts.push(varint(Buffer.byteLength(rack) + 1), Buffer.from(rack))
-    parts.push(varint(0))
-  }
-  return Buffer.concat(parts)
-}
-
-function varint(value: number): Buffer {
-  const buffer = Buffer.alloc(MAX_VARINT_BYTES)
-  return buffer.subarray(0, writeUnsignedVarint(buffer, 0, value))
+function encodeHints(partitions: readonly FetchPartition[], version: number): Buffer | null {
+  const hasHints = version >= LEADER_FROM && partitions.some(({ hint }) => hint !== null)
+  return hasHints ? encodeEndpoints(partitions.map(({ hint }) => hint)) : null
 }

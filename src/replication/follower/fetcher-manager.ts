@@ -1,4 +1,5 @@
 import { javaHash } from '../../base/java-order.js'
+import { entryOf } from '../../base/lists.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Partition } from '../partition/partition.js'
@@ -69,17 +70,18 @@ export class FetcherManager {
       const before = this.#places.get(partition)
       if (!isFollower(partition)) {
         this.#places.delete(partition)
-        if (before?.fetcher != null) addTo(leaving, before.fetcher, before.replica)
+        if (before?.fetcher != null) entryOf(leaving, before.fetcher, () => []).push(before.replica)
         continue
       }
       const { leaderId, leaderEpoch } = partition
       if (before?.fetcher != null && before.leaderId === leaderId && before.leaderEpoch === leaderEpoch) continue
       const replica = before?.replica ?? new FollowerPartition(partition, this.#parts.nodeId)
       const fetcher = this.#fetcherFor(partition, image)
-      if (before?.fetcher != null && before.fetcher !== fetcher) addTo(leaving, before.fetcher, replica)
+      if (before?.fetcher != null && before.fetcher !== fetcher)
+        entryOf(leaving, before.fetcher, () => []).push(replica)
       const place = { replica, leaderId, leaderEpoch, fetcher }
       this.#places.set(partition, place)
-      if (fetcher !== null) addTo(joining, fetcher, place)
+      if (fetcher !== null) entryOf(joining, fetcher, () => []).push(place)
     }
     for (const [fetcher, replicas] of leaving) fetcher.run({ type: 'unfollow', replicas })
     for (const [fetcher, places] of joining) {
@@ -95,8 +97,8 @@ export class FetcherManager {
       const endpoint = this.#endpointOf(fetcher.leaderId, image)
       if (endpoint !== null) fetcher.moveTo(endpoint)
     }
-    const homeless = [...this.#places].filter(([, place]) => place.fetcher === null).map(([partition]) => partition)
-    if (homeless.length > 0) this.update(homeless, image)
+    const unassigned = [...this.#places].filter(([, place]) => place.fetcher === null).map(([partition]) => partition)
+    if (unassigned.length > 0) this.update(unassigned, image)
   }
 
   /** Moves all replicas to new fetchers if `num.replica.fetchers` changed. */
@@ -105,9 +107,7 @@ export class FetcherManager {
     if (replicaFetchers === this.#fetcherCount) return
     this.#fetcherCount = replicaFetchers
     const partitions = [...this.#places.keys()]
-    for (const fetcher of this.#fetchers.values()) fetcher.close()
-    this.#fetchers.clear()
-    this.#places.clear()
+    this.close()
     this.update(partitions, image)
   }
 
@@ -160,12 +160,6 @@ export class FetcherManager {
     const { interBrokerListener } = this.#parts
     return image.cluster.broker(brokerId)?.endpoints.find(({ name }) => name === interBrokerListener) ?? null
   }
-}
-
-function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [item])
-  else list.push(item)
 }
 
 function isFollower({ isLeader, isRemoved, isOffline, leaderId }: Partition): boolean {

@@ -1,9 +1,9 @@
-import { ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
+import { groupBy } from '../../base/lists.js'
 import type { TopicIndex } from '../topic-index.js'
-import { readTaggedFields, skipTaggedFields } from '../wire.js'
+import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
 import type { FetchedPart, FollowerFetchResponse } from './fetcher-machine.js'
 import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
@@ -132,14 +132,7 @@ function writeTopics<P>(
 function byTopic<P>(partitions: readonly P[], topicIdOf: (partition: P) => string): Map<string, readonly P[]> {
   // The usual case of a follower that is nearly caught up: one changed partition.
   if (partitions.length === 1) return new Map([[topicIdOf(partitions[0]!), partitions]])
-  const topics = new Map<string, P[]>()
-  for (const partition of partitions) {
-    const topicId = topicIdOf(partition)
-    const members = topics.get(topicId)
-    if (members === undefined) topics.set(topicId, [partition])
-    else members.push(partition)
-  }
-  return topics
+  return groupBy(partitions, topicIdOf)
 }
 
 function writePartition(target: Buffer, at: number, state: FollowerFetchState, maxBytes: number): void {
@@ -176,10 +169,10 @@ export function decodeFollowerFetch(
   const errorCode = reader.int16()
   const sessionId = reader.int32()
   const parts: FollowerFetchResponse['parts'][number][] = []
-  for (let left = readCount(reader); left > 0; left--) {
+  for (let left = readCount(reader, true); left > 0; left--) {
     const at = reader.take(UUID_BYTES)
     const topicId = topics.byIdBytes(buffer, at)?.id ?? buffer.base64urlSlice(at, at + UUID_BYTES)
-    for (let each = readCount(reader); each > 0; each--) {
+    for (let each = readCount(reader, true); each > 0; each--) {
       const index = reader.int32()
       parts.push({ topicId, index, part: readPart(reader) })
     }
@@ -217,11 +210,4 @@ function readPart(reader: Reader): FetchedPart {
     if (epoch >= 0 || endOffset >= 0) diverging = { epoch, endOffset }
   })
   return { errorCode, highWatermark, logStartOffset, diverging, records }
-}
-
-/** Length of a non-null array. */
-function readCount(reader: Reader): number {
-  const count = reader.unsignedVarint() - 1
-  if (count < 0) throw new ProtocolError(`an array of ${count} elements`)
-  return reader.count(count)
 }

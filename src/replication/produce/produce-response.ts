@@ -1,9 +1,18 @@
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import type { RecordError } from '#protocol/records/error.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
-import type { LeaderHint } from '../partition/leader-hint.js'
+import {
+  CURRENT_LEADER_BYTES,
+  encodeEndpoints,
+  endpointBytes,
+  type LeaderHint,
+  writeCurrentLeader,
+  writeEndpoints,
+} from '../partition/leader-hint.js'
+import { writeCount, writeText } from '../wire.js'
 import type { ProduceRequestReader } from './produce-request.js'
 
+const CURRENT_LEADER_TAG = 0
 const APPEND_TIME_BYTES = 8
 const LOG_START_FROM = 5
 const RECORD_ERRORS_FROM = 8
@@ -11,8 +20,6 @@ const FLEXIBLE_FROM = 9
 const LEADER_FROM = 10
 const TOPIC_IDS_FROM = 13
 
-/** Size of the tagged field CurrentLeader: leader id, leader epoch, no tagged fields. */
-const CURRENT_LEADER_BYTES = 9
 /** Maximum size of a partition, a topic and the rest of the response, without error details. */
 const PARTITION_BYTES = 4 + 2 + 8 + APPEND_TIME_BYTES + 8 + 4 + 2 + 3 + CURRENT_LEADER_BYTES
 const TOPIC_BYTES = 16
@@ -68,10 +75,6 @@ function detailBytesMax({ recordErrors, message }: ErrorDetails): number {
   return bytes
 }
 
-function endpointBytes({ endpoint }: LeaderHint): number {
-  return 4 + 3 + Buffer.byteLength(endpoint!.host) + 4 + 3 + Buffer.byteLength(endpoint!.rack ?? '') + 1
-}
-
 /**
  * Writes the response at `at`, with size and header, and returns its end. Copies the topics from the request in
  * `source`. Sets `results.errorAt`.
@@ -105,7 +108,8 @@ export function writeResponse(
   }
   writeInt32(target, at, results.throttleMs)
   at += 4
-  if (flexible) at = writeEndpoints(target, at, version, results)
+  const endpoints = version >= LEADER_FROM ? encodeEndpoints(results.hints, results.count) : null
+  if (flexible) at = writeEndpoints(target, at, endpoints)
   writeInt32(target, start, at - start - 4)
   return at
 }
@@ -160,26 +164,11 @@ function writeResult(target: Buffer, at: number, version: number, results: Produ
     return at
   }
   target[at] = 1
-  target[at + 1] = 0
-  target[at + 2] = CURRENT_LEADER_BYTES
-  writeInt32(target, at + 3, hint.leaderId)
-  writeInt32(target, at + 7, hint.leaderEpoch)
-  target[at + 11] = 0
-  return at + 12
+  return writeCurrentLeader(target, at + 1, CURRENT_LEADER_TAG, hint)
 }
 
 function writeDetails(target: Buffer, at: number, flexible: boolean, details: ErrorDetails | null): number {
-  if (details === null) {
-    if (flexible) {
-      // No record errors and no error message.
-      target[at] = 1
-      target[at + 1] = 0
-      return at + 2
-    }
-    writeInt32(target, at, 0)
-    writeInt16(target, at + 4, -1)
-    return at + 6
-  }
+  if (details === null) return writeText(target, writeCount(target, at, 0, flexible), null, flexible)
   at = writeCount(target, at, details.recordErrors.length, flexible)
   for (const { batchIndex, message } of details.recordErrors) {
     writeInt32(target, at, batchIndex)
@@ -187,60 +176,6 @@ function writeDetails(target: Buffer, at: number, flexible: boolean, details: Er
     if (flexible) target[at++] = 0
   }
   return writeText(target, at, details.message, flexible)
-}
-
-/** Writes the final tagged fields of the response, which list the address of each hinted leader. */
-function writeEndpoints(target: Buffer, at: number, version: number, results: ProduceResults): number {
-  const leaders = new Map<number, LeaderHint>()
-  if (version >= LEADER_FROM) {
-    for (let i = 0; i < results.count; i++) {
-      const hint = results.hints[i]
-      if (hint?.endpoint != null) leaders.set(hint.leaderId, hint)
-    }
-  }
-  if (leaders.size === 0) {
-    target[at++] = 0
-    return at
-  }
-  const body = Buffer.allocUnsafe(8 + [...leaders.values()].reduce((sum, hint) => sum + endpointBytes(hint), 0))
-  let end = writeUnsignedVarint(body, 0, leaders.size + 1)
-  for (const { leaderId, endpoint } of leaders.values()) {
-    writeInt32(body, end, leaderId)
-    end = writeText(body, end + 4, endpoint!.host, true)
-    writeInt32(body, end, endpoint!.port)
-    end = writeText(body, end + 4, endpoint!.rack, true)
-    body[end++] = 0
-  }
-  target[at] = 1
-  target[at + 1] = 0
-  at = writeUnsignedVarint(target, at + 2, end)
-  body.copy(target, at, 0, end)
-  return at + end
-}
-
-function writeCount(target: Buffer, at: number, count: number, flexible: boolean): number {
-  if (flexible) return writeUnsignedVarint(target, at, count + 1)
-  writeInt32(target, at, count)
-  return at + 4
-}
-
-function writeText(target: Buffer, at: number, text: string | null, flexible: boolean): number {
-  if (text === null) {
-    if (flexible) {
-      target[at] = 0
-      return at + 1
-    }
-    writeInt16(target, at, -1)
-    return at + 2
-  }
-  const bytes = Buffer.byteLength(text)
-  if (flexible) at = writeUnsignedVarint(target, at, bytes + 1)
-  else {
-    writeInt16(target, at, bytes)
-    at += 2
-  }
-  target.utf8Write(text, at, bytes)
-  return at + bytes
 }
 
 /** Changes a result in a written response to an error, because writing its records failed. */

@@ -6,20 +6,15 @@
  *   segment          [ epoch 0 ........... | epoch 1 .... ]
  *                    |-- shared --|
  */
+
 import type { EpochEntry } from '#storage/log/epoch-history.js'
+import { bisect } from '../../../base/lists.js'
 import type { Lineage } from '../catalog.js'
 import type { RemoteSegment } from '../remote-segment.js'
 
 /** The index of the epoch that contains `offset`, or -1. If several epochs start at one offset, the last wins. */
 function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {
-  let low = 0
-  let high = epochs.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (epochs[middle]![1] <= offset) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return bisect(0, epochs.length, i => epochs[i]![1] <= offset) - 1
 }
 
 /** The leader epoch of the record at `offset`; -1 if it is unknown. */

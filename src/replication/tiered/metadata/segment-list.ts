@@ -1,3 +1,4 @@
+import { bisect } from '../../../base/lists.js'
 import type { RemoteSegment } from '../remote-segment.js'
 
 /** Segments sorted by start offset; they may overlap. Adding at the end and removing at the front are cheap. */
@@ -64,13 +65,6 @@ export class SegmentList {
   }
 
   #indexAfter(offset: number): number {
-    let low = this.#first
-    let high = this.#segments.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#segments[middle]!.startOffset <= offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return bisect(this.#first, this.#segments.length, i => this.#segments[i]!.startOffset <= offset)
   }
 }

@@ -2,8 +2,10 @@
  * Validates and searches the indexes of a remote segment, which have the same formats as local index files. A wrong
  * entry could hide records or expose aborted records, so a single invalid entry makes the whole index invalid.
  */
+
 import { readInt16, readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { AbortedTransaction } from '#storage/log/log-types.js'
+import { bisect } from '../../../base/lists.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'
 
@@ -76,14 +78,7 @@ export function checkedIndex(kind: IndexKind, bytes: Buffer, segment: RemoteSegm
 
 /** The number of entries at the start of an index for which `isBefore` holds. */
 function countWhile(index: Buffer, entryBytes: number, isBefore: (at: number) => boolean): number {
-  let low = 0
-  let high = index.length / entryBytes
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (isBefore(middle * entryBytes)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return bisect(0, index.length / entryBytes, i => isBefore(i * entryBytes))
 }
 
 /** Returns two byte positions in the segment between which the batch with `offset` starts. */

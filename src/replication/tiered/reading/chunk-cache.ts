@@ -1,5 +1,5 @@
 import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
-import { sum } from '../../../base/lists.js'
+import { bisect, sum } from '../../../base/lists.js'
 import { type BufferPool, pooledBytes } from '../../../runtime/buffer-pool.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { LogObject } from '../objects/log-object.js'
@@ -263,12 +263,5 @@ export class ChunkCache {
 }
 
 function firstEndingAfter(chunks: readonly Chunk[], position: number): number {
-  let low = 0
-  let high = chunks.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (chunks[middle]!.end <= position) low = middle + 1
-    else high = middle
-  }
-  return low
+  return bisect(0, chunks.length, i => chunks[i]!.end <= position)
 }

@@ -23,20 +23,20 @@ export interface RemoteReaderParts {
 }
 
 /** Counts since the start of the broker. */
-export interface ReadCounts {
+export class ReadCounts {
   /** Reads of records that found all their bytes in memory, and those that had to wait for the store. */
-  chunkHits: number
-  chunkMisses: number
+  chunkHits = 0
+  chunkMisses = 0
   /** Lookups of manifests and indexes that were served from the cache, and lookups that needed the store. */
-  indexHits: number
-  indexMisses: number
+  indexHits = 0
+  indexMisses = 0
   /** The bytes of records that were read from the store, after decompression. */
-  storeBytes: number
+  storeBytes = 0
   /** How often the fetch quota has held back records, and the total throttle time. */
-  throttles: number
-  throttleMs: Millis
+  throttles = 0
+  throttleMs: Millis = 0
   /** Reads that were refused because the queue had reached `remote.log.reader.max.pending.tasks`. */
-  refusals: number
+  refusals = 0
   /** ListOffsets lookups that have timed out. */
-  expiredLookups: number
+  expiredLookups = 0
 }

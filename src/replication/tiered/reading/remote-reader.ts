@@ -4,6 +4,7 @@
  *   RemoteLoad or TimeSearch -> SegmentSpans (which segment) -> SegmentFiles (manifest, indexes) -> IndexCache
  *                            -> BatchCursor -> ChunkLease -> ChunkCache -> Limiter -> the store
  */
+
 import { setMaxListeners } from 'node:events'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { TimestampOffset } from '#storage/log/log-types.js'
@@ -19,7 +20,7 @@ import { ChunkCache, type Loan } from './chunk-cache.js'
 import { ChunkLease } from './chunk-lease.js'
 import { IndexCache } from './index-cache.js'
 import type { ReadTools } from './read-tools.js'
-import type { ReadCounts, RemoteReaderParts } from './reader-parts.js'
+import { ReadCounts, type RemoteReaderParts } from './reader-parts.js'
 import { NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
 import { RemoteLoads } from './remote-loads.js'
 import { SegmentFiles } from './segment-files.js'
@@ -38,17 +39,7 @@ const STEPS_PER_TURN = 4096
 const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 262_144 }
 
 export class RemoteReader {
-  readonly counts: ReadCounts = {
-    chunkHits: 0,
-    chunkMisses: 0,
-    indexHits: 0,
-    indexMisses: 0,
-    storeBytes: 0,
-    throttles: 0,
-    throttleMs: 0,
-    refusals: 0,
-    expiredLookups: 0,
-  }
+  readonly counts = new ReadCounts()
   readonly #parts: RemoteReaderParts
   readonly #closing = new AbortController()
   readonly #slots: Limiter

@@ -6,11 +6,14 @@
  *   segment       | epoch 3              | epoch 4 |
  *   span          |--------------|
  */
+
 import type { EpochEntry } from '#storage/log/epoch-history.js'
+import { bisect } from '../../../base/lists.js'
 import type { Partition } from '../../partition/partition.js'
 import { lookUpIn } from '../../partition/partition-lookup.js'
 import { apiError } from '../../replication-error.js'
 import type { Catalog, Lineage } from '../catalog.js'
+import { epochAt } from '../metadata/lineage.js'
 import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
 
 export interface Span {
@@ -43,8 +46,7 @@ export class SegmentSpans {
 
   /** The leader epoch of the replica's record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
-    const { epochs } = this.#lineage
-    return epochs[countUpTo(epochs, offset) - 1]?.[0] ?? -1
+    return epochAt(this.#lineage.epochs, offset)
   }
 
   /** Finds the span that contains `offset`; null if the catalog has no such segment now. */
@@ -84,14 +86,7 @@ export class SegmentSpans {
 
 /** The number of epochs that start at or before `offset`. */
 function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
-  let low = 0
-  let high = epochs.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (epochs[middle]![1] <= offset) low = middle + 1
-    else high = middle
-  }
-  return low
+  return bisect(0, epochs.length, i => epochs[i]![1] <= offset)
 }
 
 /** The first offset from `offset` on at which the segment ends, or its leader epoch differs from the replica's. */
