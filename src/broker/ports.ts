@@ -5,7 +5,7 @@ import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
 import type { ObjectStore } from '../object-store/object-store.js'
 import type { BatchThreads, Clock, Logger, Network, Random, Web } from '../runtime/ports.js'
-import type { RequestTap } from '../server/request-tap.js'
+import type { RequestTap } from '../server/dispatcher.js'
 
 /** The broker's access to the outside world: time, randomness, network, disk and memory limits. */
 export interface BrokerPorts {

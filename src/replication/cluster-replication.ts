@@ -3,16 +3,18 @@ import { directoryOfReplica, isDirectoryGone } from '../controller/cluster-view.
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
-import type { ClusterLink, StallLink } from './cluster-link.js'
+import type { ControllerChannel } from '../peers/controller-channel.js'
+import type { Network } from '../runtime/ports.js'
 import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions } from './health/hand-over.js'
 import { electPreferred } from './health/preferred-elections.js'
-import { IsrManager } from './isr-manager.js'
+import type { Standings } from './health/serving-states.js'
 import type { Partition } from './partition/partition.js'
-import { guard } from './replica-placement.js'
+import { guard } from './replication-error.js'
 import { ReplicationQuota } from './replication-quota.js'
 import { DirectoryReporter } from './reports/directory-reporter.js'
+import { IsrManager } from './reports/isr-manager.js'
 
 export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 'quota' | 'brokerEpoch' | 'versions'> {
   readonly cluster: ClusterLink
@@ -165,4 +167,27 @@ export function fetchVersionsOf(metadataVersion: number): { readonly fetch: numb
   const from = (table: readonly (readonly [number, number])[]): number =>
     table.find(([level]) => level <= metadataVersion)![1]
   return { fetch: from(FETCH_VERSIONS), listOffsets: from(LIST_OFFSETS_VERSIONS) }
+}
+
+/**
+ * What replication needs to reach other brokers and the controller. The addresses of the brokers come with the metadata
+ * (`onMetadata`).
+ */
+export interface ClusterLink {
+  /** Opens the connections to leaders: one for each leader and fetcher. */
+  readonly network: Network
+  /** Sends AlterPartition, AssignReplicasToDirs and ElectLeaders to the controller. */
+  readonly controller: ControllerChannel
+  /** The epoch of this broker's registration. It is -1 before the registration, and then nothing is fetched. */
+  readonly brokerEpoch: () => number
+  /** The listener of other brokers to connect to (`inter.broker.listener.name`), in capitals. */
+  readonly interBrokerListener: string
+  /** Enables handing over the replicas of a stalled log directory to other brokers. */
+  readonly stalls?: StallLink
+}
+
+export interface StallLink {
+  readonly standings: Standings<LogDirectory>
+  /** Sets whether the broker asks to be fenced. */
+  readonly withdraw: (isWithdrawn: boolean) => void
 }

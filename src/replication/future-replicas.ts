@@ -11,7 +11,7 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
 import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition/partition.js'
-import { guard } from './replica-placement.js'
+import { guard } from './replication-error.js'
 
 /** Bytes copied in one step. Other work runs between two steps. */
 const CHUNK_BYTES = 1048576

@@ -1,7 +1,8 @@
-/** Preconditions of a move between log directories. A violation is a bug and ends the process. */
+/** Preconditions of moving a replica to another directory or broker. A violation is a bug and ends the process. */
 import { strict as assert } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import type { PartitionImage } from '../metadata/image.js'
 
 /** Asserts that the log which a move truncates is the copy, and not the replica. */
 export function expectCopy(copy: PartitionLog): void {
@@ -23,4 +24,10 @@ export function expectSpareLog(
 ): void {
   if (replica.log !== spare && replica.directory.get(spare.topic, spare.partition) === replica.log) return
   assert.fail(`moves complete: ${spare.directoryPath} is the last log of its replica`)
+}
+
+/** Asserts that the replica which this broker gives up is not the only member of the ISR. */
+export function expectDispensable(name: string, nodeId: number, { isr }: Pick<PartitionImage, 'isr'>): void {
+  if (isr.length === 1 && isr[0] === nodeId)
+    assert.fail(`the last in-sync replica is not given up: ${name} on node ${nodeId}`)
 }

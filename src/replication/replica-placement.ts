@@ -1,12 +1,12 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogError } from '#storage/log/log-error.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import { DirectoryId, isReservedDirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { DirectoryWatches } from './health/directory-watches.js'
 import { chooseLog } from './log-choice.js'
+import { guard } from './replication-error.js'
 
 export interface PlacementParts {
   readonly nodeId: number
@@ -240,14 +240,5 @@ export class ReplicaPlacement {
     const { logger, clock } = this.#parts
     logger.warn({ folder: log.directoryPath }, `found a stray log: ${reason}`)
     guard(() => directory.markStray(log, clock.wallTime()))
-  }
-}
-
-/** Calls `run` and ignores a LogError, after which the log directory is offline and has logged its failure. */
-export function guard(run: () => void): void {
-  try {
-    run()
-  } catch (error) {
-    if (!(error instanceof LogError)) throw error
   }
 }

@@ -19,3 +19,12 @@ export function isExpectedError(error: unknown): boolean {
 export function apiError(name: ErrorName, message?: string): ApiError {
   return new ApiError(ErrorCode[name], message)
 }
+
+/** Calls `run` and ignores a LogError, after which the log directory is offline and has logged its failure. */
+export function guard(run: () => void): void {
+  try {
+    run()
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+  }
+}

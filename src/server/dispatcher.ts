@@ -3,6 +3,7 @@ import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
+import type { MetadataImage } from '../metadata/image.js'
 import { type AnyHandler, type ServedApi, servedApis } from '../request/api-table.js'
 import { errorResponse } from '../request/error-response.js'
 import type { Login } from '../request/login.js'
@@ -404,3 +405,17 @@ function encodeResponse<Services>(
   first[3] = size
   return chunks
 }
+
+/** The parts of a node that a RequestTap may use. */
+export interface TappedNode {
+  /** The node's dispatcher, to which the tap passes requests on. */
+  readonly frames: FrameHandler
+  readonly turn: Turn
+  readonly image: () => MetadataImage
+}
+
+/**
+ * Puts a handler between the connections of a node and its dispatcher, for faults and traces. It gets requests after
+ * TLS, and can see their responses with `ResponseQueue.redirect`.
+ */
+export type RequestTap = (node: TappedNode) => FrameHandler

@@ -4,7 +4,6 @@ import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
 import type { Partition } from '../partition/partition.js'
 import { apiError } from '../replication-error.js'
-import { type FetchParameters, isConsumer } from './fetch-parameters.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 /** Read limit: log end offset, high watermark or last stable offset. */
@@ -116,4 +115,25 @@ export function presenceCode(asked: FetchPartition): number {
   }
   if (asked.index < 0 || asked.index >= topic.partitionCount) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return ErrorCode.NONE
+}
+
+const FUTURE_REPLICA = -3
+
+/** Whether the reader sees only committed records. */
+export function isConsumer(replicaId: number): boolean {
+  return replicaId < 0 && replicaId !== FUTURE_REPLICA
+}
+
+/** How the partitions of a fetch are read. */
+export interface FetchParameters {
+  /** -1 and -2 for consumers, -3 for a copy in another log directory, otherwise the broker id of a follower. */
+  readonly replicaId: number
+  readonly replicaEpoch: number
+  readonly isReadCommitted: boolean
+  /** Only the leader may respond: for followers, and for consumers that do not know preferred replicas. */
+  readonly onlyLeader: boolean
+  /** Rack of a consumer that can read from the nearest replica (KIP-392); otherwise ''. */
+  readonly rackId: string
+  readonly minBytes: number
+  readonly maxBytes: number
 }

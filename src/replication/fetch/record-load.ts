@@ -6,8 +6,7 @@ import { isOutdated, readLocation } from '#storage/log/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteLoad } from '../tiered/reading/remote-load.js'
-import type { FetchParameters } from './fetch-parameters.js'
-import { readBound } from './fetch-reading.js'
+import { type FetchParameters, readBound } from './fetch-reading.js'
 
 export type Load = RecordLoad | RemoteLoad
 

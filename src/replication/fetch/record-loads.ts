@@ -3,7 +3,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
-import { type FetchParameters, isConsumer } from './fetch-parameters.js'
+import { type FetchParameters, isConsumer } from './fetch-reading.js'
 import { type LoadRequest, RecordLoad } from './record-load.js'
 
 /** The limits of one LoadQueue. It runs two loads for each read thread of a directory, to keep the threads busy. */

@@ -3,7 +3,7 @@ import { entryOf } from '../../base/lists.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Partition } from '../partition/partition.js'
-import { guard } from '../replica-placement.js'
+import { guard } from '../replication-error.js'
 import { Fetcher, type FetcherParts, type LeaderEndpoint } from './fetcher.js'
 import { FollowerPartition } from './follower-partition.js'
 

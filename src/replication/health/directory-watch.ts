@@ -2,7 +2,6 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoKind } from '#storage/directory-io.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { DirectoryHealth, type DirectoryState } from './directory-health.js'
-import { IoTimes } from './io-times.js'
 
 export type WatchedDirectory = Pick<LogDirectory, 'path' | 'io' | 'offline' | 'isClosed' | 'bytesAppended'>
 
@@ -129,5 +128,22 @@ export class DirectoryWatch {
       this.#slowLoggedAt = now
       logger.info(fields, 'a log directory is slow')
     }
+  }
+}
+
+/** The upper bounds of the buckets, ms. */
+export const IO_BUCKETS_MS: readonly Millis[] = [1, 5, 25, 100, 500, 2000, 10_000, Infinity]
+
+/** A histogram of the durations of one kind of operation. */
+export class IoTimes {
+  /** The number of operations in each bucket. The counts are not cumulative. */
+  readonly counts: number[] = IO_BUCKETS_MS.map(() => 0)
+  sumMs: Millis = 0
+
+  add(elapsedMs: Millis): void {
+    let bucket = 0
+    while (elapsedMs > IO_BUCKETS_MS[bucket]!) bucket++
+    this.counts[bucket]!++
+    this.sumMs += elapsedMs
   }
 }

@@ -2,7 +2,7 @@ import { hasOnlineReplica, isActiveBroker } from '../../controller/cluster-view.
 import { DirectoryId } from '../../metadata/directory-id.js'
 import { type ClusterImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import type { PartitionConfig } from '../partition/partition-config.js'
-import type { Standing } from './standings.js'
+import type { Standing } from './serving-states.js'
 
 /** A replica of this broker, as the metadata shows it. */
 export interface ReplicaView {

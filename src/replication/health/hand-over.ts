@@ -3,10 +3,10 @@ import { isActiveBroker } from '../../controller/cluster-view.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { expectDispensable } from '../move-invariants.js'
 import type { Partition } from '../partition/partition.js'
 import { isAwaited, isMarked, mayLeave, mustReturn, type ReplicaView } from './hand-over-rules.js'
-import { expectDispensable } from './invariants.js'
-import type { Standings } from './standings.js'
+import type { Standings } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {

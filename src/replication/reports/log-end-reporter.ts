@@ -7,7 +7,7 @@ import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.j
 import type { Logger } from '../../runtime/ports.js'
 import { findDamagedReplicas } from '../damaged-replicas.js'
 import type { Partition } from '../partition/partition.js'
-import { guard } from '../replica-placement.js'
+import { guard } from '../replication-error.js'
 import type { TopicIndex } from '../topic-index.js'
 
 /** The most replicas in one heartbeat. Each takes at most 162 bytes. */

@@ -5,10 +5,9 @@
 import { strict as assert } from 'node:assert'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { RemoteTarget } from '../follower/reset.js'
-import type { Lineage } from './catalog.js'
 import { sharedEndOf } from './metadata/lineage.js'
 import type { PartitionSegments } from './metadata/partition-segments.js'
-import { type RemoteSegment, SegmentState } from './remote-segment.js'
+import { type Lineage, type RemoteSegment, SegmentState } from './remote-segment.js'
 import { folderOf, parseKey } from './segment-objects.js'
 
 /** Asserts that deleting `doomed` loses no record of the log: other finished segments must hold the same records. */

@@ -6,8 +6,8 @@ import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
 import type { RemoteTarget } from '../follower/reset.js'
 import type { Partition } from '../partition/partition.js'
-import type { Catalog } from './catalog.js'
 import type { RemoteReader } from './reading/remote-reader.js'
+import type { Catalog } from './remote-segment.js'
 
 /** Counts since the start of the broker. */
 export interface TierCounts {

@@ -2,7 +2,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
-import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/io-times.js'
+import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/directory-watch.js'
 import type { Report } from './catalog.js'
 import { labelOf } from './catalog.js'
 

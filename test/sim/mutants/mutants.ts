@@ -43,7 +43,6 @@ const SILENCED = [
   'src/replication/tiered/invariants.js',
   'storage/log/tiering-invariants.js',
   'src/planner/invariants.js',
-  'src/replication/health/invariants.js',
   'src/replication/move-invariants.js',
 ]
 

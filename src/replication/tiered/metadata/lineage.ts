@@ -9,8 +9,7 @@
 
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 import { bisect } from '../../../base/lists.js'
-import type { Lineage } from '../catalog.js'
-import type { RemoteSegment } from '../remote-segment.js'
+import type { Lineage, RemoteSegment } from '../remote-segment.js'
 
 /** The index of the epoch that contains `offset`, or -1. If several epochs start at one offset, the last wins. */
 function epochIndexAt(epochs: readonly EpochEntry[], offset: number): number {

@@ -10,11 +10,10 @@ import type { BrokerClients } from '../../../peers/broker-clients.js'
 import { PeerError } from '../../../peers/peer.js'
 import { OnceLog } from '../../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
-import type { Catalog, Lineage } from '../catalog.js'
-import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+import type { Catalog, Lineage, RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+import { Shard, type ShardEvents } from './metadata-partition.js'
 import type { PartitionSegments } from './partition-segments.js'
 import { encodeRecord, placeHashOf, type SegmentRecord } from './records.js'
-import { Shard, type ShardEvents } from './shard.js'
 import { type Fetched, fetchRecords, listOffsets, produceValues } from './topic-requests.js'
 
 const PRODUCE_MS_MAX: Millis = 15_000

@@ -1,5 +1,4 @@
-import type { Lineage } from '../catalog.js'
-import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
+import { type Lineage, type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
 import { epochAt, lastEpochOf, sharedEndOf } from './lineage.js'
 import type { SegmentRecord, SegmentUpdate } from './records.js'
 import { SegmentList } from './segment-list.js'

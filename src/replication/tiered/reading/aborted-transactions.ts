@@ -1,7 +1,7 @@
 import type { AbortedTransaction } from '#storage/log/log-types.js'
 import { lookUpIn } from '../../partition/partition-lookup.js'
 import { abortedBetween } from '../objects/indexes.js'
-import type { ReadTools } from './read-tools.js'
+import type { ReadTools } from './reader-parts.js'
 import type { SegmentSpans } from './segment-spans.js'
 
 /** Once this many aborted transactions are found, the search stops collecting ahead for later reads. */

@@ -4,8 +4,9 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { BufferPool } from '../../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../../runtime/memory-budget.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
-import type { Catalog } from '../catalog.js'
+import type { Catalog } from '../remote-segment.js'
 import type { Tier } from '../tier.js'
+import type { SegmentFiles } from './segment-files.js'
 
 export type ReaderMemory = Pick<MemoryBudget, 'bytesMax' | 'isShort' | 'take' | 'give'>
 
@@ -39,4 +40,13 @@ export class ReadCounts {
   refusals = 0
   /** ListOffsets lookups that have timed out. */
   expiredLookups = 0
+}
+
+/** The services that all remote reads of a broker share. */
+export interface ReadTools {
+  readonly catalog: Catalog
+  readonly files: SegmentFiles
+  readonly runJob: RunBatchJob
+  /** Call this at each step of a loop over segments. Now and then it returns a promise, to yield to the event loop. */
+  readonly pace: (steps: number) => Promise<void> | null
 }

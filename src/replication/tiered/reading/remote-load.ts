@@ -12,7 +12,7 @@ import { BatchCursor, type BatchPlace } from './batch-cursor.js'
 import type { ChunkLease } from './chunk-lease.js'
 import { HeldBytes } from './held-bytes.js'
 import { readAhead, type Window } from './read-ahead.js'
-import type { ReadTools } from './read-tools.js'
+import type { ReadTools } from './reader-parts.js'
 import { SegmentSpans, type Span } from './segment-spans.js'
 
 export interface RemoteRequest {

@@ -3,8 +3,7 @@ import type { Partition } from '../../partition/partition.js'
 import type { ChunkCache } from './chunk-cache.js'
 import { AHEAD_SHARE, ChunkLease } from './chunk-lease.js'
 import type { Window } from './read-ahead.js'
-import type { ReadTools } from './read-tools.js'
-import type { ReadCounts } from './reader-parts.js'
+import type { ReadCounts, ReadTools } from './reader-parts.js'
 import { type Heritage, NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
 
 const LOADS_MAX = 20_000

@@ -12,9 +12,8 @@ import { bisect } from '../../../base/lists.js'
 import type { Partition } from '../../partition/partition.js'
 import { lookUpIn } from '../../partition/partition-lookup.js'
 import { apiError } from '../../replication-error.js'
-import type { Catalog, Lineage } from '../catalog.js'
 import { epochAt } from '../metadata/lineage.js'
-import type { RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+import type { Catalog, Lineage, RemoteSegment, TieredPartitionId } from '../remote-segment.js'
 
 export interface Span {
   readonly segment: RemoteSegment

@@ -4,7 +4,7 @@ import { leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { offsetBeforeTime } from '../objects/indexes.js'
 import { BatchCursor } from './batch-cursor.js'
 import type { ChunkLease } from './chunk-lease.js'
-import type { ReadTools } from './read-tools.js'
+import type { ReadTools } from './reader-parts.js'
 import type { SegmentSpans, Span } from './segment-spans.js'
 
 /** The first read is small, because the index points close to the record. Each further read doubles in size. */

@@ -1,8 +1,8 @@
 /** The rules by which the leader of a partition chooses remote segments to delete. */
-import type { Lineage } from '../catalog.js'
+
 import { lastEpochOf, sharedEndOf } from '../metadata/lineage.js'
 import type { PartitionSegments, Piece } from '../metadata/partition-segments.js'
-import { type RemoteSegment, SegmentState } from '../remote-segment.js'
+import { type Lineage, type RemoteSegment, SegmentState } from '../remote-segment.js'
 
 export interface Retention {
   /** `retention.ms` and `retention.bytes`, which cover local and remote records together; -1 for no limit. */

@@ -1,9 +1,8 @@
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Partition } from '../../partition/partition.js'
-import type { Lineage } from '../catalog.js'
 import { epochsBetween } from '../metadata/lineage.js'
-import type { TieredPartitionId } from '../remote-segment.js'
+import type { Lineage, TieredPartitionId } from '../remote-segment.js'
 import type { TaskContext } from './task-context.js'
 
 export function idOf({ topic, index }: Partition): TieredPartitionId {

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { encodeRequest, encodeResponse, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { ServerConnection } from '../../../server/connection.js'
-import type { TappedNode } from '../../../server/request-tap.js'
+import type { TappedNode } from '../../../server/dispatcher.js'
 import type { ResponseOutput } from '../../../server/response-queue.js'
 import {
   type Body,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { ISR_REPORT, type IsrChange, type IsrReport } from '#src/replication/isr-manager.js'
 import { ControllerOutbox, type OutboxEffect, type OutboxEvent } from '#src/replication/reports/controller-outbox.js'
+import { ISR_REPORT, type IsrChange, type IsrReport } from '#src/replication/reports/isr-manager.js'
 
 const change = (partition: number, isr: number[] = [1, 2], partitionEpoch = 4): IsrChange => ({
   topicId: 'topic',

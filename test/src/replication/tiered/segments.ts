@@ -1,6 +1,5 @@
-import type { Lineage } from '#src/replication/tiered/catalog.js'
 import { PartitionSegments } from '#src/replication/tiered/metadata/partition-segments.js'
-import { type RemoteSegment, SegmentState } from '#src/replication/tiered/remote-segment.js'
+import { type Lineage, type RemoteSegment, SegmentState } from '#src/replication/tiered/remote-segment.js'
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 
 export const ORDERS = { topic: 'orders', topicId: 'lZ6vvmajTWKDBUTV6SQAtQ', partition: 0 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Lineage } from '#src/replication/tiered/catalog.js'
 import type { PartitionSegments } from '#src/replication/tiered/metadata/partition-segments.js'
-import { SegmentState } from '#src/replication/tiered/remote-segment.js'
+import { type Lineage, SegmentState } from '#src/replication/tiered/remote-segment.js'
 import { finished, lineageOf, replay, segmentOf } from '../segments.js'
 
 const { COPY_FINISHED, DELETE_STARTED, DELETE_FINISHED } = SegmentState

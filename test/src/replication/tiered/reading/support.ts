@@ -7,9 +7,13 @@ import { baseOffset, batchPositions } from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
 import { compress, loadCompression } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
-import type { Catalog } from '#src/replication/tiered/catalog.js'
 import { RemoteReader } from '#src/replication/tiered/reading/remote-reader.js'
-import { type RemoteSegment, SegmentState, type TieredPartitionId } from '#src/replication/tiered/remote-segment.js'
+import {
+  type Catalog,
+  type RemoteSegment,
+  SegmentState,
+  type TieredPartitionId,
+} from '#src/replication/tiered/remote-segment.js'
 import { keysOf, uploadSegment } from '#src/replication/tiered/segment-objects.js'
 import type { Tier } from '#src/replication/tiered/tier.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'

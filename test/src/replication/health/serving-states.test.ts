@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Standings } from '#src/replication/health/standings.js'
+import { Standings } from '#src/replication/health/serving-states.js'
 
 function setUp() {
   const make = () => ({ offline: null as Error | null, stalledAt: Infinity })

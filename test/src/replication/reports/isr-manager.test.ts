@@ -3,11 +3,11 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { AlterPartitionRequest, AlterPartitionResponse } from '#protocol/messages/alter-partition.js'
 import type { ControllerChannel } from '#src/peers/controller-channel.js'
-import { IsrManager } from '#src/replication/isr-manager.js'
 import { type IsrProposal, type IsrResponse, IsrState } from '#src/replication/partition/isr.js'
 import type { Partition } from '#src/replication/partition/partition.js'
-import { keepingLogger } from '../../support/quiet-logger.js'
-import { VirtualClock } from '../../support/virtual-clock.js'
+import { IsrManager } from '#src/replication/reports/isr-manager.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
 
 /** The parts of a partition that IsrManager uses. Broker 1 leads with ISR [1], and broker 2 can join. */
 function ledPartition() {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { expectDispensable } from '#src/replication/health/invariants.js'
+import { expectDispensable } from '#src/replication/move-invariants.js'
 
 test('the last in-sync replica must not be handed over', () => {
   for (const isr of [[1, 2], [2]]) expectDispensable('t-0', 1, { isr })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type ReplicaChoice, rackAwareSelector, selectorOf } from '#src/replication/fetch/replica-selector.js'
+import { type ReplicaChoice, rackAwareSelector, selectorOf } from '#src/replication/fetch/preferred-replicas.js'
 
 const choice = (brokerId: number, rack: string | null, logEndOffset = 10, sinceCaughtUpMs = 0): ReplicaChoice => ({
   brokerId,

@@ -4,13 +4,13 @@ import {
   type AlterPartitionRequest,
   type AlterPartitionResponse,
 } from '#protocol/messages/alter-partition.js'
-import { backOffMs, doubling } from '../base/back-off.js'
-import { groupBy } from '../base/lists.js'
-import type { Timer } from '../runtime/ports.js'
-import type { IsrProposal, IsrResponse } from './partition/isr.js'
-import type { Partition } from './partition/partition.js'
-import { partitionKey, type ReportOutcome, type ReportRules } from './reports/controller-outbox.js'
-import { OutboxDriver, type ReporterParts } from './reports/outbox-driver.js'
+import { backOffMs, doubling } from '../../base/back-off.js'
+import { groupBy } from '../../base/lists.js'
+import type { Timer } from '../../runtime/ports.js'
+import type { IsrProposal, IsrResponse } from '../partition/isr.js'
+import type { Partition } from '../partition/partition.js'
+import { partitionKey, type ReportOutcome, type ReportRules } from './controller-outbox.js'
+import { OutboxDriver, type ReporterParts } from './outbox-driver.js'
 
 /** An ISR change that the leader asks the controller for. */
 export interface IsrChange {
