@@ -22,7 +22,7 @@ import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { StallLink } from '../replication/cluster-replication.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
-import { Standings } from '../replication/health/serving-states.js'
+import { ServingStates } from '../replication/health/serving-states.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
 import { LogEndReporter } from '../replication/reports/log-end-reporter.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
@@ -380,13 +380,13 @@ export class BrokerRole {
     const { config, directories, watches, quorum } = this.#parts
     // Create the link even if stall detection is off: replicas that an earlier process handed over must still return.
     const isOff = config.get('log.dir.stall.timeout.ms') === 0
-    const standings = new Standings({
+    const servingStates = new ServingStates({
       ...directories,
       stalledAt: directory => (isOff ? Infinity : watches.stalledAt(directory)),
       metadataWaitsForDisk: () => quorum.waitsForDisk,
       sessionTimeoutMs: config.get('broker.session.timeout.ms'),
     })
-    return { standings, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }
+    return { servingStates, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }
   }
 
   #makeLogEnds(): LogEndReporter {

@@ -57,7 +57,7 @@ function move(replicas: ReplicaManager, path: string, topic: string, index: numb
   if (hosted?.directory !== directory && replicas.placement.isCordoned(directory)) {
     return ErrorCode.INVALID_REPLICA_ASSIGNMENT
   }
-  if (hosted === undefined) replicas.placement.wish(topic, index, directory)
+  if (hosted === undefined) replicas.placement.prefer(topic, index, directory)
   try {
     const partition = replicas.partitionOf(topic, index)
     if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR

@@ -12,7 +12,7 @@ export interface BrokerView {
 }
 
 /** Creates a view that reads the latest metadata at each call. `image` returns null before the first metadata. */
-export function brokerViewOf(image: () => MetadataImage | null): BrokerView {
+export function createBrokerView(image: () => MetadataImage | null): BrokerView {
   return {
     liveEpochOf: brokerId => {
       const broker = image()?.cluster.broker(brokerId)

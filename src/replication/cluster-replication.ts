@@ -9,9 +9,9 @@ import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions } from './health/hand-over.js'
 import { electPreferred } from './health/preferred-elections.js'
-import type { Standings } from './health/serving-states.js'
+import type { ServingStates } from './health/serving-states.js'
 import type { Partition } from './partition/partition.js'
-import { guard } from './replication-error.js'
+import { ignoreLogError } from './replication-error.js'
 import { ReplicationQuota } from './replication-quota.js'
 import { DirectoryReporter } from './reports/directory-reporter.js'
 import { IsrManager } from './reports/isr-manager.js'
@@ -61,7 +61,7 @@ export class ClusterReplication {
     this.handOver = stalls === undefined ? null : this.#makeHandOver(parts, stalls)
   }
 
-  #makeHandOver(parts: ClusterReplicationParts, { standings, withdraw }: StallLink): HandOver {
+  #makeHandOver(parts: ClusterReplicationParts, { servingStates, withdraw }: StallLink): HandOver {
     const { clock, logger, turn, cluster, onResigned } = parts
     const actions: HandOverActions = {
       mark: ({ topic, index }, done) =>
@@ -75,13 +75,13 @@ export class ClusterReplication {
       stopFetching: partition => this.fetchers.stop(partition),
       resumeFetching: partitions => this.follow(partitions, this.#image()!),
       resign: partition => {
-        guard(() => partition.resign())
+        ignoreLogError(() => partition.resign())
         onResigned(partition)
         turn.request()
       },
       withdraw,
     }
-    return new HandOver({ ...parts, standings, actions })
+    return new HandOver({ ...parts, servingStates, actions })
   }
 
   /** Makes replicas fetch from their current leader, except those that must not rejoin the ISR yet. */
@@ -187,7 +187,7 @@ export interface ClusterLink {
 }
 
 export interface StallLink {
-  readonly standings: Standings<LogDirectory>
+  readonly servingStates: ServingStates<LogDirectory>
   /** Sets whether the broker asks to be fenced. */
   readonly withdraw: (isWithdrawn: boolean) => void
 }

@@ -11,10 +11,10 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignCopy, alignLeftCopy, missesRemotePart } from './copied-log.js'
 import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition/partition.js'
-import { guard } from './replication-error.js'
+import { ignoreLogError } from './replication-error.js'
 
 /** Bytes copied in one step. Other work runs between two steps. */
-const CHUNK_BYTES = 1048576
+const CHUNK_BYTES = 1024 * 1024
 const SECOND_MS = 1000
 /** Pause before a failed copy continues. It doubles with each failure, up to the maximum. */
 const BACK_OFF = doubling(1000, 60_000)
@@ -115,8 +115,8 @@ export class FutureReplicas {
       if (log === undefined) continue
       if (directory === partition.directory || log.topicId !== partition.topic.id || partition.future !== null) {
         const cause = log.logEndOffset > partition.log.logEndOffset ? this.#leftCopyCause() : null
-        guard(() => this.#delete(partition, { log, directory }, cause))
-      } else guard(() => this.resume(partition, directory, log))
+        ignoreLogError(() => this.#delete(partition, { log, directory }, cause))
+      } else ignoreLogError(() => this.resume(partition, directory, log))
     }
   }
 
@@ -165,7 +165,7 @@ export class FutureReplicas {
     if (old === undefined) return
     this.#replaced.delete(partition)
     // The move is complete, even if the old log cannot be deleted.
-    guard(() => this.#delete(partition, old))
+    ignoreLogError(() => this.#delete(partition, old))
     if (old.directory.offline === null) void this.#syncDeletion(partition, old.log)
     else this.#run()
   }

@@ -13,7 +13,7 @@ export interface FetchChecks {
   readonly cluster: RepeatedCheck
 }
 
-export function produceChecksOf(authorizer: Authorizer | null): ProduceChecks | null {
+export function createProduceChecks(authorizer: Authorizer | null): ProduceChecks | null {
   if (authorizer === null) return null
   return {
     topic: authorizer.repeatedCheck('Produce', 'WRITE', 'TOPIC'),
@@ -21,7 +21,7 @@ export function produceChecksOf(authorizer: Authorizer | null): ProduceChecks | 
   }
 }
 
-export function fetchChecksOf(authorizer: Authorizer | null): FetchChecks | null {
+export function createFetchChecks(authorizer: Authorizer | null): FetchChecks | null {
   if (authorizer === null) return null
   return {
     topic: authorizer.repeatedCheck('Fetch', 'READ', 'TOPIC'),

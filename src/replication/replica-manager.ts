@@ -15,8 +15,9 @@ import type { Turn } from '../runtime/turn.js'
 import { WorkBudget } from '../runtime/work-budget.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { batchJobRunner } from './batch-jobs.js'
-import { brokerViewOf } from './broker-view.js'
+import { createBrokerView } from './broker-view.js'
 import { type ClusterLink, ClusterReplication } from './cluster-replication.js'
+import { DirectoryChooser } from './directory-chooser.js'
 import { FetchHandler } from './fetch/fetch-handler.js'
 import type { FetchPartition } from './fetch/fetch-partition.js'
 import type { FetchParameters } from './fetch/fetch-reading.js'
@@ -31,12 +32,11 @@ import { addChores } from './housekeeping/replica-chores.js'
 import type { LeaderHint } from './partition/leader-hint.js'
 import type { Partition, PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
-import { fetchChecksOf, produceChecksOf } from './permission-checks.js'
+import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
-import { ReplicaPlacement } from './replica-placement.js'
 import { ReplicaUpdater } from './replica-updater.js'
 import type { ReplicationConfig } from './replication-config.js'
 import { apiError } from './replication-error.js'
@@ -100,7 +100,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly cleaner: BackgroundCleaner
   readonly retention: LogRetention
   readonly futures: FutureReplicas
-  readonly brokers = brokerViewOf(() => this.#image)
+  readonly brokers = createBrokerView(() => this.#image)
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
   /** Validates the schema ids of produced records. The schema registry sets it when it opens. */
@@ -111,7 +111,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   #image: MetadataImage | null = null
   readonly #updater: ReplicaUpdater
   readonly #deletions: DelayedDeletions
-  readonly #placement: ReplicaPlacement
+  readonly #placement: DirectoryChooser
   /** Partitions whose waiting fetches are woken at the end of the turn. */
   #waking: Partition[] = []
   /** Partitions whose high watermark moved since the last checkpoint. */
@@ -136,7 +136,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.housekeeping = new Housekeeping(clock, logger)
     this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
-    this.#placement = new ReplicaPlacement(options)
+    this.#placement = new DirectoryChooser(options)
     this.cluster = cluster === null ? null : this.#createClusterReplication(cluster)
     this.futures = new FutureReplicas({
       clock,
@@ -194,7 +194,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       verifier,
       retry: config,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),
-      checks: produceChecksOf(this.#options.authorizer ?? null),
+      checks: createProduceChecks(this.#options.authorizer ?? null),
     })
   }
 
@@ -209,7 +209,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       clock,
       logger,
       maxBytes: () => config.fetchMaxBytes,
-      checks: fetchChecksOf(this.#options.authorizer ?? null),
+      checks: createFetchChecks(this.#options.authorizer ?? null),
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       onFollowerFetch: (asked, parameters) => this.#onFollowerFetch(asked, parameters),
       image: () => this.#image,
@@ -291,7 +291,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     return this.#placement.countOf(directory)
   }
 
-  get placement(): Pick<ReplicaPlacement, 'isCordoned' | 'wish'> {
+  get placement(): Pick<DirectoryChooser, 'isCordoned' | 'prefer'> {
     return this.#placement
   }
 

@@ -5,12 +5,12 @@ import { DirectoryId } from '../metadata/directory-id.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { ClusterReplication } from './cluster-replication.js'
+import type { DirectoryChooser } from './directory-chooser.js'
 import type { FutureReplicas } from './future-replicas.js'
 import type { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Partition, type PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
-import type { ReplicaPlacement } from './replica-placement.js'
-import { guard } from './replication-error.js'
+import { ignoreLogError } from './replication-error.js'
 import { removalCause } from './set-aside/causes.js'
 import type { HostedTopic, TopicIndex } from './topic-index.js'
 
@@ -19,7 +19,7 @@ export interface ReplicaUpdaterParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly topics: TopicIndex
-  readonly placement: ReplicaPlacement
+  readonly placement: DirectoryChooser
   readonly futures: FutureReplicas
   readonly deletions: DelayedDeletions
   readonly cluster: ClusterReplication | null
@@ -80,7 +80,7 @@ export class ReplicaUpdater {
       yield
     }
     this.#updateFetchers(image)
-    if (isFirst) for (const directory of placement.online()) guard(() => directory.checkpoint())
+    if (isFirst) for (const directory of placement.online()) ignoreLogError(() => directory.checkpoint())
   }
 
   #updateFetchers(image: MetadataImage): void {
@@ -122,7 +122,7 @@ export class ReplicaUpdater {
     futures.deleteReplaced(partition)
     for (const { log, directory } of [partition, ...(partition.future === null ? [] : [partition.future])]) {
       if (directory.offline !== null) continue
-      guard(() => directory.deleteLog(log, clock.wallTime(), log === partition.log ? cause : null))
+      ignoreLogError(() => directory.deleteLog(log, clock.wallTime(), log === partition.log ? cause : null))
     }
   }
 
@@ -156,7 +156,7 @@ export class ReplicaUpdater {
     const wasLeader = partition.isLeader
     const epoch = partition.leaderEpoch
     partition.isPassedOver = this.#isPassedOver(partition)
-    guard(() => partition.apply(image))
+    ignoreLogError(() => partition.apply(image))
     if (epoch !== partition.leaderEpoch || isNew) this.#changed.add(partition)
     else deletions.onMoved(partition)
     if (!isNew) cluster?.expectDirectory(partition, image)

@@ -21,7 +21,7 @@ export function apiError(name: ErrorName, message?: string): ApiError {
 }
 
 /** Calls `run` and ignores a LogError, after which the log directory is offline and has logged its failure. */
-export function guard(run: () => void): void {
+export function ignoreLogError(run: () => void): void {
   try {
     run()
   } catch (error) {

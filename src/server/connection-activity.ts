@@ -4,7 +4,7 @@ import type { Millis } from '../runtime/ports.js'
  * A connection makes progress when it has moved this many bytes, or as many as it holds if that is less. When memory is
  * short, connections without progress are closed.
  */
-const MOVED_BYTES_MIN = 65536
+const MOVED_BYTES_MIN = 64 * 1024
 
 /** Tracks the traffic of a connection, so that the server can close idle and stalled connections. */
 export class ConnectionActivity {

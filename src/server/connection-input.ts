@@ -6,9 +6,9 @@ import type { ConnectionHost, ServerConnection } from './connection.js'
  * A larger request gets a buffer of only this size at first, until the client has shown that it really sends as many
  * bytes as it announces.
  */
-const FIRST_BYTES = 65536
+const FIRST_BYTES = 64 * 1024
 /** When at least this much of a frame is missing, the next read goes straight into its buffer. */
-const DIRECT_BYTES_MIN = 32768
+const DIRECT_BYTES_MIN = 32 * 1024
 const NO_BYTES = Buffer.alloc(0)
 
 /** Collects a request that arrives in several reads, and accounts for the memory of its buffer. */

@@ -75,13 +75,13 @@ export interface FrameHandler {
 }
 
 /** After a frame of this size, the next read is kept small, so that little of the next large frame must be copied. */
-const LARGE_FRAME_BYTES = 262144
-export const PEEK_BYTES = 8192
+const LARGE_FRAME_BYTES = 256 * 1024
+export const PEEK_BYTES = 8 * 1024
 /**
  * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
  * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
  */
-export const WIDE_BYTES = 1048576
+export const WIDE_BYTES = 1024 * 1024
 
 /**
  * The connection of one client. It splits the byte stream into requests, starts them in order and sends their responses

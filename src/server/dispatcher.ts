@@ -36,7 +36,7 @@ const ELEMENTS_MAX = 500_000
 const LOGIN_ELEMENTS_MAX = 100
 
 /** A decoded request of at least this size is charged to the budget, at DECODED_BYTES_PER_BYTE times its size. */
-const LARGE_FRAME_BYTES = 262144
+const LARGE_FRAME_BYTES = 256 * 1024
 const DECODED_BYTES_PER_BYTE = 8
 
 export interface DispatcherOptions<Services> {
@@ -264,20 +264,20 @@ export class Dispatcher<Services> implements FrameHandler {
     const body = this.#decode(entry, request)
     if (body === undefined) return
     const outcome = this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
-    const facts = { apiVersion, correlationId, channel }
+    const target = { apiVersion, correlationId, channel }
     if (!(outcome instanceof Promise)) {
       if (entry.api.key === API_VERSIONS_KEY && !(outcome as { errorCode?: number }).errorCode)
         channel.login?.onVersions()
-      const chunks = this.#encode(entry, facts, body, outcome)
+      const chunks = this.#encode(entry, target, body, outcome)
       if (chunks !== null) responses.send(chunks)
       return
     }
     const response = responses.defer('serial', kept)
-    void outcome.then(message => this.#respond(entry, facts, body, message, response))
+    void outcome.then(message => this.#respond(entry, target, body, message, response))
   }
 
-  #respond(entry: Entry<Services>, facts: Facts, body: unknown, message: object, response: Response): void {
-    const chunks = response.isClosed ? null : this.#encode(entry, facts, body, message)
+  #respond(entry: Entry<Services>, target: ResponseTarget, body: unknown, message: object, response: Response): void {
+    const chunks = response.isClosed ? null : this.#encode(entry, target, body, message)
     if (chunks === null) response.sendNothing()
     else response.send(chunks)
   }
@@ -306,10 +306,15 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   /** Encodes a response, or an error response if that fails. If both fail, closes the connection and returns null. */
-  #encode(entry: Entry<Services>, facts: Facts, body: unknown, message: object): readonly Uint8Array[] | null {
-    const { apiVersion: version, correlationId, channel } = facts
+  #encode(
+    entry: Entry<Services>,
+    target: ResponseTarget,
+    body: unknown,
+    message: object,
+  ): readonly Uint8Array[] | null {
+    const { apiVersion: version, correlationId, channel } = target
     try {
-      return encodeResponse(entry, version, correlationId, throttled(entry, facts, message))
+      return encodeResponse(entry, version, correlationId, throttled(entry, target, message))
     } catch (error) {
       entry.counters.errors++
       this.#logger.error({ err: error, api: entry.api.name, version }, 'cannot encode a response')
@@ -331,7 +336,7 @@ export class Dispatcher<Services> implements FrameHandler {
     request.channel.responses.send(encodeResponse(entry, 0, request.correlationId, message))
   }
 
-  #logFailure(entry: Entry<Services>, request: Facts, error: unknown): void {
+  #logFailure(entry: Entry<Services>, request: ResponseTarget, error: unknown): void {
     const { apiVersion: version, channel } = request
     const fields = { err: error, api: entry.api.name, version, client: channel.clientAddress }
     this.#logger.error(fields, `unexpected error in ${entry.api.name}`)
@@ -343,7 +348,7 @@ function namesLeaders({ api }: Pick<ServedApi<unknown>, 'api'>): boolean {
 }
 
 /** Whether this is a transaction request between brokers. Quotas skip these, because all clients depend on them. */
-function isBetweenBrokers({ api }: Pick<ServedApi<unknown>, 'api'>, { apiVersion }: Facts): boolean {
+function isBetweenBrokers({ api }: Pick<ServedApi<unknown>, 'api'>, { apiVersion }: ResponseTarget): boolean {
   return api.key === WRITE_TXN_MARKERS_KEY || (api.key === ADD_PARTITIONS_TO_TXN_KEY && apiVersion >= VERIFICATION_FROM)
 }
 
@@ -351,9 +356,9 @@ function isBetweenBrokers({ api }: Pick<ServedApi<unknown>, 'api'>, { apiVersion
  * Adds the throttle time of the request quota to a response, and mutes the connection. If the response already has a
  * throttle time from the controller, the longer one applies.
  */
-function throttled(entry: Pick<ServedApi<unknown>, 'api'>, facts: Facts, message: object): object {
-  const { channel } = facts
-  if (channel.throttle === null || isBetweenBrokers(entry, facts)) return message
+function throttled(entry: Pick<ServedApi<unknown>, 'api'>, target: ResponseTarget, message: object): object {
+  const { channel } = target
+  if (channel.throttle === null || isBetweenBrokers(entry, target)) return message
   const { throttleTimeMs: ofController = 0 } = message as { throttleTimeMs?: number }
   if (ofController > 0) channel.mute(ofController)
   const throttleTimeMs = channel.throttle.onRequest()
@@ -378,7 +383,7 @@ function count(counters: ApiCounters, responses: number, elapsed: Millis): void 
   counters.onTime?.(elapsed, responses)
 }
 
-interface Facts {
+interface ResponseTarget {
   readonly apiVersion: number
   readonly correlationId: number
   readonly channel: ServerConnection

@@ -28,7 +28,7 @@ export interface HandledRequestsParts<Services extends { readonly controller: Co
   readonly logger: Logger
 }
 
-const HEADER_MIN_BYTES = 8
+const HEADER_BYTES_MIN = 8
 /** APIs whose in-process messages need no copy, because both sides set all fields and keep no reference to them. */
 const UNCOPIED_KEYS: ReadonlySet<number> = new Set([WriteTxnMarkers.key])
 
@@ -81,13 +81,13 @@ export class HandledRequests<Services extends { readonly controller: ControllerR
     const { versionMax: version } = served
     const context = ownRequestContext(this.#parts.listenerName, this.#kind, version)
     if (UNCOPIED_KEYS.has(api.key)) return (await this.#run(served, request, context)) as Decoded<R>
-    const body = copyOf(requestCodec(api, version), request)
+    const body = copyMessage(requestCodec(api, version), request)
     const response = await this.#run(served, body, context)
-    return copyOf(responseCodec(api, version), response as Encodable<R>)
+    return copyMessage(responseCodec(api, version), response as Encodable<R>)
   }
 
   #find(data: Buffer): { readonly served: ServedApi<Services>; readonly version: number } {
-    if (data.length < HEADER_MIN_BYTES)
+    if (data.length < HEADER_BYTES_MIN)
       throw new ApiError(ErrorCode.INVALID_REQUEST, 'the envelope contains no request')
     const served = this.#served[data.readInt16BE(0)]
     const version = data.readInt16BE(2)
@@ -110,7 +110,10 @@ export class HandledRequests<Services extends { readonly controller: ControllerR
 }
 
 /** Encodes and decodes a value, so that both sides have objects of their own, as over a connection. */
-function copyOf<Out, In>(codec: { read(reader: Reader): Out; write(writer: Writer, value: In): void }, value: In): Out {
+function copyMessage<Out, In>(
+  codec: { read(reader: Reader): Out; write(writer: Writer, value: In): void },
+  value: In,
+): Out {
   const writer = new Writer()
   codec.write(writer, value)
   return codec.read(new Reader(Buffer.concat(writer.finish())))

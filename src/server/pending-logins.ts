@@ -4,7 +4,7 @@ import type { Clock, Millis, Timer } from '../runtime/ports.js'
 export const LOGIN_MS_MAX: Millis = 30_000
 /** The limits of one listener for connections that have not logged in: their number, and their total bytes. */
 export const PENDING_LOGINS_MAX = 2000
-export const PENDING_BYTES_MAX = 16 * 1048576
+export const PENDING_BYTES_MAX = 16 * 1024 * 1024
 /** Connections that have not logged in may use at most this share of the memory budget. */
 const PENDING_SHARE = 1 / 16
 

@@ -4,7 +4,7 @@ export interface BufferWaiter {
   onBuffer(): void
 }
 
-interface Lane {
+interface SizeClass {
   readonly bytesMax: number
   used: number
   /** The bytes that each waiter asked for, first come first served. */
@@ -25,12 +25,12 @@ export class RequestBuffers {
    * admitted request may exceed the limit.
    */
   queuedBytesMax = Infinity
-  readonly #usual: Lane
-  readonly #large: Lane
+  readonly #usual: SizeClass
+  readonly #large: SizeClass
 
-  constructor(laneBytesMax: number) {
-    this.#usual = { bytesMax: laneBytesMax, used: 0, waiting: new Map() }
-    this.#large = { bytesMax: laneBytesMax, used: 0, waiting: new Map() }
+  constructor(sizeClassBytesMax: number) {
+    this.#usual = { bytesMax: sizeClassBytesMax, used: 0, waiting: new Map() }
+    this.#large = { bytesMax: sizeClassBytesMax, used: 0, waiting: new Map() }
   }
 
   get used(): number {
@@ -48,20 +48,20 @@ export class RequestBuffers {
 
   /** Takes the memory for a request. Returns false if the waiter must wait; `onBuffer` is called when it is granted. */
   take(waiter: BufferWaiter, bytes: number): boolean {
-    const lane = this.#laneOf(bytes)
-    if (lane.waiting.size === 0 && this.#hasRoom(lane, bytes)) {
-      lane.used += bytes
+    const sizeClass = this.#sizeClassOf(bytes)
+    if (sizeClass.waiting.size === 0 && this.#hasRoom(sizeClass, bytes)) {
+      sizeClass.used += bytes
       return true
     }
-    lane.waiting.set(waiter, bytes)
+    sizeClass.waiting.set(waiter, bytes)
     return false
   }
 
   /** Gives memory back. `bytes` must be the number that was passed to `take`. */
   give(bytes: number): void {
-    const lane = this.#laneOf(bytes)
-    lane.used -= bytes
-    if (lane.used < 0) throw new Error('more memory was given back than was taken')
+    const sizeClass = this.#sizeClassOf(bytes)
+    sizeClass.used -= bytes
+    if (sizeClass.used < 0) throw new Error('more memory was given back than was taken')
     if (this.isShort) this.serve()
   }
 
@@ -72,22 +72,22 @@ export class RequestBuffers {
 
   /** Grants the available memory to the waiters, in the order of their arrival. */
   serve(): void {
-    for (const lane of [this.#usual, this.#large]) {
-      for (const [waiter, bytes] of lane.waiting) {
-        if (!this.#hasRoom(lane, bytes)) break
-        lane.waiting.delete(waiter)
-        lane.used += bytes
+    for (const sizeClass of [this.#usual, this.#large]) {
+      for (const [waiter, bytes] of sizeClass.waiting) {
+        if (!this.#hasRoom(sizeClass, bytes)) break
+        sizeClass.waiting.delete(waiter)
+        sizeClass.used += bytes
         waiter.onBuffer()
       }
     }
   }
 
-  #laneOf(bytes: number): Lane {
+  #sizeClassOf(bytes: number): SizeClass {
     return bytes > this.#usual.bytesMax * LARGE_SHARE ? this.#large : this.#usual
   }
 
-  #hasRoom(lane: Lane, bytes: number): boolean {
+  #hasRoom(sizeClass: SizeClass, bytes: number): boolean {
     if (this.used >= this.queuedBytesMax) return false
-    return lane.used === 0 || lane.used + bytes <= lane.bytesMax
+    return sizeClass.used === 0 || sizeClass.used + bytes <= sizeClass.bytesMax
   }
 }

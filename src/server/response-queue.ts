@@ -7,7 +7,7 @@ const NO_BYTES = Buffer.alloc(0)
 const NO_CHUNKS: readonly Uint8Array[] = []
 
 /** The size of the buffer that small responses share. */
-const OUT_BYTES = 16384
+const OUT_BYTES = 16 * 1024
 
 /** Settled slots are removed from the start of the array once there are this many of them. */
 const SLOTS_COMPACTED = 256

@@ -30,7 +30,7 @@ const EARLIEST = -2
 const UNIT_MS: Readonly<Record<string, Millis>> = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1000 }
 
 /** Converts a valid `share.auto.offset.reset` to the ListOffsets timestamp that finds the start offset. */
-export function resetTimestampOf(offsetReset: string, wallTime: Millis): number {
+export function parseOffsetReset(offsetReset: string, wallTime: Millis): number {
   if (offsetReset === 'earliest') return EARLIEST
   if (!offsetReset.startsWith('by_duration:')) return LATEST
   let durationMs = 0

@@ -16,26 +16,26 @@ import type { DeliveryConfig } from './share-config.js'
 import type { ShareLeaderOptions } from './share-leader.js'
 import type { SharePartitions } from './share-partitions.js'
 import {
-  batchesOf,
   isRemote,
   loadAvailable,
   locateAvailable,
   markAborted,
+  parseBatches,
   type ReadBatch,
-  recordsOf,
+  sliceAcquired,
   trimToDemand,
 } from './share-reading.js'
-import type { SessionPartition } from './share-sessions.js'
+import type { ShareSessionPartition } from './share-sessions.js'
 
 export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 
 /** A response may always have this size, even if memory is short. */
-const RESPONSE_BYTES_MIN = 65536
+const RESPONSE_BYTES_MIN = 64 * 1024
 /** A fetch waits this long for the disk of one partition. Then it goes on with its other partitions. */
 const READ_WAIT_MS_MAX: Millis = 500
 
 export interface FetchedPartition {
-  readonly asked: SessionPartition
+  readonly asked: ShareSessionPartition
   share: SharePartition | null
   errorCode: ErrorCode
   /** True if the partition was ready for this fetch to acquire records, whether or not it had any. */
@@ -241,7 +241,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     const buffer = this.#takeBuffer(bytes)
     try {
       load.copy(buffer, 0, 0, bytes)
-      const batches = batchesOf(buffer, bytes, fetchOffset)
+      const batches = parseBatches(buffer, bytes, fetchOffset)
       const { firstOffset } = batches[0]!
       if (firstOffset > fetchOffset) skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: firstOffset - 1 })
       const aborted = { abortedTransactions: () => load.abortedBefore(nextOffset) }
@@ -323,7 +323,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   }
 
   #batchesIn(share: SharePartition, buffer: Buffer, length: number, fetchOffset: number): readonly ReadBatch[] {
-    const batches = batchesOf(buffer, length, fetchOffset)
+    const batches = parseBatches(buffer, length, fetchOffset)
     if (this.config.isReadCommitted) markAborted(batches, buffer, share.partition.log)
     return batches
   }
@@ -333,7 +333,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     if (!share.isOpen || this.isAbandoned) return
     fetched.acquired = share.acquire(batches, this.#demand, this.config)
     if (fetched.acquired.length === 0) return
-    fetched.records = recordsOf(buffer, batches, fetched.acquired)
+    fetched.records = sliceAcquired(buffer, batches, fetched.acquired)
     this.bytes += fetched.records.length
     for (const range of fetched.acquired) this.#recordsLeft -= sizeOf(range)
   }

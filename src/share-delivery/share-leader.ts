@@ -20,7 +20,7 @@ import type { DeadLetters } from './dead-letter/dead-letters.js'
 import { type DeliveryConfig, deliveryConfigOf } from './share-config.js'
 import { AcquireMode, type FetchedPartition, ShareFetchOperation } from './share-fetch.js'
 import { SharePartitions } from './share-partitions.js'
-import { ShareResponse } from './share-response.js'
+import { ShareResponseBuilder } from './share-response.js'
 import { CLOSE_EPOCH, OPEN_EPOCH, type ShareSession, ShareSessions } from './share-sessions.js'
 
 const MEMBER_ID_LENGTH_MAX = 36
@@ -100,7 +100,7 @@ export class ShareLeader {
     permissions: Permissions,
   ): ShareAcknowledgeResponse | Promise<ShareAcknowledgeResponse> {
     const { replicas } = this.#options
-    const response = new ShareResponse(replicas, listenerName)
+    const response = new ShareResponseBuilder(replicas, listenerName)
     let session: ShareSession
     try {
       this.#check(request, permissions)
@@ -128,7 +128,7 @@ export class ShareLeader {
     let session: ShareSession
     try {
       this.#check(request, permissions)
-      session = this.#sessionOf(request, acknowledges, channel)
+      session = this.#updateSession(request, acknowledges, channel)
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       // The pause keeps the client from asking for a session again at once.
@@ -167,7 +167,7 @@ export class ShareLeader {
     })
   }
 
-  #sessionOf(request: ShareFetchRequest, acknowledges: boolean, channel: Channel): ShareSession {
+  #updateSession(request: ShareFetchRequest, acknowledges: boolean, channel: Channel): ShareSession {
     const { groupId, memberId, shareSessionEpoch: epoch, shareAcquireMode: mode } = request
     const fetches = (request.maxBytes | request.minBytes | request.maxRecords | request.maxWaitMs) !== 0
     if ((request.isRenewAck && fetches) || (epoch === OPEN_EPOCH && acknowledges)) {
@@ -196,7 +196,7 @@ export class ShareLeader {
       stopWatching()
       replicas.parking.leave(pause)
       const throttleMs = channel.throttle?.onRequest() ?? 0
-      const message = new ShareResponse(replicas, channel.listenerName).message(errorCode, 0, throttleMs)
+      const message = new ShareResponseBuilder(replicas, channel.listenerName).message(errorCode, 0, throttleMs)
       response.send(encodeResponse(ShareFetch, apiVersion, correlationId, message))
     }
     const pause = { deadline: clock.now() + pauseMs, parkedAt: -1, onDeadline: respond }
@@ -211,7 +211,7 @@ export class ShareLeader {
     acknowledged: readonly AcknowledgedPartition[],
     channel: Channel,
   ): ShareFetchResponse {
-    const response = new ShareResponse(this.#options.replicas, channel.listenerName)
+    const response = new ShareResponseBuilder(this.#options.replicas, channel.listenerName)
     const { isAbandoned } = operation
     const throttleMs = isAbandoned ? 0 : (channel.throttle?.onFetch(operation.bytes) ?? 0)
     if (isAbandoned || throttleMs > 0) operation.undo()
@@ -239,7 +239,7 @@ export class ShareLeader {
 }
 
 /** Adds a partition to the response. After the first response of a session, unchanged partitions are left out. */
-function report(fetched: FetchedPartition, isFirst: boolean, response: ShareResponse): void {
+function report(fetched: FetchedPartition, isFirst: boolean, response: ShareResponseBuilder): void {
   const { asked, errorCode, share } = fetched
   const hasError = errorCode !== ErrorCode.NONE
   // Send no records if the share partition has closed: a failed acknowledgement can reveal that its state was stale.

@@ -6,12 +6,12 @@ import { readLocation } from '#storage/log/reader.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { RemoteLoad } from '../replication/tiered/reading/remote-load.js'
 import { canAcquire, type Demand, type LogBatch, lastWantedOffset, skipGap } from './partition/acquire.js'
-import type { OffsetRange } from './partition/in-flight.js'
+import type { InclusiveRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 
 /** The size of a remote read: far below the 50 MB that clients allow, because they acquire few records at once. */
-const REMOTE_BYTES = 1048576
+const REMOTE_BYTES = 1024 * 1024
 
 /** A batch in `buffer[start, end)`. */
 export interface ReadBatch extends LogBatch {
@@ -85,7 +85,7 @@ export function trimToDemand(location: ReadLocation, share: SharePartition, dema
 }
 
 /** The complete batches in `buffer[0, length)`, which was read from `fetchOffset` on. Throws InvalidRecordError. */
-export function batchesOf(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
+export function parseBatches(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
   const batches: ReadBatch[] = []
   for (let start = 0; ; ) {
     const end = start + batch.batchSizeAt(buffer, start, length)
@@ -123,7 +123,11 @@ export function markAborted(
 }
 
 /** The batches from the first acquired offset to the last. */
-export function recordsOf(buffer: Buffer, batches: readonly ReadBatch[], acquired: readonly OffsetRange[]): Buffer {
+export function sliceAcquired(
+  buffer: Buffer,
+  batches: readonly ReadBatch[],
+  acquired: readonly InclusiveRange[],
+): Buffer {
   const batchOf = (offset: number) => batches.findLast(({ firstOffset }) => firstOffset <= offset)!
   return buffer.subarray(batchOf(acquired[0]!.firstOffset).start, batchOf(acquired.at(-1)!.lastOffset).end)
 }

@@ -22,7 +22,7 @@ export interface PartitionResult {
 }
 
 /** Collects a response to ShareFetch or ShareAcknowledge. */
-export class ShareResponse {
+export class ShareResponseBuilder {
   readonly #replicas: Pick<ReplicaManager, 'topics' | 'leaderHint'>
   readonly #listenerName: string
   readonly #topics = new Map<string, Map<number, PartitionResult>>()

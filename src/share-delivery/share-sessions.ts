@@ -15,7 +15,7 @@ const PARTITIONS_MAX = 100_000
 const SESSION_BYTES = 600
 const PARTITION_BYTES = 200
 
-export interface SessionPartition {
+export interface ShareSessionPartition {
   readonly topicId: string
   readonly index: number
   /** The topic, or undefined as long as its id is unknown. */
@@ -28,7 +28,7 @@ export interface SessionPartition {
 export interface ShareSession {
   readonly groupId: string
   readonly memberId: string
-  readonly partitions: Map<string, SessionPartition>
+  readonly partitions: Map<string, ShareSessionPartition>
   readonly connection: SessionConnection
   /** The epoch of the next request; CLOSE_EPOCH when the session has ended. */
   epoch: number

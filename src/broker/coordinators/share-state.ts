@@ -13,7 +13,7 @@ import { type ConnectedBrokers, OWN_CLIENT_ID } from '../../peers/broker-clients
 import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
 import type { Clock } from '../../runtime/ports.js'
-import { destinationOf, hasDeadLetterTopic } from '../../share-delivery/dead-letter/dead-letter-topics.js'
+import { hasDeadLetterTopic, resolveDestination } from '../../share-delivery/dead-letter/dead-letter-topics.js'
 import { DeadLetterWriter } from '../../share-delivery/dead-letter/dead-letter-writer.js'
 import type { DeadLetters } from '../../share-delivery/dead-letter/dead-letters.js'
 import { ShareLeader, type ShareLeaderOptions } from '../../share-delivery/share-leader.js'
@@ -148,7 +148,7 @@ export class ShareState implements MetadataSubscriber {
     const { config, image, topicMaker, replicas, ports } = this.#parts
     const topics = { cluster: this.#cluster, image, config, topicMaker: topicMaker(), clients: this.#connect() }
     this.#writer = new DeadLetterWriter({
-      destinationOf: key => destinationOf(topics, key),
+      resolveDestination: key => resolveDestination(topics, key),
       sourceOf: key => {
         const partition = replicas().topics.byId(key.topicId)?.hosted[key.partition]
         if (partition?.isLeader !== true) return null

@@ -1,6 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { FetchPass } from './fetch-pass.js'
-import type { Load, LoadWaiter } from './record-load.js'
+import type { FetchLoad, LoadWaiter } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
 /** How long a consumer's fetch that has enough records still waits for disk reads that are making progress. */
@@ -8,7 +8,7 @@ const LINGER_MS: Millis = 50
 /** A fetch without records waits this long for its disk reads, even if its `maxWaitMs` is shorter. */
 const EMPTY_WAIT_MS: Millis = 500
 
-export interface ColdWaitTerms {
+export interface ColdWaitLimits {
   readonly startedAt: Millis
   /** The time at which the request's `maxWaitMs` expires. */
   readonly waitsUntil: Millis
@@ -31,15 +31,15 @@ export interface ColdWaitTerms {
  * asked for it. Remote records are always enough, and local records never wait for remote ones.
  */
 export class ColdWait {
-  readonly #terms: ColdWaitTerms
-  readonly #lanes: RecordLoads
+  readonly #terms: ColdWaitLimits
+  readonly #recordLoads: RecordLoads
   readonly #waiter: LoadWaiter
   readonly #movedSince: Millis
   readonly #lingersUntil: Millis
   /** The loads that the fetch waits for. `#pending` counts the unfinished loads. */
-  #loads: readonly Load[] = []
+  #loads: readonly FetchLoad[] = []
   #pending = 0
-  readonly #moving = new Set<Load>()
+  readonly #moving = new Set<FetchLoad>()
   #bytes = 0
   #loadedBytes = 0
   #remoteBytes = 0
@@ -49,10 +49,10 @@ export class ColdWait {
   /** True if the fetch must stop waiting: a load has failed, or a load for a follower has finished. */
   #hasNews = false
 
-  constructor(terms: ColdWaitTerms, waiter: LoadWaiter, lanes: RecordLoads, now: Millis) {
+  constructor(terms: ColdWaitLimits, waiter: LoadWaiter, recordLoads: RecordLoads, now: Millis) {
     this.#terms = terms
     this.#waiter = waiter
-    this.#lanes = lanes
+    this.#recordLoads = recordLoads
     this.#movedSince = now - LINGER_MS
     this.#lingersUntil = terms.isFollower ? now : now + LINGER_MS
   }
@@ -73,13 +73,14 @@ export class ColdWait {
     for (const load of pass.pending) {
       load.waiters.add(this.#waiter)
       this.#emptyUntil = Math.max(this.#emptyUntil, this.#emptyUntilFor(load))
-      if (load.isRemote ? load.askedAt! <= this.#movedSince : !this.#lanes.isMoving(load, this.#movedSince)) continue
+      if (load.isRemote ? load.askedAt! <= this.#movedSince : !this.#recordLoads.isMoving(load, this.#movedSince))
+        continue
       this.#moving.add(load)
       if (load.isRemote) this.#movingRemote++
     }
   }
 
-  #emptyUntilFor(load: Load): Millis {
+  #emptyUntilFor(load: FetchLoad): Millis {
     const { startedAt, waitsUntil, isFollower } = this.#terms
     // Never extend a follower's wait. It asks for a short wait when producers depend on its next fetch.
     if (!load.isRemote) return isFollower && waitsUntil > startedAt ? waitsUntil : startedAt + EMPTY_WAIT_MS
@@ -88,7 +89,7 @@ export class ColdWait {
     return since + load.request.partition.remote.fetchWaitMs
   }
 
-  onLoaded(load: Load): void {
+  onLoaded(load: FetchLoad): void {
     this.#pending--
     if (this.#moving.delete(load) && load.isRemote) this.#movingRemote--
     this.#bytes += load.bytes
@@ -106,7 +107,7 @@ export class ColdWait {
     const lingersUntil = moving > 0 ? this.#lingersUntil : -Infinity
     if (this.#remoteBytes > 0) return lingersUntil
     // Half of a load queue's memory counts as enough, because the loads might never reach a larger `minBytes`.
-    const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#lanes.laneBytesMax / 2
+    const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#recordLoads.queueBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
   }
 

@@ -18,10 +18,10 @@ import { errorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
-import { FetchPass, probableBytes, startLoad } from './fetch-pass.js'
-import { type FetchParameters, isConsumer, partOf, presenceCode, readBound } from './fetch-reading.js'
+import { estimateBytes, FetchPass, startLoad } from './fetch-pass.js'
+import { type FetchParameters, isConsumer, presenceCode, readBound, sliceLocation } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
-import { FetchResponse, type RecordPiece } from './fetch-response.js'
+import { FetchResponseWriter, type RecordPiece } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
@@ -39,7 +39,7 @@ const READ_UNCOMMITTED = 0
 const READ_COMMITTED = 1
 
 /** A response may always have this size, even if memory is short. */
-const RESPONSE_BYTES_MIN = 65536
+const RESPONSE_BYTES_MIN = 64 * 1024
 /** The largest share of the free memory that one response may use. */
 const BUDGET_SHARE = 0.5
 /** Memory that a waiting fetch needs per partition. */
@@ -65,9 +65,9 @@ export interface FetchHandlerOptions {
 }
 
 /** A consumer whose response has this size is catching up and will fetch again at once. */
-const CATCHING_UP_BYTES = 32_768
+const CATCHING_UP_BYTES = 32 * 1024
 /** Records below this size are copied into the response, which is cheaper than sending them from their file. */
-const RANGE_BYTES_MIN = 32_768
+const RANGE_BYTES_MIN = 32 * 1024
 
 /**
  * Handles Fetch requests. Records go from the page cache directly into the buffers of the response, or to the socket.
@@ -171,7 +171,7 @@ export class FetchHandler {
     }
     const { apiVersion: version, correlationId } = raw
     const head = { version, correlationId, errorCode, sessionId: 0, throttleMs: 0 }
-    const response = new FetchResponse(this.#options.pool, head, partitions)
+    const response = new FetchResponseWriter(this.#options.pool, head, partitions)
     this.#options.budget.take(response.bufferBytes)
     raw.channel.responses.send(response.frames(), () => this.#release(response))
   }
@@ -318,7 +318,7 @@ export class FetchHandler {
       return Math.min(location.length, asked.maxBytes)
     } catch (error) {
       // Estimate the size of uncached records. Ignore other errors here: the final read of the fetch reports them.
-      return error instanceof ColdRead ? Math.min(probableBytes(asked, partition), asked.maxBytes) : 0
+      return error instanceof ColdRead ? Math.min(estimateBytes(asked, partition), asked.maxBytes) : 0
     }
   }
 
@@ -335,7 +335,7 @@ export class FetchHandler {
     }
     const partitions = errorCode === ErrorCode.NONE ? results : []
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
-    const response = new FetchResponse(this.#options.pool, head, partitions, rangeBytesMin)
+    const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
     if (!this.#fill(operation, response)) {
       this.#release(response)
@@ -360,7 +360,7 @@ export class FetchHandler {
   }
 
   /** Copies the records into the response. Returns false if the records of a partition could not be read. */
-  #fill(operation: FetchOperation, response: FetchResponse): boolean {
+  #fill(operation: FetchOperation, response: FetchResponseWriter): boolean {
     let isComplete = true
     for (const piece of response.pieces) {
       const { partition: asked, from, length, target, at } = piece
@@ -399,7 +399,7 @@ export class FetchHandler {
     return { results, sessionId, errorCode, throttleMs }
   }
 
-  #sendResponse(operation: FetchOperation, response: FetchResponse, loads: RecordLoad[] | null): void {
+  #sendResponse(operation: FetchOperation, response: FetchResponseWriter, loads: RecordLoad[] | null): void {
     const release = (): void => {
       this.#release(response)
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
@@ -429,7 +429,7 @@ export class FetchHandler {
     this.#ahead.follow(partition.log!, partition.location!, target, at)
   }
 
-  #release(response: FetchResponse): void {
+  #release(response: FetchResponseWriter): void {
     this.#options.budget.give(response.bufferBytes)
     response.release()
   }
@@ -471,6 +471,6 @@ function totalBytes(partitions: readonly FetchPartition[]): number {
 
 function readPiece({ partition, from, length, target, at }: RecordPiece): void {
   const log = partition.log!
-  const read = log.io.withoutWaiting(() => log.readInto(partOf(partition.location!, from, length), target, at))
+  const read = log.io.withoutWaiting(() => log.readInto(sliceLocation(partition.location!, from, length), target, at))
   if (read !== length) throw shortRead(read, length)
 }

@@ -9,7 +9,7 @@ import type { FetchPass } from './fetch-pass.js'
 import { type FetchParameters, readBound } from './fetch-reading.js'
 import type { FetchContext } from './fetch-session.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
-import type { Load, LoadWaiter } from './record-load.js'
+import type { FetchLoad, LoadWaiter } from './record-load.js'
 
 export interface FetchOutcome {
   readonly results: readonly FetchPartition[]
@@ -120,7 +120,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     if (this.#isEnough(moved)) this.#finish(true)
   }
 
-  onLoaded(load: Load): void {
+  onLoaded(load: FetchLoad): void {
     if (this.parkedAt === -1) return
     const cold = this.#cold!
     const { parking, clock } = this.#handler

@@ -5,14 +5,14 @@ import type { Partition } from '../partition/partition.js'
 import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { type FetchParameters, isConsumer, locateRecords, readOffsets, requireReader } from './fetch-reading.js'
-import type { Load, RecordLoad } from './record-load.js'
+import type { FetchLoad, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
 /** A pass looks up at most this many partitions on the event loop. The remaining lookups run in the background. */
 const LOCATES_MAX = 2000
 const HISTORY_LOCATES = 10
 /** The smallest size of a background read, even for a log that is smaller. */
-const LOAD_BYTES_MIN = 16384
+const LOAD_BYTES_MIN = 16 * 1024
 
 /**
  * One pass over the partitions of a fetch. It computes the result of each partition without waiting for a disk. If the
@@ -23,7 +23,7 @@ const LOAD_BYTES_MIN = 16384
  */
 export class FetchPass {
   /** The unfinished background reads that this fetch needs. */
-  readonly pending: Load[] = []
+  readonly pending: FetchLoad[] = []
   /** The size of all records found so far. `loadedBytes` of them came from background reads of the disk. */
   bytes = 0
   loadedBytes = 0
@@ -75,7 +75,7 @@ export class FetchPass {
     if (log.isHistoryLoaded) return true
     // Loading the epochs and the producer state reads several files, so it counts as several lookups.
     this.#locates += HISTORY_LOCATES
-    return this.#locates <= LOCATES_MAX && atHand(log, () => loadHistory(log))
+    return this.#locates <= LOCATES_MAX && readIfCached(log, () => loadHistory(log))
   }
 
   #awaitHistory(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
@@ -160,7 +160,7 @@ export class FetchPass {
     }
     if (load !== undefined) this.#discard(load)
     const locate = (): boolean => locateRecords(asked, log, this.#parameters, limit, minOneBatch)
-    if (++this.#locates > LOCATES_MAX || !atHand(log, locate)) this.#load(asked, partition)
+    if (++this.#locates > LOCATES_MAX || !readIfCached(log, locate)) this.#load(asked, partition)
   }
 
   #take(asked: FetchPartition, load: RecordLoad, limit: number, minOneBatch: boolean): void {
@@ -194,7 +194,7 @@ export class FetchPass {
   #await(asked: FetchPartition, load: RecordLoad): void {
     asked.isLoading = true
     this.pending.push(load)
-    this.#expect(load, Math.min(load.request.bytesMax, probableBytes(asked, load.request.partition)))
+    this.#expect(load, Math.min(load.request.bytesMax, estimateBytes(asked, load.request.partition)))
   }
 
   #expect({ log }: RecordLoad, bytes: number): void {
@@ -204,7 +204,7 @@ export class FetchPass {
 }
 
 /** Returns the result of `read`, or false if it would have to wait for the device. */
-function atHand(log: PartitionLog, read: () => boolean): boolean {
+function readIfCached(log: PartitionLog, read: () => boolean): boolean {
   try {
     return log.io.withoutWaiting(read)
   } catch (error) {
@@ -232,7 +232,7 @@ export function startLoad(
 }
 
 /** Estimates the bytes from the fetch offset to the end of the log, from the average size of a record. */
-export function probableBytes({ fetchOffset }: FetchPartition, { log }: Partition): number {
+export function estimateBytes({ fetchOffset }: FetchPartition, { log }: Partition): number {
   const { localStartOffset, logEndOffset } = log
   return Math.ceil((log.size * Math.max(0, logEndOffset - fetchOffset)) / Math.max(1, logEndOffset - localStartOffset))
 }

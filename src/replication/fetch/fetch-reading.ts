@@ -103,7 +103,7 @@ function compareHistories(asked: FetchPartition, partition: Partition): void {
 }
 
 /** Narrows a location to `length` bytes, starting `from` bytes after its start. */
-export function partOf(location: ReadLocation, from: number, length: number): ReadLocation {
+export function sliceLocation(location: ReadLocation, from: number, length: number): ReadLocation {
   return { ...location, position: location.position + from, length }
 }
 

@@ -131,7 +131,7 @@ function readInt64(reader: Reader): number {
 
 function readLength(reader: Reader, flexible: boolean): number {
   const length = flexible ? reader.unsignedVarint() - 1 : reader.int16()
-  if (length < 0 || length > 32767) throw new ProtocolError(`a string of ${length} bytes`)
+  if (length < 0 || length > 32_767) throw new ProtocolError(`a string of ${length} bytes`)
   return length
 }
 

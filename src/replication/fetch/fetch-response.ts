@@ -16,15 +16,15 @@ const TOPIC_IDS_FROM = 13
 const LEADER_FROM = 16
 
 /** Size of the buffers for records. A larger response has several buffers. */
-const CHUNK_BYTES = 1048576
+const CHUNK_BYTES = 1024 * 1024
 /** Loaded records below this size are copied into the response, which is cheaper than sending a separate buffer. */
-const LOADED_BYTES_MIN = 16384
+const LOADED_BYTES_MIN = 16 * 1024
 /** Maximum size of the fields of one partition, without records and aborted transactions. */
 const PARTITION_BYTES = 80
 const ABORTED_BYTES = 17
 const TOPIC_BYTES = 24
 const FRAME_BYTES = 40
-const MAX_VARINT_BYTES = 5
+const VARINT_BYTES_MAX = 5
 
 /** Tagged fields of a partition. */
 const DIVERGING_EPOCH_TAG = 0
@@ -62,7 +62,7 @@ export interface RecordPiece {
  * `parts` inserts them between the chunks: as a file range (from `rangeBytesMin` bytes on), or as the buffer of a
  * background read or of the remote cache.
  */
-export class FetchResponse {
+export class FetchResponseWriter {
   readonly chunks: Buffer[] = []
   readonly pieces: RecordPiece[] = []
   /** Size of all buffers, for the memory budget. */
@@ -178,7 +178,7 @@ export class FetchResponse {
   }
 
   #writeCount(count: number, flexible: boolean): void {
-    const at = this.#need(MAX_VARINT_BYTES)
+    const at = this.#need(VARINT_BYTES_MAX)
     this.#at = writeCount(this.#chunk, at, count, flexible)
   }
 
@@ -190,7 +190,7 @@ export class FetchResponse {
       return
     }
     const bytes = Buffer.byteLength(topicName)
-    const at = this.#need(bytes + MAX_VARINT_BYTES)
+    const at = this.#need(bytes + VARINT_BYTES_MAX)
     this.#at = writeText(this.#chunk, at, topicName, version >= FLEXIBLE_FROM)
   }
 
@@ -209,7 +209,7 @@ export class FetchResponse {
     }
     this.#at = at
     this.#writeAborted(partition, flexible)
-    at = this.#need(4 + MAX_VARINT_BYTES)
+    at = this.#need(4 + VARINT_BYTES_MAX)
     if (version >= REPLICA_FROM) {
       writeInt32(this.#chunk, at, partition.preferredReadReplica)
       at += 4
@@ -285,7 +285,7 @@ export class FetchResponse {
   /** Writes the tagged fields at the end, which have the addresses of the leaders. */
   #writeEndpoints(partitions: readonly FetchPartition[], version: number): void {
     const endpoints = encodeHints(partitions, version)
-    const at = this.#need(endpoints === null ? 1 : 2 + MAX_VARINT_BYTES + endpoints.length)
+    const at = this.#need(endpoints === null ? 1 : 2 + VARINT_BYTES_MAX + endpoints.length)
     this.#at = writeEndpoints(this.#chunk, at, endpoints)
   }
 }
@@ -294,11 +294,11 @@ export class FetchResponse {
 function endOfTopic(partitions: readonly FetchPartition[], start: number): number {
   const { topicId, topicName } = partitions[start]!
   let end = start + 1
-  while (end < partitions.length && isOf(partitions[end]!, topicId, topicName)) end++
+  while (end < partitions.length && belongsToTopic(partitions[end]!, topicId, topicName)) end++
   return end
 }
 
-function isOf(partition: FetchPartition, topicId: string, topicName: string): boolean {
+function belongsToTopic(partition: FetchPartition, topicId: string, topicName: string): boolean {
   return partition.topicId === topicId && (topicId !== ZERO_UUID || partition.topicName === topicName)
 }
 
@@ -335,17 +335,17 @@ function bytesMax(
   rangeBytesMin: number,
   loans: Loans | null,
 ): number {
-  let bytes = FRAME_BYTES + MAX_VARINT_BYTES
+  let bytes = FRAME_BYTES + VARINT_BYTES_MAX
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i]!
-    if (i === 0 || !isOf(partition, partitions[i - 1]!.topicId, partitions[i - 1]!.topicName)) {
+    if (i === 0 || !belongsToTopic(partition, partitions[i - 1]!.topicId, partitions[i - 1]!.topicName)) {
       bytes += TOPIC_BYTES + 3 * partition.topicName.length
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
     if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
   }
   const endpoints = encodeHints(partitions, head.version)
-  return endpoints === null ? bytes : bytes + endpoints.length + MAX_VARINT_BYTES
+  return endpoints === null ? bytes : bytes + endpoints.length + VARINT_BYTES_MAX
 }
 
 function encodeHints(partitions: readonly FetchPartition[], version: number): Buffer | null {

@@ -288,11 +288,11 @@ function mustInclude(session: FetchSession, partition: FetchPartition): boolean 
 }
 
 /** Up to this number of partitions, comparing all pairs is faster than a map. */
-const FEW = 8
+const PAIRWISE_PARTITIONS_MAX = 8
 
 /** Removes duplicates. The last request for a partition wins, at the position of the first. */
 export function withoutRepeats(partitions: FetchPartition[]): FetchPartition[] {
-  if (partitions.length <= FEW) {
+  if (partitions.length <= PAIRWISE_PARTITIONS_MAX) {
     for (let i = 1; i < partitions.length; i++) {
       for (let j = 0; j < i; j++) {
         if (isSame(partitions[i]!, partitions[j]!)) return unique(partitions)

@@ -7,11 +7,11 @@ import type { ReadLocation } from '#storage/log/log-types.js'
 import type { Clock } from '../../runtime/ports.js'
 
 /** Larger responses are not read ahead. This is also the memory that ReadAhead uses. */
-export const AHEAD_BYTES_MAX = 131_072
+export const AHEAD_BYTES_MAX = 128 * 1024
 /** Reading ahead pauses after this many unused reads in a row. That happens when several consumers alternate. */
-const VAIN_MAX = 4
+const UNUSED_READS_MAX = 4
 /** The length of a pause in reading ahead, counted in responses. */
-const PASSED_OVER = 64
+const PAUSE_RESPONSES = 64
 
 /**
  * Reads the records that a consumer will probably fetch next, while it processes the last response:
@@ -26,7 +26,7 @@ export class ReadAhead {
   readonly #held = new HeldSlice(AHEAD_BYTES_MAX)
   /** The records to read after the response is sent. */
   #wanted: { readonly log: PartitionLog; readonly location: ReadLocation } | null = null
-  #vain = 0
+  #unusedReads = 0
   #pause = 0
 
   /** `onUnexpected` receives errors that are bugs. */
@@ -38,7 +38,7 @@ export class ReadAhead {
   /** Copies the located records to `target` at `at` if they were read ahead. Returns whether they were. */
   take(location: ReadLocation, target: Buffer, at: number): boolean {
     const isHeld = this.#held.take(location, target, at)
-    if (isHeld) this.#vain = 0
+    if (isHeld) this.#unusedReads = 0
     return isHeld
   }
 
@@ -60,9 +60,9 @@ export class ReadAhead {
   readonly #read = (): void => {
     const { log, location } = this.#wanted!
     this.#wanted = null
-    if (!this.#held.isEmpty && ++this.#vain === VAIN_MAX) {
-      this.#vain = 0
-      this.#pause = PASSED_OVER
+    if (!this.#held.isEmpty && ++this.#unusedReads === UNUSED_READS_MAX) {
+      this.#unusedReads = 0
+      this.#pause = PAUSE_RESPONSES
       this.#held.clear()
       return
     }

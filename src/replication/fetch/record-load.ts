@@ -8,11 +8,11 @@ import type { Partition } from '../partition/partition.js'
 import type { RemoteLoad } from '../tiered/reading/remote-load.js'
 import { type FetchParameters, readBound } from './fetch-reading.js'
 
-export type Load = RecordLoad | RemoteLoad
+export type FetchLoad = RecordLoad | RemoteLoad
 
 export interface LoadWaiter {
   /** Called when the load has finished, with or without records. */
-  onLoaded(load: Load): void
+  onLoaded(load: FetchLoad): void
 }
 
 export interface LoadRequest {

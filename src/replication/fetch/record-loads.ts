@@ -9,7 +9,7 @@ import { type LoadRequest, RecordLoad } from './record-load.js'
 /** The limits of one LoadQueue. It runs two loads for each read thread of a directory, to keep the threads busy. */
 const RUNNING_MAX = 16
 const LOADS_MAX = 20_000
-const LANE_BYTES_MAX = 32 * 1048576
+const QUEUE_BYTES_MAX = 32 * 1024 * 1024
 /** One LoadQueue uses at most this share of the broker's memory budget. */
 const BUDGET_SHARE = 1 / 8
 /** One load reads at most this share of its queue's memory, unless its first batch is larger. */
@@ -17,7 +17,7 @@ const LOAD_SHARE = 1 / 4
 /** Yield to the event loop after starting this many loads. Loads of cached data would otherwise never yield. */
 const STARTS_MAX = 200
 /** Smaller buffers do not come from the pool, whose smallest buffer has about this size. */
-const POOLED_BYTES_MIN = 16384
+const POOLED_BYTES_MIN = 16 * 1024
 
 /** A load that no fetch has asked for is dropped after this time. */
 const UNWANTED_MS: Millis = 10_000
@@ -26,7 +26,7 @@ const UNTAKEN_MS: Millis = 1000
 const SWEEP_MS: Millis = 250
 
 /** The loads of one log directory, either for consumers or for followers. Each load is in exactly one of the sets. */
-class Lane {
+class LoadQueue {
   readonly queued = new Set<RecordLoad>()
   readonly running = new Set<RecordLoad>()
   /** Finished loads that wait for their fetch, the oldest first. */
@@ -52,11 +52,11 @@ export interface RecordLoadsOptions {
  */
 export class RecordLoads {
   /** The memory limit of each LoadQueue. */
-  readonly laneBytesMax: number
+  readonly queueBytesMax: number
   readonly #options: RecordLoadsOptions
   readonly #byLog = new Map<PartitionLog, Map<string, RecordLoad>>()
-  readonly #consumerLanes = new Map<DirectoryIo, Lane>()
-  readonly #followerLanes = new Map<DirectoryIo, Lane>()
+  readonly #consumerQueues = new Map<DirectoryIo, LoadQueue>()
+  readonly #followerQueues = new Map<DirectoryIo, LoadQueue>()
   #sweep: Timer | null = null
   /** The number of loads started since the last yield to the event loop. */
   #starts = 0
@@ -64,18 +64,18 @@ export class RecordLoads {
 
   constructor(options: RecordLoadsOptions) {
     this.#options = options
-    this.laneBytesMax = Math.min(LANE_BYTES_MAX, Math.ceil(options.budget.bytesMax * BUDGET_SHARE))
+    this.queueBytesMax = Math.min(QUEUE_BYTES_MAX, Math.ceil(options.budget.bytesMax * BUDGET_SHARE))
   }
 
   /** The largest size that a fetch should request for one load. */
   get loadBytesMax(): number {
-    return Math.ceil(this.laneBytesMax * LOAD_SHARE)
+    return Math.ceil(this.queueBytesMax * LOAD_SHARE)
   }
 
   /** Finds the load for a fetch offset. The offset -1 finds the load of the log's epochs and producer state. */
   find(log: PartitionLog, parameters: FetchParameters, fetchOffset: number): RecordLoad | undefined {
     if (this.#byLog.size === 0) return undefined
-    const load = this.#byLog.get(log)?.get(keyOf(parameters, fetchOffset))
+    const load = this.#byLog.get(log)?.get(loadKey(parameters, fetchOffset))
     if (load?.isDone === false) load.wantedAt = this.#options.clock.now()
     return load
   }
@@ -86,19 +86,19 @@ export class RecordLoads {
     const known = this.find(partition.log, parameters, fetchOffset)
     if (known !== undefined) return known
     const load = new RecordLoad(request, this.#options.clock.now())
-    const lane = this.#laneOf(load)
-    if (this.#isClosed || load.log.isClosed || lane.queued.size + lane.held.size >= LOADS_MAX) return null
+    const queue = this.#queueOf(load)
+    if (this.#isClosed || load.log.isClosed || queue.queued.size + queue.held.size >= LOADS_MAX) return null
     const siblings = this.#byLog.get(load.log) ?? new Map<string, RecordLoad>()
-    this.#byLog.set(load.log, siblings.set(keyOf(parameters, fetchOffset), load))
-    lane.queued.add(load)
+    this.#byLog.set(load.log, siblings.set(loadKey(parameters, fetchOffset), load))
+    queue.queued.add(load)
     this.#sweepLater()
-    this.#runQueued(lane)
+    this.#runQueued(queue)
     return load
   }
 
   /** Whether the load began after `since`, or its queue has finished another load since then. */
   isMoving(load: RecordLoad, since: Millis): boolean {
-    return load.createdAt > since || this.#laneOf(load).doneAt > since
+    return load.createdAt > since || this.#queueOf(load).doneAt > since
   }
 
   /**
@@ -120,49 +120,49 @@ export class RecordLoads {
 
   /** Frees a finished load. */
   drop(load: RecordLoad): void {
-    const lane = this.#laneOf(load)
-    this.#remove(lane, load)
-    this.#runQueued(lane)
+    const queue = this.#queueOf(load)
+    this.#remove(queue, load)
+    this.#runQueued(queue)
   }
 
   close(): void {
     this.#isClosed = true
     this.#sweep?.cancel()
-    for (const lane of this.#lanes()) for (const load of [...lane.queued, ...lane.held]) this.#remove(lane, load)
+    for (const queue of this.#queues()) for (const load of [...queue.queued, ...queue.held]) this.#remove(queue, load)
   }
 
-  #lanes(): Lane[] {
-    return [...this.#consumerLanes.values(), ...this.#followerLanes.values()]
+  #queues(): LoadQueue[] {
+    return [...this.#consumerQueues.values(), ...this.#followerQueues.values()]
   }
 
-  #laneOf({ log, request }: RecordLoad): Lane {
-    const lanes = isConsumer(request.parameters.replicaId) ? this.#consumerLanes : this.#followerLanes
-    let lane = lanes.get(log.io)
-    if (lane === undefined) lanes.set(log.io, (lane = new Lane()))
-    return lane
+  #queueOf({ log, request }: RecordLoad): LoadQueue {
+    const queues = isConsumer(request.parameters.replicaId) ? this.#consumerQueues : this.#followerQueues
+    let queue = queues.get(log.io)
+    if (queue === undefined) queues.set(log.io, (queue = new LoadQueue()))
+    return queue
   }
 
-  #runQueued(lane: Lane): void {
-    for (const load of lane.queued) {
-      if (this.#starts === STARTS_MAX || lane.running.size >= RUNNING_MAX) return
-      if (!this.#hasRoom(lane, load.request.bytesMax)) return
+  #runQueued(queue: LoadQueue): void {
+    for (const load of queue.queued) {
+      if (this.#starts === STARTS_MAX || queue.running.size >= RUNNING_MAX) return
+      if (!this.#hasRoom(queue, load.request.bytesMax)) return
       if (++this.#starts === STARTS_MAX) this.#options.clock.soon(this.#endPause)
-      lane.queued.delete(load)
-      lane.running.add(load)
-      lane.bytes += load.request.bytesMax
-      void load.run(bytes => this.#allocate(bytes)).then(() => this.#onDone(lane, load))
+      queue.queued.delete(load)
+      queue.running.add(load)
+      queue.bytes += load.request.bytesMax
+      void load.run(bytes => this.#allocate(bytes)).then(() => this.#onDone(queue, load))
     }
   }
 
   readonly #endPause = (): void => {
     this.#starts = 0
-    for (const lane of this.#lanes()) this.#runQueued(lane)
+    for (const queue of this.#queues()) this.#runQueued(queue)
   }
 
   /** Whether a load fits into the queue and leaves memory for responses. An empty queue always accepts one load. */
-  #hasRoom(lane: Lane, bytes: number): boolean {
-    if (lane.bytes === 0 || bytes === 0) return true
-    return lane.bytes + bytes <= this.laneBytesMax && this.#options.budget.leftForConsumers > this.laneBytesMax
+  #hasRoom(queue: LoadQueue, bytes: number): boolean {
+    if (queue.bytes === 0 || bytes === 0) return true
+    return queue.bytes + bytes <= this.queueBytesMax && this.#options.budget.leftForConsumers > this.queueBytesMax
   }
 
   #allocate(bytes: number): Buffer {
@@ -171,26 +171,26 @@ export class RecordLoads {
     return buffer
   }
 
-  #onDone(lane: Lane, load: RecordLoad): void {
-    lane.running.delete(load)
-    lane.held.add(load)
-    lane.bytes += (load.buffer?.length ?? 0) - load.request.bytesMax
+  #onDone(queue: LoadQueue, load: RecordLoad): void {
+    queue.running.delete(load)
+    queue.held.add(load)
+    queue.bytes += (load.buffer?.length ?? 0) - load.request.bytesMax
     load.isDone = true
-    lane.doneAt = this.#options.clock.now()
-    load.wantedAt = lane.doneAt
-    if (this.#isClosed || (load.request.bytesMax === 0 && load.error === null)) this.#remove(lane, load)
+    queue.doneAt = this.#options.clock.now()
+    load.wantedAt = queue.doneAt
+    if (this.#isClosed || (load.request.bytesMax === 0 && load.error === null)) this.#remove(queue, load)
     if (!this.#isClosed) for (const waiter of [...load.waiters]) waiter.onLoaded(load)
-    this.#runQueued(lane)
+    this.#runQueued(queue)
   }
 
   /** Removes a load that is not running, if it is still there. */
-  #remove(lane: Lane, load: RecordLoad): void {
-    if (!lane.held.delete(load) && !lane.queued.delete(load)) return
+  #remove(queue: LoadQueue, load: RecordLoad): void {
+    if (!queue.held.delete(load) && !queue.queued.delete(load)) return
     const { log, request, buffer } = load
     const siblings = this.#byLog.get(log)!
-    siblings.delete(keyOf(request.parameters, request.fetchOffset))
+    siblings.delete(loadKey(request.parameters, request.fetchOffset))
     if (siblings.size === 0) this.#byLog.delete(log)
-    lane.bytes -= buffer?.length ?? 0
+    queue.bytes -= buffer?.length ?? 0
     this.giveBack(load)
   }
 
@@ -198,19 +198,19 @@ export class RecordLoads {
     const { clock } = this.#options
     this.#sweep ??= clock.at(clock.now() + SWEEP_MS, () => {
       this.#sweep = null
-      for (const lane of this.#lanes()) this.#sweepLane(lane, clock.now())
+      for (const queue of this.#queues()) this.#sweepQueue(queue, clock.now())
       if (this.#byLog.size > 0) this.#sweepLater()
     })
   }
 
-  #sweepLane(lane: Lane, now: Millis): void {
-    for (const load of [...lane.queued, ...lane.held]) {
-      if (load.waiters.size === 0 && now - load.wantedAt >= UNWANTED_MS) this.#remove(lane, load)
+  #sweepQueue(queue: LoadQueue, now: Millis): void {
+    for (const load of [...queue.queued, ...queue.held]) {
+      if (load.waiters.size === 0 && now - load.wantedAt >= UNWANTED_MS) this.#remove(queue, load)
     }
-    this.#runQueued(lane)
-    for (const load of lane.held) {
-      const [next] = lane.queued
-      const needsMemory = next !== undefined && !this.#hasRoom(lane, next.request.bytesMax)
+    this.#runQueued(queue)
+    for (const load of queue.held) {
+      const [next] = queue.queued
+      const needsMemory = next !== undefined && !this.#hasRoom(queue, next.request.bytesMax)
       if (!needsMemory || now - load.wantedAt < UNTAKEN_MS) return
       this.drop(load)
     }
@@ -218,6 +218,6 @@ export class RecordLoads {
 }
 
 /** The key of a load within its log. It includes the isolation level, because that decides the read limit. */
-function keyOf({ replicaId, isReadCommitted }: FetchParameters, fetchOffset: number): string {
+function loadKey({ replicaId, isReadCommitted }: FetchParameters, fetchOffset: number): string {
   return `${isConsumer(replicaId) ? (isReadCommitted ? 'stable' : 'committed') : 'all'} ${fetchOffset}`
 }

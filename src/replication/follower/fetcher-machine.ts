@@ -7,7 +7,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { truncationTarget } from '../partition/truncation-target.js'
 import { FollowerFetchState, type FollowerReplica } from './follower-replica.js'
 import { FollowerSession, type SessionRequest } from './follower-session.js'
-import { type Answer, afterMovedToStore, afterOutOfRange, type Question, type RemoteTarget } from './reset.js'
+import { afterMovedToStore, afterOutOfRange, type LookupResult, type OffsetLookup, type RemoteTarget } from './reset.js'
 
 /** The leader's response for one partition. */
 export interface FetchedPart {
@@ -64,7 +64,7 @@ export type FetcherEvent =
   | { readonly type: 'synced'; readonly state: FollowerFetchState; readonly succeeded: boolean }
   | { readonly type: 'tick' }
 
-export interface FoundEnd extends Answer {
+export interface FoundEnd extends LookupResult {
   readonly errorCode: number
 }
 
@@ -75,7 +75,7 @@ export type FetcherEffect =
   | { readonly type: 'timedOut'; readonly waitedMs: Millis }
   /** `waitMsMax`: how long the leader may hold the fetch, if that is less than `replica.fetch.wait.max.ms`. */
   | { readonly type: 'fetch'; readonly request: SessionRequest; readonly waitMsMax: Millis }
-  | { readonly type: 'ask'; readonly state: FollowerFetchState; readonly question: Question }
+  | { readonly type: 'ask'; readonly state: FollowerFetchState; readonly question: OffsetLookup }
   /** Reads the leader epochs and producer state at `target` from the object store. The event `restored` follows. */
   | { readonly type: 'restore'; readonly state: FollowerFetchState; readonly target: RemoteTarget }
   /** Appends the records, if there are any, then applies the leader's high watermark and log start offset. */
@@ -415,7 +415,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     else this.#retryReset(state, found.errorCode, effects, now)
   }
 
-  #continueReset(state: FollowerFetchState, answer: Answer, effects: FetcherEffect[], now: Millis): void {
+  #continueReset(state: FollowerFetchState, answer: LookupResult, effects: FetcherEffect[], now: Millis): void {
     const step = state.reset!.next(answer)
     if (step.done !== true) {
       this.#lookups++

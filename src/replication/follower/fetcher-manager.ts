@@ -3,7 +3,7 @@ import { entryOf } from '../../base/lists.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Partition } from '../partition/partition.js'
-import { guard } from '../replication-error.js'
+import { ignoreLogError } from '../replication-error.js'
 import { Fetcher, type FetcherParts, type LeaderEndpoint } from './fetcher.js'
 import { FollowerPartition } from './follower-partition.js'
 
@@ -12,7 +12,7 @@ export interface FetcherManagerParts extends FetcherParts {
   readonly interBrokerListener: string
 }
 
-interface Place {
+interface FetcherAssignment {
   readonly replica: FollowerPartition
   leaderId: number
   leaderEpoch: number
@@ -33,7 +33,7 @@ export function fetcherNumber(topic: string, partition: number, count: number): 
 export class FetcherManager {
   readonly #parts: FetcherManagerParts
   readonly #missingListeners: OnceLog
-  readonly #places = new Map<Partition, Place>()
+  readonly #places = new Map<Partition, FetcherAssignment>()
   readonly #fetchers = new Map<string, Fetcher>()
   #fetcherCount: number
 
@@ -62,10 +62,11 @@ export class FetcherManager {
     // In the inline I/O mode, load the leader epochs now; a failure takes the log directory offline. In the other
     // modes, the fetcher loads them in the background.
     for (const partition of partitions) {
-      if (isFollower(partition) && partition.log.io.mode === 'inline') guard(() => void partition.log.latestEpoch)
+      if (isFollower(partition) && partition.log.io.mode === 'inline')
+        ignoreLogError(() => void partition.log.latestEpoch)
     }
     const leaving = new Map<Fetcher, FollowerPartition[]>()
-    const joining = new Map<Fetcher, Place[]>()
+    const joining = new Map<Fetcher, FetcherAssignment[]>()
     for (const partition of partitions) {
       const before = this.#places.get(partition)
       if (!isFollower(partition)) {

@@ -24,10 +24,10 @@ import { appendFetched } from './follower-log.js'
 import type { FollowerPartition } from './follower-partition.js'
 import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
-import { correlationIdOf, decodeFollowerFetch, encodeFollowerFetch } from './follower-wire.js'
+import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from './follower-wire.js'
 import { LeaderConnection } from './leader-connection.js'
-import type { Question, RemoteTarget } from './reset.js'
-import { type EncodedQuestion, encodeQuestion } from './reset-wire.js'
+import type { OffsetLookup, RemoteTarget } from './reset.js'
+import { type EncodedLookup, encodeLookup } from './reset-wire.js'
 
 /** The address of a leader. */
 export interface LeaderEndpoint {
@@ -76,7 +76,7 @@ type Request =
       readonly api: 'question'
       readonly correlationId: number
       readonly state: FollowerFetchState
-      readonly decode: EncodedQuestion['decode']
+      readonly decode: EncodedLookup['decode']
     }
 
 type Change = Extract<FetcherEffect, { readonly type: 'append' | 'truncate' | 'restart' }>
@@ -219,10 +219,10 @@ export class Fetcher {
     const { partition } = state.replica as FollowerPartition
     const { logger, clock } = this.#parts
     try {
-      const obstacle = obstacleOf(effect, partition)
-      if (obstacle !== null) {
+      const preparing = prepareChange(effect, partition)
+      if (preparing !== null) {
         outcomes.deferred.push(state)
-        this.#continueAfter(state, obstacle)
+        this.#continueAfter(state, preparing)
         return
       }
       switch (effect.type) {
@@ -372,11 +372,11 @@ export class Fetcher {
     this.#connection?.send([encodeFollowerFetch(terms, request)])
   }
 
-  #ask(state: FollowerFetchState, question: Question): void {
+  #ask(state: FollowerFetchState, question: OffsetLookup): void {
     const { nodeId, config, versions } = this.#parts
     const { topic, index } = (state.replica as FollowerPartition).partition
     const correlationId = this.#correlationId++
-    const { request, decode } = encodeQuestion(question, {
+    const { request, decode } = encodeLookup(question, {
       listOffsetsVersion: versions().listOffsets,
       correlationId,
       clientId: this.#clientId,
@@ -407,7 +407,7 @@ export class Fetcher {
   #onFrame(buffer: Buffer, start: number, end: number): void {
     const request = this.#requests.shift()
     try {
-      if (request === undefined || correlationIdOf(buffer, start, end) !== request.correlationId) {
+      if (request === undefined || readCorrelationId(buffer, start, end) !== request.correlationId) {
         this.#refuse('unexpected correlation id')
         return
       }
@@ -445,7 +445,7 @@ export class Fetcher {
 }
 
 /** Returns a promise if the change must wait for a disk read or for room in the write queue, otherwise null. */
-function obstacleOf(change: Change, partition: Partition): Promise<unknown> | null {
+function prepareChange(change: Change, partition: Partition): Promise<unknown> | null {
   const { log } = partition
   switch (change.type) {
     case 'append':

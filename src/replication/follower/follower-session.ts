@@ -5,10 +5,10 @@ export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
   readonly named: readonly FollowerFetchState[]
-  readonly forgotten: readonly SessionPartition[]
+  readonly forgotten: readonly FollowedPartitionId[]
 }
 
-export interface SessionPartition {
+export interface FollowedPartitionId {
   readonly topicId: string
   readonly index: number
 }
@@ -31,7 +31,7 @@ export class FollowerSession {
   readonly #members = new Set<FollowerFetchState>()
   readonly #changed = new Set<FollowerFetchState>()
   /** Partitions to remove from the session. */
-  readonly #forgotten = new Map<string, SessionPartition>()
+  readonly #forgotten = new Map<string, FollowedPartitionId>()
 
   /** Whether the next request contains all partitions. */
   get isFull(): boolean {
@@ -58,7 +58,7 @@ export class FollowerSession {
     if (!this.#members.delete(state)) return
     state.isInSession = false
     const { topicId, index } = state.replica
-    this.#forgotten.set(keyOf(state), { topicId, index })
+    this.#forgotten.set(sessionKey(state), { topicId, index })
   }
 
   find(topicId: string, index: number): FollowerFetchState | undefined {
@@ -93,7 +93,7 @@ export class FollowerSession {
     this.#changed.clear()
     for (const state of named) {
       // The request contains the partition, so the session must not forget it.
-      this.#forgotten.delete(keyOf(state))
+      this.#forgotten.delete(sessionKey(state))
       this.#members.add(state)
       state.markSent()
     }
@@ -104,6 +104,6 @@ export class FollowerSession {
   }
 }
 
-function keyOf({ replica }: FollowerFetchState): string {
+function sessionKey({ replica }: FollowerFetchState): string {
   return `${replica.index}:${replica.topicId}`
 }

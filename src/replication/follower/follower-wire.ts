@@ -20,10 +20,10 @@ const REPLICA_STATE_TAG = 1
 const REPLICA_STATE_BYTES = 13
 
 const UUID_BYTES = 16
-const MAX_VARINT_BYTES = 5
+const VARINT_BYTES_MAX = 5
 /** Size of a partition in a request, and of a topic without its partitions. */
 const PARTITION_BYTES = 33
-const TOPIC_BYTES = UUID_BYTES + MAX_VARINT_BYTES + 1
+const TOPIC_BYTES = UUID_BYTES + VARINT_BYTES_MAX + 1
 const FORGOTTEN_BYTES = 4
 /** Maximum size of the rest of the request, without the client id. */
 const FRAME_BYTES = 96
@@ -146,7 +146,7 @@ function writePartition(target: Buffer, at: number, state: FollowerFetchState, m
 }
 
 /** Reads the correlation id of a response. Throws ProtocolError if the response is too short. */
-export function correlationIdOf(buffer: Buffer, start: number, end: number): number {
+export function readCorrelationId(buffer: Buffer, start: number, end: number): number {
   return new Reader(buffer, start, end).int32()
 }
 

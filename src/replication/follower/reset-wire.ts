@@ -4,13 +4,13 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { FoundEnd } from './fetcher-machine.js'
-import { offsetKinds, type Question } from './reset.js'
+import { type OffsetLookup, offsetKinds } from './reset.js'
 
 /** The version of OffsetForLeaderEpoch that followers send. Every KRaft broker supports it. */
 const EPOCH_VERSION = 4
 const noAnswer: FoundEnd = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, offset: -1, epoch: -1 }
 
-export interface QuestionTerms {
+export interface LookupParameters {
   readonly listOffsetsVersion: number
   readonly correlationId: number
   readonly clientId: string
@@ -21,13 +21,13 @@ export interface QuestionTerms {
   readonly currentLeaderEpoch: number
 }
 
-export interface EncodedQuestion {
+export interface EncodedLookup {
   readonly request: readonly Uint8Array[]
   /** Decodes the leader's response. Throws ProtocolError if it is malformed. */
   decode(frame: Buffer): FoundEnd
 }
 
-export function encodeQuestion(question: Question, terms: QuestionTerms): EncodedQuestion {
+export function encodeLookup(question: OffsetLookup, terms: LookupParameters): EncodedLookup {
   const { listOffsetsVersion: version, correlationId, clientId, replicaId, timeoutMs } = terms
   const { topic, partition, currentLeaderEpoch } = terms
   if (typeof question === 'string') {

@@ -6,10 +6,10 @@ export const offsetKinds = { latest: -1, earliest: -2, local: -4, pending: -6 } 
 export type OffsetKind = keyof typeof offsetKinds
 
 /** A lookup on the leader: ListOffsets for a kind of offset, or OffsetForLeaderEpoch for the end of an epoch. */
-export type Question = OffsetKind | { readonly endOfEpoch: number }
+export type OffsetLookup = OffsetKind | { readonly endOfEpoch: number }
 
 /** The result of an offset lookup. Both fields are -1 if the leader has found nothing. */
-export interface Answer {
+export interface LookupResult {
   readonly offset: number
   readonly epoch: number
 }
@@ -23,15 +23,15 @@ export interface RemoteTarget {
   readonly epochEndOffset: number
 }
 
-export type Decision =
+export type ResetDecision =
   | { readonly type: 'truncate' | 'restart'; readonly offset: number }
   | { readonly type: 'restore'; readonly target: RemoteTarget }
   /** The offset is in range after all, or the leader has no answer. */
   | { readonly type: 'in range' | 'unknown' }
 
-export type Reset = Generator<Question, Decision, Answer>
+export type Reset = Generator<OffsetLookup, ResetDecision, LookupResult>
 
-const unknown: Decision = { type: 'unknown' }
+const unknown: ResetDecision = { type: 'unknown' }
 
 /**
  * Decides where a follower continues after OFFSET_OUT_OF_RANGE. Its log ends either after the leader's log (following

@@ -16,7 +16,7 @@ const IDLE_TICK_MS: Millis = 1000
 /** A directory is idle after this long without appends and operations. */
 const ACTIVE_MS: Millis = 200
 /** Once an operation has waited this long, appends go through the write queue for the next QUEUEING_MS. */
-const HESITANT_MS: Millis = 100
+const QUEUE_AFTER_MS: Millis = 100
 const QUEUEING_MS: Millis = 1000
 const SLOW_MS: Millis = 250
 const RECOVERY_MS: Millis = 5000
@@ -69,8 +69,8 @@ export class DirectoryHealth {
   #completedAt: Millis = 0
   /** When a slow sync or probe last completed. Reads and writes prove no progress: the page cache may serve them. */
   #progressAt: Millis = 0
-  /** When an operation last had waited for HESITANT_MS, for SLOW_MS, and for half of the limit. */
-  #hesitantAt: Millis = -Infinity
+  /** When an operation last had waited for QUEUE_AFTER_MS, for SLOW_MS, and for half of the limit. */
+  #delayedAt: Millis = -Infinity
   #slowAt: Millis = -Infinity
   #stuckAt: Millis = -Infinity
   #tickAt: Millis
@@ -93,7 +93,7 @@ export class DirectoryHealth {
    * until a new probe has completed.
    */
   get queuesAppends(): boolean {
-    return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#hesitantAt < QUEUEING_MS
+    return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#delayedAt < QUEUEING_MS
   }
 
   /** The longest wait of a running operation. */
@@ -139,14 +139,14 @@ export class DirectoryHealth {
 
   /** Records that an inline append has blocked the event loop for `elapsedMs`. */
   onBlocked(elapsedMs: Millis): void {
-    this.#hesitantAt = this.#counted
+    this.#delayedAt = this.#counted
     if (elapsedMs >= SLOW_MS) this.#slowAt = this.#counted
   }
 
   #judge(): void {
     const { waitMs } = this
     const counted = this.#counted
-    if (waitMs >= HESITANT_MS) this.#hesitantAt = counted
+    if (waitMs >= QUEUE_AFTER_MS) this.#delayedAt = counted
     if (waitMs >= SLOW_MS) this.#slowAt = counted
     if (waitMs >= this.#limitMs / 2) this.#stuckAt = counted
     // Stay stalled long enough to see whether the next operation gets stuck too. One completion does not end a stall.

@@ -2,10 +2,10 @@ import { hasOnlineReplica, isActiveBroker } from '../../controller/cluster-view.
 import { DirectoryId } from '../../metadata/directory-id.js'
 import { type ClusterImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import type { PartitionConfig } from '../partition/partition-config.js'
-import type { Standing } from './serving-states.js'
+import type { ServingState } from './serving-states.js'
 
 /** A replica of this broker, as the metadata shows it. */
-export interface ReplicaView {
+export interface ReplicaMetadata {
   readonly nodeId: number
   readonly cluster: ClusterImage
   readonly image: PartitionImage
@@ -13,12 +13,12 @@ export interface ReplicaView {
 }
 
 /** Whether the metadata has LOST as the directory of the replica. */
-export function isMarked({ nodeId, image }: ReplicaView): boolean {
+export function isMarkedLost({ nodeId, image }: ReplicaMetadata): boolean {
   return image.directories[image.replicas.indexOf(nodeId)] === DirectoryId.LOST
 }
 
 /** Whether the partition has no leader, and this replica could be elected. */
-export function isAwaited({ nodeId, image }: ReplicaView): boolean {
+export function isNeededAsLeader({ nodeId, image }: ReplicaMetadata): boolean {
   return image.leader === NO_LEADER && [image.isr, image.elr, image.lastKnownElr].some(ids => ids.includes(nodeId))
 }
 
@@ -26,10 +26,10 @@ export function isAwaited({ nodeId, image }: ReplicaView): boolean {
  * Whether a replica on a stalled directory should be handed over. `isLeavingCluster` means that the broker wants to be
  * fenced, which would remove the replica from the ISR anyway.
  */
-export function mayLeave(view: ReplicaView, isLeavingCluster: boolean): boolean {
+export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): boolean {
   const { nodeId, cluster, image, config } = view
   const canLead = (id: number): boolean => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, image, id)
-  if (isAwaited(view)) return false
+  if (isNeededAsLeader(view)) return false
   // Hand over a replica outside the ISR too. Otherwise it could join the ISR while the partition is idle.
   if (!image.isr.includes(nodeId)) return true
   if (!image.isr.some(id => id !== nodeId && canLead(id))) return false
@@ -41,12 +41,12 @@ export function mayLeave(view: ReplicaView, isLeavingCluster: boolean): boolean 
 }
 
 /** Whether a replica that was handed over should be taken back now. */
-export function mustReturn(view: ReplicaView, standing: Standing): boolean {
-  if (standing === 'in' || isAwaited(view)) return true
+export function mustReturn(view: ReplicaMetadata, servingState: ServingState): boolean {
+  if (servingState === 'in' || isNeededAsLeader(view)) return true
   const { isr } = view.image
-  return standing === 'held' && (isr.length < minIsrOf(view) || isr.includes(view.nodeId))
+  return servingState === 'held' && (isr.length < minIsrOf(view) || isr.includes(view.nodeId))
 }
 
-function minIsrOf({ config, image }: ReplicaView): number {
+function minIsrOf({ config, image }: ReplicaMetadata): number {
   return Math.min(config.minInsyncReplicas, image.replicas.length)
 }

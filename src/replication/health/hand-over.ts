@@ -5,8 +5,8 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { expectDispensable } from '../move-invariants.js'
 import type { Partition } from '../partition/partition.js'
-import { isAwaited, isMarked, mayLeave, mustReturn, type ReplicaView } from './hand-over-rules.js'
-import type { Standings } from './serving-states.js'
+import { isMarkedLost, isNeededAsLeader, mayLeave, mustReturn, type ReplicaMetadata } from './hand-over-rules.js'
+import type { ServingStates } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
@@ -28,7 +28,7 @@ export interface HandOverParts {
   readonly nodeId: number
   readonly clock: Clock
   readonly logger: Logger
-  readonly standings: Standings<LogDirectory>
+  readonly servingStates: ServingStates<LogDirectory>
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
   readonly actions: HandOverActions
@@ -42,7 +42,7 @@ export interface HandOverParts {
  */
 type Stage = 'leaving' | 'away' | 'returning' | 'back'
 
-interface Absence {
+interface HandOverState {
   stage: Stage
   /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
   askedInEpoch: number
@@ -67,7 +67,7 @@ const RESIGN_MS: Millis = 1000
  */
 export class HandOver {
   readonly #parts: HandOverParts
-  readonly #absences = new Map<Partition, Absence>()
+  readonly #states = new Map<Partition, HandOverState>()
   /** The partitions whose leadership this broker has resigned ahead of its metadata, with the leader epoch. */
   readonly #resigned = new Map<Partition, number>()
   #isWithdrawn = false
@@ -81,23 +81,23 @@ export class HandOver {
 
   /** Whether this broker knows that its metadata names the wrong leaders, and cannot update it. */
   get isMetadataOutdated(): boolean {
-    return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.standings.isMetadataStuck)
+    return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.servingStates.isMetadataStuck)
   }
 
   /** Whether the controller has, or is about to get, LOST as the directory of the replica. */
   isAway(partition: Partition): boolean {
-    const stage = this.#absences.get(partition)?.stage
+    const stage = this.#states.get(partition)?.stage
     return stage === 'leaving' || stage === 'away'
   }
 
   isPaused(partition: Partition): boolean {
-    return this.#absences.get(partition)?.isPaused === true
+    return this.#states.get(partition)?.isPaused === true
   }
 
   /** How many replicas of a directory are handed over. */
   countIn(directory: LogDirectory): number {
     let count = 0
-    for (const [partition, { stage }] of this.#absences) {
+    for (const [partition, { stage }] of this.#states) {
       if (stage === 'away' && partition.directory === directory) count++
     }
     return count
@@ -105,7 +105,7 @@ export class HandOver {
 
   /** Takes back a replica that an earlier process of this broker handed over. */
   adopt(partition: Partition): void {
-    this.#absences.set(partition, newAbsence('away'))
+    this.#states.set(partition, newState('away'))
     this.checkSoon()
   }
 
@@ -130,27 +130,27 @@ export class HandOver {
   }
 
   #check(): void {
-    const { clock, standings } = this.#parts
-    standings.update(clock.now())
+    const { clock, servingStates } = this.#parts
+    servingStates.update(clock.now())
     const image = this.#parts.image()
     if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment')) this.#checkAll(image)
-    if (standings.isChanging || this.#absences.size + this.#resigned.size > 0) this.#checkBy(clock.now() + CHECK_MS)
+    if (servingStates.isChanging || this.#states.size + this.#resigned.size > 0) this.#checkBy(clock.now() + CHECK_MS)
   }
 
   #checkAll(metadata: MetadataImage): void {
-    const { nodeId, standings, actions, logger } = this.#parts
-    for (const partition of this.#absences.keys()) {
-      if (partition.isRemoved || partition.isOffline) this.#absences.delete(partition)
+    const { nodeId, servingStates, actions, logger } = this.#parts
+    for (const partition of this.#states.keys()) {
+      if (partition.isRemoved || partition.isOffline) this.#states.delete(partition)
     }
     for (const [partition, epoch] of this.#resigned) {
       if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
     }
     const round: Round = { left: 0, returned: 0, staying: 0, electing: [], resuming: [] }
-    for (const partition of standings.isAnyOut ? this.#parts.partitions() : [...this.#absences.keys()]) {
+    for (const partition of servingStates.isAnyOut ? this.#parts.partitions() : [...this.#states.keys()]) {
       const image = metadata.topics.partitionById(partition.topic.id, partition.index)
       if (image === undefined || !image.replicas.includes(nodeId)) continue
       this.#checkOne(partition, { nodeId, cluster: metadata.cluster, image, config: partition.config }, round)
-      if (this.#absences.get(partition)?.stage !== 'away') round.staying++
+      if (this.#states.get(partition)?.stage !== 'away') round.staying++
     }
     if (round.resuming.length > 0) actions.resumeFetching(round.resuming)
     if (round.electing.length > 0) actions.elect(round.electing)
@@ -160,76 +160,76 @@ export class HandOver {
       id => id !== nodeId && isActiveBroker(metadata.cluster, id),
     )
     // Ask to be fenced only when all replicas are handed over, so that fencing cannot take a partition offline.
-    this.#setWithdrawn(standings.cannotServe && round.staying === 0 && hasOthers, metadata)
+    this.#setWithdrawn(servingStates.cannotServe && round.staying === 0 && hasOthers, metadata)
   }
 
-  #checkOne(partition: Partition, view: ReplicaView, round: Round): void {
-    const { standings, clock } = this.#parts
-    const standing = standings.of(partition.directory)
-    const absence = this.#absences.get(partition)
+  #checkOne(partition: Partition, view: ReplicaMetadata, round: Round): void {
+    const { servingStates, clock } = this.#parts
+    const servingState = servingStates.of(partition.directory)
+    const state = this.#states.get(partition)
     const { partitionEpoch, isr } = view.image
-    const canLeave = standing === 'out' && absence?.askedInEpoch !== partitionEpoch
-    const leaves = canLeave && mayLeave(view, standings.cannotServe)
-    if (absence === undefined || absence.stage === 'back') {
+    const canLeave = servingState === 'out' && state?.askedInEpoch !== partitionEpoch
+    const leaves = canLeave && mayLeave(view, servingStates.cannotServe)
+    if (state === undefined || state.stage === 'back') {
       if (leaves) this.#leave(partition, view, round)
-      else if (absence !== undefined) this.#settle(partition, absence, view, round)
-    } else if (absence.stage === 'away') {
-      const isInMetadata = isMarked(view) || partitionEpoch > absence.askedInEpoch
-      if (isInMetadata && mustReturn(view, standing)) {
+      else if (state !== undefined) this.#settle(partition, state, view, round)
+    } else if (state.stage === 'away') {
+      const isInMetadata = isMarkedLost(view) || partitionEpoch > state.askedInEpoch
+      if (isInMetadata && mustReturn(view, servingState)) {
         round.returned++
-        this.#return(partition, absence)
-      } else if (leaves && isMarked(view) && isr.includes(view.nodeId)) {
+        this.#return(partition, state)
+      } else if (leaves && isMarkedLost(view) && isr.includes(view.nodeId)) {
         // Leave again: a Kafka leader adds a replica back to the ISR if it still fetches, even in the directory LOST.
         this.#leave(partition, view, round)
-      } else if (partition.isLeader && clock.now() - absence.leftAt >= RESIGN_MS) this.#resign(partition)
+      } else if (partition.isLeader && clock.now() - state.leftAt >= RESIGN_MS) this.#resign(partition)
     }
-    if (absence !== undefined) this.#pause(partition, absence, standing === 'out' && isMarked(view), round)
+    if (state !== undefined) this.#pause(partition, state, servingState === 'out' && isMarkedLost(view), round)
   }
 
-  #leave(partition: Partition, { image, nodeId }: ReplicaView, round: Round): void {
+  #leave(partition: Partition, { image, nodeId }: ReplicaMetadata, round: Round): void {
     expectDispensable(partition.name, nodeId, image)
-    const absence = this.#absences.get(partition) ?? newAbsence('back')
-    this.#absences.set(partition, absence)
-    absence.stage = 'leaving'
-    absence.askedInEpoch = image.partitionEpoch
-    absence.hasLed ||= image.leader === nodeId
+    const state = this.#states.get(partition) ?? newState('back')
+    this.#states.set(partition, state)
+    state.stage = 'leaving'
+    state.askedInEpoch = image.partitionEpoch
+    state.hasLed ||= image.leader === nodeId
     round.left++
     this.#parts.actions.mark(partition, isAccepted => {
-      absence.leftAt = this.#parts.clock.now()
-      if (isAccepted) absence.stage = 'away'
-      else this.#return(partition, absence)
+      state.leftAt = this.#parts.clock.now()
+      if (isAccepted) state.stage = 'away'
+      else this.#return(partition, state)
       this.checkSoon()
     })
   }
 
-  #return(partition: Partition, absence: Absence): void {
-    absence.stage = 'returning'
+  #return(partition: Partition, state: HandOverState): void {
+    state.stage = 'returning'
     this.#parts.actions.unmark(partition, () => {
-      absence.stage = 'back'
+      state.stage = 'back'
     })
   }
 
   /** Completes the return of a replica that has its real directory again. */
-  #settle(partition: Partition, absence: Absence, view: ReplicaView, round: Round): void {
+  #settle(partition: Partition, state: HandOverState, view: ReplicaMetadata, round: Round): void {
     const { nodeId, image } = view
-    if (isMarked(view)) return
-    if (isAwaited(view)) {
+    if (isMarkedLost(view)) return
+    if (isNeededAsLeader(view)) {
       // Report the directory a second time. The controller elects a leader from the directories that it knew before the
       // request, so the first report cannot make this replica leader.
-      if (absence.askedInEpoch !== image.partitionEpoch) this.#return(partition, absence)
-      absence.askedInEpoch = image.partitionEpoch
+      if (state.askedInEpoch !== image.partitionEpoch) this.#return(partition, state)
+      state.askedInEpoch = image.partitionEpoch
       return
     }
-    if (this.#parts.standings.of(partition.directory) !== 'in') return
-    const wantsToLead = absence.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
+    if (this.#parts.servingStates.of(partition.directory) !== 'in') return
+    const wantsToLead = state.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
     if (wantsToLead && !image.isr.includes(nodeId)) return
     if (wantsToLead) round.electing.push(partition)
-    this.#absences.delete(partition)
+    this.#states.delete(partition)
   }
 
-  #pause(partition: Partition, absence: Absence, isPaused: boolean, round: Round): void {
-    if (absence.isPaused === isPaused) return
-    absence.isPaused = isPaused
+  #pause(partition: Partition, state: HandOverState, isPaused: boolean, round: Round): void {
+    if (state.isPaused === isPaused) return
+    state.isPaused = isPaused
     if (isPaused) this.#parts.actions.stopFetching(partition)
     else round.resuming.push(partition)
   }
@@ -253,7 +253,7 @@ export class HandOver {
   }
 }
 
-function newAbsence(stage: Stage): Absence {
+function newState(stage: Stage): HandOverState {
   return { stage, askedInEpoch: -1, leftAt: Infinity, hasLed: false, isPaused: false }
 }
 

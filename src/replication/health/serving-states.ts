@@ -6,9 +6,9 @@ import type { Millis } from '../../runtime/ports.js'
  * - held: stay away for a while, because the directory may stall again;
  * - in: serve.
  */
-export type Standing = 'out' | 'held' | 'in'
+export type ServingState = 'out' | 'held' | 'in'
 
-export interface StandingsParts<Directory> {
+export interface ServingStatesParts<Directory> {
   /** The directories of `log.dirs`. */
   readonly data: readonly Directory[]
   readonly metadata: Directory
@@ -20,26 +20,26 @@ export interface StandingsParts<Directory> {
   readonly sessionTimeoutMs: Millis
 }
 
-/** The hold time doubles with each stall, until the directory has served for FORGIVEN_MS. */
+/** The hold time doubles with each stall, until the directory has served for HOLD_RESET_MS. */
 const HOLD_MS_MIN: Millis = 5000
 const HOLD_MS_MAX: Millis = 300_000
-const FORGIVEN_MS: Millis = 600_000
+const HOLD_RESET_MS: Millis = 600_000
 
-interface Hold {
+interface ReturnDelay {
   ms: Millis
   /** When the directory may serve again; Infinity while it is `out`. */
   until: Millis
 }
 
 /** Decides which log directories of a broker should serve their replicas, based on current and recent stalls. */
-export class Standings<Directory extends { readonly offline: Error | null }> {
+export class ServingStates<Directory extends { readonly offline: Error | null }> {
   /** True if all data directories have been stalled for a session timeout, or such a stall blocks the metadata. */
   cannotServe = false
-  readonly #parts: StandingsParts<Directory>
-  readonly #holds = new Map<Directory, Hold>()
+  readonly #parts: ServingStatesParts<Directory>
+  readonly #holds = new Map<Directory, ReturnDelay>()
   #now: Millis = 0
 
-  constructor(parts: StandingsParts<Directory>) {
+  constructor(parts: ServingStatesParts<Directory>) {
     this.#parts = parts
   }
 
@@ -61,7 +61,7 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
     return this.#parts.data.some(directory => this.of(directory) === 'out')
   }
 
-  of(directory: Directory): Standing {
+  of(directory: Directory): ServingState {
     const until = this.#holds.get(directory)?.until ?? -Infinity
     if (until === Infinity) return 'out'
     return this.#now < until ? 'held' : 'in'
@@ -78,7 +78,7 @@ export class Standings<Directory extends { readonly offline: Error | null }> {
       const isOut = this.cannotServe || stalledAt(directory) !== Infinity
       if (isOut === (hold?.until === Infinity)) continue
       if (isOut) {
-        const isRepeated = hold !== undefined && now - hold.until < FORGIVEN_MS
+        const isRepeated = hold !== undefined && now - hold.until < HOLD_RESET_MS
         const ms = isRepeated ? Math.min(hold.ms * 2, HOLD_MS_MAX) : HOLD_MS_MIN
         this.#holds.set(directory, { ms, until: Infinity })
       } else hold!.until = now + hold!.ms

@@ -13,7 +13,7 @@ const SECOND_MS = 1000
 const SLICE_MS = 5
 
 /** The log cleaner of one log directory, and its schedule. */
-interface Lane {
+interface DirectoryCleaner {
   readonly directory: LogDirectory
   readonly cleaner: LogCleaner
   timer: Timer | null
@@ -33,7 +33,7 @@ export class BackgroundCleaner {
   readonly #config: ReplicationConfig
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #lanes: readonly Lane[]
+  readonly #workers: readonly DirectoryCleaner[]
   #isClosed = false
   /** The start of the current one-second window of the rate limit, and the bytes compacted in it. */
   #second: Millis = 0
@@ -45,7 +45,7 @@ export class BackgroundCleaner {
     this.#clock = options.clock
     this.#logger = options.logger
     const { config } = options
-    this.#lanes = replicas.directories.map(directory => {
+    this.#workers = replicas.directories.map(directory => {
       const cleaner = new LogCleaner({
         directory,
         lastStableOffsetOf: log => this.#compactionEndOf(log),
@@ -59,46 +59,50 @@ export class BackgroundCleaner {
   }
 
   start(): void {
-    if (this.#config.cleanerEnabled) for (const lane of this.#lanes) this.#schedule(lane, this.#config.cleanerBackoffMs)
+    if (this.#config.cleanerEnabled)
+      for (const worker of this.#workers) this.#schedule(worker, this.#config.cleanerBackoffMs)
   }
 
   /** Starts no further round; a running one stops at its next step. */
   close(): void {
     this.#isClosed = true
-    for (const { timer } of this.#lanes) timer?.cancel()
+    for (const { timer } of this.#workers) timer?.cancel()
   }
 
   /** Runs work that compacts or shortens logs, while no round is running. */
   exclusively(work: () => Promise<void>): Promise<void> {
-    return this.#enqueue(this.#lanes, work)
+    return this.#enqueue(this.#workers, work)
   }
 
-  #enqueue(lanes: readonly Lane[], work: () => Promise<void>): Promise<void> {
-    const done = Promise.all(lanes.map(({ idle }) => idle)).then(() => (this.#isClosed ? undefined : work()))
-    for (const lane of lanes) lane.idle = done.catch(() => {})
+  #enqueue(workers: readonly DirectoryCleaner[], work: () => Promise<void>): Promise<void> {
+    const done = Promise.all(workers.map(({ idle }) => idle)).then(() => (this.#isClosed ? undefined : work()))
+    for (const worker of workers) worker.idle = done.catch(() => {})
     return done
   }
 
-  #schedule(lane: Lane, delayMs: Millis): void {
+  #schedule(worker: DirectoryCleaner, delayMs: Millis): void {
     if (this.#isClosed) return
-    lane.timer = this.#clock.at(this.#clock.now() + delayMs, () => void this.#enqueue([lane], () => this.#round(lane)))
+    worker.timer = this.#clock.at(
+      this.#clock.now() + delayMs,
+      () => void this.#enqueue([worker], () => this.#round(worker)),
+    )
   }
 
   /** Compacts the dirtiest log of a directory, then enforces the retention of all its compacted logs. */
-  async #round(lane: Lane): Promise<void> {
+  async #round(worker: DirectoryCleaner): Promise<void> {
     let isCompacted = false
     try {
-      isCompacted = await this.#compactDirtiest(lane)
-      await this.#enforceRetention(lane)
+      isCompacted = await this.#compactDirtiest(worker)
+      await this.#enforceRetention(worker)
     } catch (error) {
       // A failed log directory was already logged when it went offline.
       const isExpected = error instanceof LogError || error instanceof CompactionAbortedError
       if (!isExpected) this.#logger.error({ err: error }, 'log cleaning failed')
     }
-    this.#schedule(lane, isCompacted ? 0 : this.#config.cleanerBackoffMs)
+    this.#schedule(worker, isCompacted ? 0 : this.#config.cleanerBackoffMs)
   }
 
-  async #compactDirtiest({ cleaner }: Lane): Promise<boolean> {
+  async #compactDirtiest({ cleaner }: DirectoryCleaner): Promise<boolean> {
     const report = await cleaner.clean(this.#clock.wallTime())
     if (report === null) return false
     const { log, plan, result, uncleanable } = report
@@ -112,12 +116,12 @@ export class BackgroundCleaner {
     return result !== null
   }
 
-  async #enforceRetention(lane: Lane): Promise<void> {
+  async #enforceRetention(worker: DirectoryCleaner): Promise<void> {
     const isOver = (): boolean => this.#isClosed
-    await inSlices(this.#retentionSteps(lane), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
+    await inSlices(this.#retentionSteps(worker), { clock: this.#clock, sliceMs: SLICE_MS, isOver })
   }
 
-  *#retentionSteps({ directory, cleaner }: Lane): Generator<void, void, void> {
+  *#retentionSteps({ directory, cleaner }: DirectoryCleaner): Generator<void, void, void> {
     for (const partition of this.#replicas.onlinePartitions()) {
       if (partition.directory !== directory || !partition.config.cleanupPolicy.compact) continue
       if (cleaner.uncleanableReason(partition.log) !== null) continue

@@ -73,10 +73,10 @@ export class LogRetention {
   #postpone(partition: Partition, directory: LogDirectory): void {
     const waiting = this.#waiting.get(directory)
     if (waiting !== undefined) waiting.add(partition)
-    else void this.#workOff(directory, new Set([partition]))
+    else void this.#enforcePostponed(directory, new Set([partition]))
   }
 
-  async #workOff(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
+  async #enforcePostponed(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
     this.#waiting.set(directory, waiting)
     for (const partition of waiting) {
       // Remove the partition first, so that the loop visits it again if it is postponed meanwhile.

@@ -18,11 +18,11 @@ export interface ChoreOptions {
 
 /** Adds the periodic tasks of Kafka's LogManager and ReplicaManager, each with Kafka's own initial delay and period. */
 export function addChores(housekeeping: Housekeeping, replicas: ReplicaManager, options: ChoreOptions): void {
-  for (const chore of choresOf(replicas, options)) housekeeping.add(chore)
+  for (const chore of createChores(replicas, options)) housekeeping.add(chore)
   addRemoval(housekeeping, replicas, options.logger)
 }
 
-function choresOf(replicas: ReplicaManager, { config }: ChoreOptions): readonly Chore[] {
+function createChores(replicas: ReplicaManager, { config }: ChoreOptions): readonly Chore[] {
   const { initialTaskDelayMs, producerExpirationCheckMs } = config
   return [
     {
@@ -38,7 +38,7 @@ function choresOf(replicas: ReplicaManager, { config }: ChoreOptions): readonly 
       intervalMs: () => config.flushCheckMs,
       run: () => flushDue(replicas),
     },
-    ...replicas.directories.flatMap(directory => checkpointsOf(directory, replicas, config)),
+    ...replicas.directories.flatMap(directory => createCheckpointChores(directory, replicas, config)),
     {
       name: 'ISR expiration',
       initialDelayMs: 0,
@@ -55,7 +55,11 @@ function choresOf(replicas: ReplicaManager, { config }: ChoreOptions): readonly 
 }
 
 /** Each directory has its own chores, so that a stalled one does not delay the checkpoints of the others. */
-function checkpointsOf(directory: LogDirectory, replicas: ReplicaManager, config: ReplicationConfig): readonly Chore[] {
+function createCheckpointChores(
+  directory: LogDirectory,
+  replicas: ReplicaManager,
+  config: ReplicationConfig,
+): readonly Chore[] {
   const ifOnline = (write: () => Promise<void>) => () => (directory.offline === null ? write() : undefined)
   return [
     {

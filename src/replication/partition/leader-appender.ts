@@ -12,10 +12,10 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import { ConditionalAppends, isConditional } from '../produce/conditional-append.js'
 import { apiError } from '../replication-error.js'
 import type { Partition, PartitionHost } from './partition.js'
-import { appendPolicyOf } from './partition-config.js'
+import { buildAppendPolicy } from './partition-config.js'
 
 /** The producer of a transactional batch. */
-export interface TransactionalProducer {
+export interface ProducerToVerify {
   readonly producerId: number
   readonly producerEpoch: number
   /** The first sequence of the batch. Offset commits have none. */
@@ -53,7 +53,7 @@ export class LeaderAppender {
   #conditional: ConditionalAppends | null = null
 
   constructor(partition: Partition, host: PartitionHost) {
-    this.policy = appendPolicyOf(partition.config)
+    this.policy = buildAppendPolicy(partition.config)
     this.#partition = partition
     this.#host = host
     this.#context = { topicPartition: partition.name, nowMs: 0, isFromClient: true }
@@ -74,7 +74,7 @@ export class LeaderAppender {
    * new leader epoch it throws NOT_LEADER_OR_FOLLOWER, so that the client tries again. Throws ApiError or LogError
    * (INVALID_PRODUCER_EPOCH).
    */
-  beginVerification(producer: TransactionalProducer, nowMs: number): VerificationGuard | null {
+  beginVerification(producer: ProducerToVerify, nowMs: number): VerificationGuard | null {
     this.#partition.requireLeader(-1)
     const { producerId, producerEpoch, baseSequence = -1, addsPartition = false } = producer
     if (!addsPartition && !this.#host.verification.transactionVerification) return null

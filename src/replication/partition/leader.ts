@@ -19,12 +19,12 @@ export interface FollowerState {
 }
 
 /** The metadata that the leader of a partition uses. */
-export type LedPartition = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
+export type LeaderMetadata = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
   Partial<Pick<PartitionImage, 'directories' | 'elr'>>
 
 export interface LeaderOptions {
   readonly nodeId: number
-  readonly image: LedPartition
+  readonly image: LeaderMetadata
   /** The log end offset at which this broker became leader. Default: 0. */
   readonly inheritedEnd?: number
   /** `min.insync.replicas`. */
@@ -81,7 +81,7 @@ export class LeaderState {
   }
 
   /** Applies a change of replicas or ISR in the same leader epoch. */
-  update(image: LedPartition, now: Millis): void {
+  update(image: LeaderMetadata, now: Millis): void {
     this.#replicas = image.replicas
     this.#directories = image.directories
     this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
@@ -93,7 +93,7 @@ export class LeaderState {
    * Continues as leader in a new epoch. Log end offsets of followers stay known, unless this broker missed an epoch:
    * then another leader may have made the followers truncate. `leaderEnd` is the log end offset of the leader.
    */
-  renew(image: LedPartition, leaderEnd: number, now: Millis): void {
+  renew(image: LeaderMetadata, leaderEnd: number, now: Millis): void {
     if (image.leaderEpoch !== this.isr.leaderEpoch + 1) this.#followers.clear()
     this.update(image, now)
     for (const [id, state] of this.#followers) {

@@ -11,9 +11,9 @@ export interface OffsetWaiter {
 }
 
 /** Completed waiters are removed from the array in groups of this size. */
-const COMPACTED = 256
+const COMPACT_WAITERS_MIN = 256
 /** When the queue has at least this many waiters, those that gave up are removed. */
-const SWEPT = 1024
+const SWEEP_WAITERS_MIN = 1024
 
 /**
  * Waiters in order of their offsets. Whenever their number has doubled, those that gave up are removed. So the queue
@@ -22,7 +22,7 @@ const SWEPT = 1024
 export class OffsetWaiters {
   #waiters: OffsetWaiter[] = []
   #first = 0
-  #sweepAt = SWEPT
+  #sweepAt = SWEEP_WAITERS_MIN
 
   /** Number of waiters in the queue. */
   get size(): number {
@@ -44,7 +44,7 @@ export class OffsetWaiters {
   #sweep(): void {
     this.#waiters = this.#waiters.filter((waiter, at) => at >= this.#first && waiter.isOver !== true)
     this.#first = 0
-    this.#sweepAt = Math.max(SWEPT, 2 * this.#waiters.length)
+    this.#sweepAt = Math.max(SWEEP_WAITERS_MIN, 2 * this.#waiters.length)
   }
 
   /** Completes the waiters before `offset`. A completed waiter may change the queue. */
@@ -55,7 +55,7 @@ export class OffsetWaiters {
     if (this.#first === this.#waiters.length) {
       this.#waiters.length = 0
       this.#first = 0
-    } else if (this.#first >= COMPACTED) {
+    } else if (this.#first >= COMPACT_WAITERS_MIN) {
       this.#waiters.splice(0, this.#first)
       this.#first = 0
     }

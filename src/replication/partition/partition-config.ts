@@ -16,7 +16,7 @@ export interface PartitionConfig extends LogConfig {
 }
 
 /** The options that record validation uses. */
-export function appendPolicyOf(config: PartitionConfig): AppendPolicy {
+export function buildAppendPolicy(config: PartitionConfig): AppendPolicy {
   const { compressionType } = config
   return {
     messageBytesMax: config.maxMessageBytes,

@@ -10,7 +10,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
 import { alignCopy } from '../copied-log.js'
 import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
-import { apiError, guard } from '../replication-error.js'
+import { apiError, ignoreLogError } from '../replication-error.js'
 import type { Tier } from '../tiered/tier.js'
 import type { HostedTopic } from '../topic-index.js'
 import { Durability } from './durability.js'
@@ -18,7 +18,7 @@ import type { IsrOutcome, IsrProposal, IsrResponse } from './isr.js'
 import { LeaderState } from './leader.js'
 import { LeaderAppender } from './leader-appender.js'
 import type { OffsetWaiter } from './offset-waiters.js'
-import { appendPolicyOf, type PartitionConfig } from './partition-config.js'
+import { buildAppendPolicy, type PartitionConfig } from './partition-config.js'
 import { WaitingRequests } from './waiting-requests.js'
 
 /** What a partition needs from the broker. */
@@ -155,7 +155,7 @@ export class Partition {
 
   updateConfig(config: PartitionConfig): void {
     this.config = config
-    this.appender.policy = appendPolicyOf(config)
+    this.appender.policy = buildAppendPolicy(config)
     const wasTiered = this.log.isTiered
     this.log.updateConfig(config)
     this.future?.log.updateConfig(config)
@@ -344,7 +344,7 @@ export class Partition {
   /** Trims the future replica to the offsets of the log. If its directory fails, the move is cancelled. */
   #alignCopy(): void {
     const copy = this.future?.log
-    if (copy !== undefined) guard(() => alignCopy(copy, this.log))
+    if (copy !== undefined) ignoreLogError(() => alignCopy(copy, this.log))
   }
 
   #afterTruncation(): void {
@@ -369,7 +369,7 @@ export class Partition {
     this.#isEpochAssigned = false
     // A copy that missed a truncation of the log may start later than the log did.
     this.#setHighWatermark(log.localStartOffset)
-    guard(() => {
+    ignoreLogError(() => {
       // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
       directory.syncNames()
       this.durability.onRenamed()

@@ -31,7 +31,7 @@ export function isConditional(producerId: number): boolean {
 }
 
 /** Encodes the expected `offset` in producer fields. `lastProducerId` is the producer id of the preceding batch. */
-export function conditionOf(offset: number, lastProducerId: number) {
+export function encodeCondition(offset: number, lastProducerId: number) {
   const sequence = FIRST_PRODUCER_ID + offset - lastProducerId
   const baseSequence = isConditional(lastProducerId) && sequence > 0 && sequence < SEQUENCE_MAX ? sequence : 0
   return { producerId: FIRST_PRODUCER_ID + offset - baseSequence, producerEpoch: 0, baseSequence }
@@ -49,7 +49,7 @@ export class ConditionalAppends {
   admit(buffer: Buffer, at: number, endOffset: number, leaderEpoch: number): void {
     if (batch.partitionLeaderEpoch(buffer, at) !== leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
     const expected = batch.producerId(buffer, at) - FIRST_PRODUCER_ID + batch.baseSequence(buffer, at)
-    const waitedMs = waitedMsOf(buffer, at)
+    const waitedMs = readWaitedMs(buffer, at)
     if (expected === endOffset && waitedMs >= this.#precedenceMs) {
       this.#precedenceMs = 0
       return
@@ -59,7 +59,7 @@ export class ConditionalAppends {
   }
 }
 
-function waitedMsOf(buffer: Buffer, at: number): Millis {
+function readWaitedMs(buffer: Buffer, at: number): Millis {
   const [first] = readRecords(buffer, at, INFLATED_AT_ONCE_BYTES_MAX)
   const value = first?.headers.find(({ key }) => key === WAITED_HEADER)?.value
   return Math.min(Number(Buffer.from(value ?? []).toString()) || 0, PRECEDENCE_MS_MAX)

@@ -8,13 +8,13 @@ import type { Partition } from '../partition/partition.js'
 /** How often a waiting request rechecks its partitions. A disk operation that takes this long counts as stalled. */
 const CHECK_MS: Millis = 1000
 
-export interface WaitOptions {
+export interface DirectoryWaitParts {
   readonly clock: Clock
   readonly parking: ParkingPlace
 }
 
 /** Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. */
-export function obstacleOf(log: PartitionLog): Promise<void> | null {
+export function prepareAppend(log: PartitionLog): Promise<void> | null {
   const { io } = log
   if (log.failure !== null) return null
   return log.prepare() ?? (io.isFull ? io.whenRoom() : null)
@@ -34,7 +34,7 @@ export class DirectoryWait implements Parkable {
   readonly failures = new Map<Partition, Error>()
   deadline: Millis = 0
   parkedAt = -1
-  readonly #options: WaitOptions
+  readonly #options: DirectoryWaitParts
   readonly #channel: Channel
   readonly #logs = new Map<Partition, PartitionLog>()
   /** How many logs of each directory are not ready. */
@@ -47,7 +47,7 @@ export class DirectoryWait implements Parkable {
     this.#end(true)
   }
 
-  constructor(options: WaitOptions, channel: Channel) {
+  constructor(options: DirectoryWaitParts, channel: Channel) {
     this.#options = options
     this.#channel = channel
   }
@@ -57,7 +57,7 @@ export class DirectoryWait implements Parkable {
   }
 
   /** Adds a partition, with the promise that resolves when its log can take an append. */
-  add(partition: Partition, obstacle: Promise<void>): void {
+  add(partition: Partition, preparing: Promise<void>): void {
     const { io } = partition.log
     this.#logs.set(partition, partition.log)
     this.#left.set(io, (this.#left.get(io) ?? 0) + 1)
@@ -66,7 +66,7 @@ export class DirectoryWait implements Parkable {
       this.#left.set(io, left)
       if (left === 0) this.#wake()
     }
-    obstacle.then(onSettled, error => {
+    preparing.then(onSettled, error => {
       this.failures.set(partition, error)
       onSettled()
     })

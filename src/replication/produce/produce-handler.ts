@@ -23,7 +23,7 @@ import type { ProduceChecks } from '../permission-checks.js'
 import { errorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../topic-index.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
-import { DirectoryWait, obstacleOf } from './directory-wait.js'
+import { DirectoryWait, prepareAppend } from './directory-wait.js'
 import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
 import { ProduceRequestReader } from './produce-request.js'
@@ -46,7 +46,7 @@ const ACKS_ALL = -1
  * the clock would cost too much. A request with METERED_PARTITIONS partitions is always charged, because each partition
  * may roll its log, which is slow.
  */
-const METERED_BYTES_MIN = 32_768
+const METERED_BYTES_MIN = 32 * 1024
 const METERED_PARTITIONS = 256
 
 /** A request with at least this many partitions makes its connection use a large read buffer. */
@@ -364,7 +364,7 @@ export class ProduceHandler {
     let producer: ProducerIdentity = { producerId: batch.NO_PRODUCER_ID, producerEpoch: batch.NO_PRODUCER_EPOCH }
     for (let i = 0; i < request.partitionCount; i++) {
       const topic = this.#topicOf(raw, i)
-      if (this.#requestErrorOf(raw, i, topic) !== ErrorCode.NONE) continue
+      if (this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
       const at = request.recordsAt[i]!
       if (!batch.isTransactional(buffer, at) || !batch.hasProducerId(buffer, at)) continue
       const producerId = batch.producerId(buffer, at)
@@ -398,7 +398,7 @@ export class ProduceHandler {
     const topic = this.#topicOf(raw, i)
     const verdict = this.#verification?.verdictOf(i)
     const isRejected = verdict !== undefined && verdict.code !== ErrorCode.NONE
-    const code = isRejected ? verdict.code : this.#errorOf(raw, i, topic, allowInternal)
+    const code = isRejected ? verdict.code : this.#checkPartition(raw, i, topic, allowInternal)
     if (code === ErrorCode.NONE) {
       const partition = topic!.hosted[this.#request.partitionIndex[i]!]!
       this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
@@ -419,8 +419,8 @@ export class ProduceHandler {
   }
 
   /** The error code that a partition gets without reading its log; NONE if the batch may be appended. */
-  #errorOf(raw: RawRequest, i: number, topic: HostedTopic | undefined, allowInternal: boolean): ErrorCode {
-    const code = this.#requestErrorOf(raw, i, topic)
+  #checkPartition(raw: RawRequest, i: number, topic: HostedTopic | undefined, allowInternal: boolean): ErrorCode {
+    const code = this.#checkRequest(raw, i, topic)
     if (code !== ErrorCode.NONE) return code
     const { acks, partitionIndex } = this.#request
     if (acks !== ACKS_NONE && acks !== ACKS_LEADER && acks !== ACKS_ALL) return ErrorCode.INVALID_REQUIRED_ACKS
@@ -453,7 +453,7 @@ export class ProduceHandler {
   }
 
   /** The error code for a missing permission, an unknown partition or malformed records, else NONE. */
-  #requestErrorOf(raw: RawRequest, i: number, topic: HostedTopic | undefined): ErrorCode {
+  #checkRequest(raw: RawRequest, i: number, topic: HostedTopic | undefined): ErrorCode {
     const { partitionIndex, recordsAt, recordsBytes } = this.#request
     const { checks } = this.#options
     if (checks !== null && this.#isDenied(raw, i, topic, checks)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -491,7 +491,7 @@ export class ProduceHandler {
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
-      if (checked === null) this.#need = this.#needOf(raw, i, partition)
+      if (checked === null) this.#need = this.#findNeed(raw, i, partition)
       if (this.#need !== null) return
       findings?.records.delete(i)
       const info = partition.appender.appendFromClient(
@@ -519,10 +519,10 @@ export class ProduceHandler {
   /** Skips the batch if its log is not ready, or if an earlier batch of its partition was skipped. */
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     if (this.#skipped?.has(partition) !== true) {
-      const obstacle = obstacleOf(partition.log)
-      if (obstacle === null) return false
+      const preparing = prepareAppend(partition.log)
+      if (preparing === null) return false
       this.#skipped ??= new DirectoryWait(this.#options, raw.channel)
-      this.#skipped.add(partition, obstacle)
+      this.#skipped.add(partition, preparing)
     }
     this.#skipped!.positions.push(i)
     this.#results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
@@ -531,7 +531,7 @@ export class ProduceHandler {
   }
 
   /** Returns what the batch must wait for before its records are validated, or null. Throws InvalidRecordError. */
-  #needOf(raw: RawRequest, i: number, partition: Partition): Need | null {
+  #findNeed(raw: RawRequest, i: number, partition: Partition): Need | null {
     const { recordsAt, recordsBytes, partitionCount } = this.#request
     const checksSchemas = this.#needsSchemaCheck(i, partition)
     const isMetered =

@@ -96,7 +96,7 @@ export class ProduceRequestReader {
   /** Length of a nullable string; -1 for null. */
   #length(flexible: boolean): number {
     const length = flexible ? this.#unsignedVarint() - 1 : this.#int16()
-    if (length < -1 || length > 32767) throw new ProtocolError(`a string of ${length} bytes`)
+    if (length < -1 || length > 32_767) throw new ProtocolError(`a string of ${length} bytes`)
     return length
   }
 

@@ -11,7 +11,7 @@ const ABORTABLE_FROM = 11
 const ADDS_PARTITIONS_FROM = 12
 
 /** Whether the batch of a partition may be appended. */
-export interface Verdict {
+export interface VerificationResult {
   /** An error for the producer, or NONE. */
   readonly code: ErrorCode
   readonly message: string | null
@@ -50,7 +50,7 @@ export class TransactionVerification {
   readonly #apiVersion: number
   readonly #batches: readonly TransactionalBatch[]
   /** The result for each batch, by its position in the request. */
-  readonly #verdicts = new Map<number, Verdict>()
+  readonly #verdicts = new Map<number, VerificationResult>()
   /** The batches for which the coordinator must be asked. */
   #asked: TransactionalBatch[] = []
   readonly #unavailable = new Map<Partition, ErrorCode>()
@@ -71,7 +71,7 @@ export class TransactionVerification {
    * The verdict for a batch. It is undefined if the batch has no transaction, or if its transaction is already open in
    * the partition.
    */
-  verdictOf(position: number): Verdict | undefined {
+  verdictOf(position: number): VerificationResult | undefined {
     return this.#verdicts.get(position)
   }
 
@@ -149,17 +149,18 @@ export class TransactionVerification {
    * Translates an error of the coordinator. Older clients do not retry after coordinator errors, so they get an error
    * that they do retry.
    */
-  #rejectedBy(error: ErrorCode): Verdict {
+  #rejectedBy(error: ErrorCode): VerificationResult {
     const code = this.#apiVersion >= ABORTABLE_FROM ? error : errorForOldClients(error)
     if (code === ErrorCode.INVALID_TXN_STATE) return rejected(code, 'Partition was not added to the transaction')
-    if (!UNFIT.has(code) || (code === ErrorCode.CONCURRENT_TRANSACTIONS && this.#addsPartitions)) return rejected(code)
+    if (!UNRETRIED_ERRORS.has(code) || (code === ErrorCode.CONCURRENT_TRANSACTIONS && this.#addsPartitions))
+      return rejected(code)
     const text = 'Unable to verify the partition has been added to the transaction. Underlying error: '
     return rejected(ErrorCode.NOT_ENOUGH_REPLICAS, text + errorName(code))
   }
 }
 
 /** Temporary errors of the coordinator that some producers do not retry. */
-const UNFIT: ReadonlySet<ErrorCode> = new Set([
+const UNRETRIED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -167,7 +168,7 @@ const UNFIT: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.CONCURRENT_TRANSACTIONS,
 ])
 
-function rejected(code: ErrorCode, message: string | null = null): Verdict {
+function rejected(code: ErrorCode, message: string | null = null): VerificationResult {
   return { code, message, guard: null }
 }
 

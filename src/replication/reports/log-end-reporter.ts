@@ -7,7 +7,7 @@ import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.j
 import type { Logger } from '../../runtime/ports.js'
 import { findDamagedReplicas } from '../damaged-replicas.js'
 import type { Partition } from '../partition/partition.js'
-import { guard } from '../replication-error.js'
+import { ignoreLogError } from '../replication-error.js'
 import type { TopicIndex } from '../topic-index.js'
 
 /** The most replicas in one heartbeat. Each takes at most 162 bytes. */
@@ -97,7 +97,7 @@ export class LogEndReporter implements MetadataSubscriber {
     const ends: LogEnd[] = []
     for (const partition of chosen) {
       this.#repeated.add(partition)
-      if (this.#loadEpochs(partition)) guard(() => ends.push(describeLogEnd(partition)))
+      if (this.#loadEpochs(partition)) ignoreLogError(() => ends.push(describeLogEnd(partition)))
     }
     return { ends, damaged: this.#damaged?.slice(0, REPLICAS_MAX) ?? [] }
   }

@@ -28,7 +28,7 @@ import type { Tier } from './tier.js'
 
 /** Limits concurrent lookups. Each holds a segment's indexes in memory, and a new broker starts one per replica. */
 const CONCURRENT_MAX = 8
-const REPLAY_BYTES = 1_048_576
+const REPLAY_BYTES = 1024 * 1024
 
 export interface BeginningParts extends Pick<Tier, 'store' | 'catalog' | 'count'> {
   readonly runJob: RunBatchJob

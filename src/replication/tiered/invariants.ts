@@ -5,7 +5,7 @@
 import { strict as assert } from 'node:assert'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { RemoteTarget } from '../follower/reset.js'
-import { sharedEndOf } from './metadata/lineage.js'
+import { findSharedEnd } from './metadata/lineage.js'
 import type { PartitionSegments } from './metadata/partition-segments.js'
 import { type Lineage, type RemoteSegment, SegmentState } from './remote-segment.js'
 import { folderOf, parseKey } from './segment-objects.js'
@@ -19,9 +19,9 @@ export function expectDispensable(
   const ids = new Set(doomed.map(({ id }) => id))
   for (const segment of doomed.filter(({ state }) => state === SegmentState.COPY_FINISHED)) {
     let offset = Math.max(segment.startOffset, lineage.logStartOffset)
-    for (const end = sharedEndOf(segment, lineage, offset); offset <= end; ) {
+    for (const end = findSharedEnd(segment, lineage, offset); offset <= end; ) {
       const others = segments.finished.holding(offset).filter(({ id }) => !ids.has(id))
-      const reached = Math.max(...others.map(other => sharedEndOf(other, lineage, offset)))
+      const reached = Math.max(...others.map(other => findSharedEnd(other, lineage, offset)))
       if (reached < offset) {
         const text = `segment ${segment.id} in ${folderOf(segments.of)} is the only one with offset ${offset}`
         assert.fail(`records within retention are readable: ${text}`)
@@ -41,7 +41,7 @@ export function expectExpired(
   nowMs: number,
 ): void {
   if (retentionBytes >= 0) return
-  for (const { segment, fromOffset } of segments.piecesFrom(lineage, 0)) {
+  for (const { segment, fromOffset } of segments.rangesFrom(lineage, 0)) {
     if (fromOffset >= startOffset) return
     if (retentionMs >= 0 && nowMs - segment.maxTimestampMs >= retentionMs) continue
     assert.fail(

@@ -7,7 +7,7 @@
  */
 import type { SegmentCopy, SegmentIndexes } from '#storage/log/tiering-types.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { customPlaceOf } from './objects/custom-metadata.js'
+import { decodeCustomPlace } from './objects/custom-metadata.js'
 import { damaged, objectName } from './objects/damage.js'
 import {
   decodeManifest,
@@ -15,7 +15,7 @@ import {
   type IndexPlace,
   joinIndexes,
   MANIFEST_BYTES_MAX,
-  type Manifest,
+  type SegmentManifest,
 } from './objects/manifest.js'
 import type { RemoteSegment, TieredPartitionId } from './remote-segment.js'
 
@@ -38,13 +38,13 @@ export function folderOf({ topic, topicId, partition }: TieredPartitionId): stri
 /** A segment's object keys, relative to `storeOf(store, segment)`. Throws StoreFailure for bad custom metadata. */
 export function keysOf(segment: RemoteSegment): SegmentKeys {
   const { of, startOffset, id } = segment
-  const name = customPlaceOf(segment).name ?? `${folderOf(of)}${String(startOffset).padStart(20, '0')}-${id}`
+  const name = decodeCustomPlace(segment).name ?? `${folderOf(of)}${String(startOffset).padStart(20, '0')}-${id}`
   return { log: `${name}.log`, indexes: `${name}.indexes`, manifest: `${name}.rsm-manifest` }
 }
 
 /** The store with the prefix that the segment was uploaded with. */
 export function storeOf(store: ObjectStore, segment: RemoteSegment): ObjectStore {
-  const { prefix } = customPlaceOf(segment)
+  const { prefix } = decodeCustomPlace(segment)
   return prefix === null ? store : store.withPrefix(prefix)
 }
 
@@ -88,7 +88,7 @@ export async function readManifest(
   store: ObjectStore,
   segment: RemoteSegment,
   signal?: AbortSignal,
-): Promise<Manifest> {
+): Promise<SegmentManifest> {
   const home = storeOf(store, segment)
   const key = keysOf(segment).manifest
   const name = objectName(home, key)

@@ -16,7 +16,7 @@ export function hasDeadLetterTopic(cluster: ClusterView, groupId: string): boole
 }
 
 /** The partition that takes the dead letters of a share partition. */
-export interface Destination {
+export interface DeadLetterDestination {
   readonly copiesRecords: boolean
   readonly bytesMax: number
   /** Produces a batch to the dead-letter topic with acks=all. */
@@ -35,7 +35,7 @@ export interface DeadLetterTopicsParts {
  * Finds or creates the dead-letter topic. Rejects with INVALID_CONFIG if the group may not use it. The broker writes
  * with its own permissions, so without these checks a group could write to any topic.
  */
-export async function destinationOf(parts: DeadLetterTopicsParts, key: ShareKey): Promise<Destination> {
+export async function resolveDestination(parts: DeadLetterTopicsParts, key: ShareKey): Promise<DeadLetterDestination> {
   const { image, config, topicMaker, clients } = parts
   const groupOptions = parts.cluster.optionsOf(key.groupId)
   const name = groupOptions[TOPIC_OPTION]

@@ -3,10 +3,10 @@ import { backOffMs, doubling } from '../../base/back-off.js'
 import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import type { Destination } from './dead-letter-topics.js'
+import type { DeadLetterDestination } from './dead-letter-topics.js'
 import type { DeadLetterRange, LetterOwner } from './dead-letters.js'
 import { buildLetters } from './letter-batch.js'
-import { type ReadBatch, SourceReader } from './source-reader.js'
+import { type ReadSourceBatch, SourceReader } from './source-reader.js'
 
 /** The most batches that are built or sent at the same time. */
 const WRITES_MAX = 8
@@ -15,9 +15,9 @@ const FAILURES_PER_WARNING = 30
 const BACK_OFF = doubling(20, 2000)
 
 export interface DeadLetterWriterParts {
-  readonly destinationOf: (key: ShareKey) => Promise<Destination>
+  readonly resolveDestination: (key: ShareKey) => Promise<DeadLetterDestination>
   /** The source of the original records, or null if this broker does not lead the partition. */
-  readonly sourceOf: (key: ShareKey) => { readonly topicName: string; readonly read: ReadBatch } | null
+  readonly sourceOf: (key: ShareKey) => { readonly topicName: string; readonly read: ReadSourceBatch } | null
   readonly wallTime: () => Millis
   readonly clock: Clock
   readonly logger: Logger
@@ -98,7 +98,7 @@ export class DeadLetterWriter {
   }
 
   async #writeBatch(queue: LetterQueue): Promise<void> {
-    const { sourceOf, destinationOf, wallTime, logger } = this.#parts
+    const { sourceOf, resolveDestination, wallTime, logger } = this.#parts
     const { key } = queue
     dropClosed(queue)
     const origin = this.#isClosed || queue.ranges.length === 0 ? null : sourceOf(key)
@@ -108,7 +108,7 @@ export class DeadLetterWriter {
     const fields = { groupId: key.groupId, topic: topicName, partition: key.partition }
     let attempted = Infinity
     try {
-      const { copiesRecords, bytesMax, produce } = await destinationOf(key)
+      const { copiesRecords, bytesMax, produce } = await resolveDestination(key)
       const source = copiesRecords ? new SourceReader(origin.read) : null
       const batch = await buildLetters(queue.ranges, { key, topicName, source, bytesMax, timestamp: wallTime() })
       if (this.#isClosed) return

@@ -40,7 +40,7 @@ export async function buildLetters(ranges: readonly DeadLetterRange[], parts: Le
   const batch = () => ({ bytes: buildBatch({ records }), count: records.length, uncopied })
   for (const range of ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
-      const headers = headersOf(parts, range, offset)
+      const headers = buildHeaders(parts, range, offset)
       const bareBytes = headers.reduce((sum, { key, value }) => sum + key.length + value.length, FRAME_BYTES)
       const original = source === null ? null : await source.recordAt(offset)
       const fullBytes = bareBytes + (original?.key?.length ?? 0) + (original?.value?.length ?? 0)
@@ -48,18 +48,18 @@ export async function buildLetters(ranges: readonly DeadLetterRange[], parts: Le
       bytes += copied === null ? bareBytes : fullBytes
       if (records.length > 0 && bytes > Math.min(bytesMax, BATCH_BYTES_MAX)) return batch()
       if (source !== null && copied === null) uncopied++
-      records.push({ timestamp, key: copyOf(copied?.key ?? null), value: copyOf(copied?.value ?? null), headers })
+      records.push({ timestamp, key: copyBytes(copied?.key ?? null), value: copyBytes(copied?.value ?? null), headers })
     }
   }
   return batch()
 }
 
 /** Copies the bytes, because a view would keep the whole source batch in memory. */
-function copyOf(bytes: Uint8Array | null): Buffer | null {
+function copyBytes(bytes: Uint8Array | null): Buffer | null {
   return bytes === null ? null : Buffer.from(bytes)
 }
 
-function headersOf({ key, topicName }: LetterBatchParts, range: DeadLetterRange, offset: number) {
+function buildHeaders({ key, topicName }: LetterBatchParts, range: DeadLetterRange, offset: number) {
   return [
     { key: '__dlq.errors.topic', value: Buffer.from(topicName) },
     { key: '__dlq.errors.partition', value: Buffer.from(String(key.partition)) },

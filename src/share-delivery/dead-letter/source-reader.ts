@@ -8,18 +8,18 @@ import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 const INFLATED_BYTES_MAX = 32 * 1024 * 1024
 
 /** Reads the first batch that ends at or after an offset; null if the log no longer has the offset. */
-export type ReadBatch = (offset: number) => Promise<Uint8Array | null>
+export type ReadSourceBatch = (offset: number) => Promise<Uint8Array | null>
 
 /** Finds the original records of dead letters. With ascending offsets, it reads each batch once. */
 export class SourceReader {
-  readonly #read: ReadBatch
+  readonly #read: ReadSourceBatch
   #records: Iterator<StoredRecord, void> | null = null
   #current: StoredRecord | null = null
   /** The range of offsets that can be looked up in the open batch, without another read. */
   #from = 0
   #to = -1
 
-  constructor(read: ReadBatch) {
+  constructor(read: ReadSourceBatch) {
     this.#read = read
   }
 

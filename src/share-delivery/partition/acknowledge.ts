@@ -2,12 +2,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { StateResult } from '../../coordinator/share/share-state.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { DeliveryConfig } from '../share-config.js'
-import { type InFlight, type OffsetRange, RecordState, type Run, sizeOf } from './in-flight.js'
+import { type InclusiveRange, type InFlight, type RecordRun, RecordState, sizeOf } from './in-flight.js'
 import { abandonedState, releasedState, rollBack } from './transitions.js'
 
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
 
-export interface Acknowledgement extends OffsetRange {
+export interface Acknowledgement extends InclusiveRange {
   /** One type for all offsets, or one for each. */
   readonly acknowledgeTypes: readonly number[]
 }
@@ -37,8 +37,8 @@ export function acknowledge(
   acknowledgements: readonly Acknowledgement[],
   config: DeliveryConfig,
   now: Millis,
-): Run[] | StateResult {
-  const changed: Run[] = []
+): RecordRun[] | StateResult {
+  const changed: RecordRun[] = []
   const refuse = (error: StateResult): StateResult => {
     rollBack(inFlight, changed, now)
     return error
@@ -82,7 +82,7 @@ function lastOfSameType(acknowledgement: Acknowledgement, offset: number, lastOf
   return firstOffset + index
 }
 
-function stateAfter(type: number, run: Run, config: DeliveryConfig): RecordState {
+function stateAfter(type: number, run: RecordRun, config: DeliveryConfig): RecordState {
   if (type === AcknowledgeType.ACCEPT) return RecordState.ACKNOWLEDGED
   if (type === AcknowledgeType.RELEASE) return releasedState(run, config)
   return type === AcknowledgeType.REJECT ? abandonedState(config) : RecordState.ARCHIVED
@@ -103,7 +103,7 @@ function boundsError(inFlight: InFlight, firstOffset: number, lastOffset: number
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }
 }
 
-function ownerError({ batch, state, nextState }: Run): StateResult {
+function ownerError({ batch, state, nextState }: RecordRun): StateResult {
   const isSplit = batch?.isSplit === true
   if ((nextState ?? state) === RecordState.ACQUIRED) {
     return invalid(`Member is not the owner of ${isSplit ? 'offset' : 'batch record'}`)

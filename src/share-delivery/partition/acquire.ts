@@ -3,16 +3,16 @@ import type { Millis } from '../../runtime/ports.js'
 import type { DeliveryConfig } from '../share-config.js'
 import {
   type DeliveryBatch,
+  type InclusiveRange,
   type InFlight,
-  type OffsetRange,
+  type RecordRun,
   RecordState,
-  type Run,
   sizeOf,
   unlock,
 } from './in-flight.js'
 import { expectDeliverable } from './invariants.js'
 
-export interface AcquiredRange extends OffsetRange {
+export interface AcquiredRange extends InclusiveRange {
   readonly deliveryCount: number
 }
 
@@ -27,7 +27,7 @@ export interface Demand {
 }
 
 /** A record batch of the log. */
-export interface LogBatch extends OffsetRange {
+export interface LogBatch extends InclusiveRange {
   /** Whether the batch belongs to an aborted transaction, so that the group must not see its records. */
   readonly isAborted: boolean
 }
@@ -92,13 +92,13 @@ export function forgetLocks(inFlight: InFlight): void {
   for (const run of inFlight.runs) if (run.state === RecordState.ACQUIRED && run.nextState === null) takeBack(run)
 }
 
-function takeBack(run: Run): void {
+function takeBack(run: RecordRun): void {
   unlock(run, RecordState.AVAILABLE)
   run.deliveryCount--
 }
 
 /** Archives offsets that compaction has removed from the log. */
-export function skipGap(inFlight: InFlight, gap: OffsetRange): void {
+export function skipGap(inFlight: InFlight, gap: InclusiveRange): void {
   inFlight.extendTo(gap.lastOffset + 1)
   inFlight.update(
     gap,
@@ -109,7 +109,7 @@ export function skipGap(inFlight: InFlight, gap: OffsetRange): void {
 }
 
 /** Returns `ranges` without the offsets in `removed`. Both lists must be sorted. */
-function without(ranges: readonly AcquiredRange[], removed: readonly OffsetRange[]): AcquiredRange[] {
+function without(ranges: readonly AcquiredRange[], removed: readonly InclusiveRange[]): AcquiredRange[] {
   const kept: AcquiredRange[] = []
   let index = 0
   for (let { firstOffset, lastOffset, deliveryCount } of ranges) {

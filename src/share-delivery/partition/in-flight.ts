@@ -13,19 +13,19 @@ export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVI
 export type RecordState = (typeof RecordState)[keyof typeof RecordState]
 
 /** A range of offsets, including `lastOffset`. */
-export interface OffsetRange {
+export interface InclusiveRange {
   readonly firstOffset: number
   readonly lastOffset: number
 }
 
 /** Records that were first acquired together. They are delivered together again. */
-export interface DeliveryBatch extends OffsetRange {
+export interface DeliveryBatch extends InclusiveRange {
   /** Whether the batch's records have ever had different states. Kafka's error messages depend on that. */
   isSplit: boolean
 }
 
 /** Adjacent records with the same state. */
-export interface Run {
+export interface RecordRun {
   firstOffset: number
   lastOffset: number
   /** The delivery batch of the records; null if they have not been read from the log. */
@@ -41,7 +41,7 @@ export interface Run {
   isRejected: boolean
 }
 
-export function sizeOf({ firstOffset, lastOffset }: OffsetRange): number {
+export function sizeOf({ firstOffset, lastOffset }: InclusiveRange): number {
   return lastOffset - firstOffset + 1
 }
 
@@ -56,7 +56,7 @@ function isComplete(state: RecordState): boolean {
  *   complete  | acquired | acknowledged | available | acquired  |  never delivered
  */
 export class InFlight {
-  readonly runs: Run[] = []
+  readonly runs: RecordRun[] = []
   startOffset: number
   /** The offset after the last run. */
   endOffset: number
@@ -127,7 +127,7 @@ export class InFlight {
   }
 
   /** Splits the run that contains `firstOffset`, and returns the part from there up to at most `lastOffset`. */
-  cut(firstOffset: number, lastOffset: number): Run {
+  cut(firstOffset: number, lastOffset: number): RecordRun {
     let index = this.indexOf(firstOffset)
     if (this.runs[index]!.firstOffset < firstOffset) this.#split(index++, firstOffset)
     if (this.runs[index]!.lastOffset > lastOffset) this.#split(index, lastOffset + 1)
@@ -143,7 +143,7 @@ export class InFlight {
   }
 
   /** Calls `change` for the parts of the selected runs that are inside `range`. */
-  update(range: OffsetRange, isSelected: (run: Run) => boolean, change: (run: Run) => void): void {
+  update(range: InclusiveRange, isSelected: (run: RecordRun) => boolean, change: (run: RecordRun) => void): void {
     const lastOffset = Math.min(range.lastOffset, this.endOffset - 1)
     for (let offset = Math.max(range.firstOffset, this.startOffset); offset <= lastOffset; ) {
       let run = this.runs[this.indexOf(offset)]!
@@ -155,7 +155,7 @@ export class InFlight {
     }
   }
 
-  setDeadline(run: Run, deadline: Millis): void {
+  setDeadline(run: RecordRun, deadline: Millis): void {
     run.deadline = deadline
     if (deadline < this.deadline) this.deadline = deadline
   }
@@ -186,14 +186,14 @@ export class InFlight {
   }
 }
 
-function areAlike(a: Run, b: Run): boolean {
+function areAlike(a: RecordRun, b: RecordRun): boolean {
   if (a.batch !== b.batch) return false
   if (isComplete(a.state)) return isComplete(b.state)
   return a.state === RecordState.AVAILABLE && b.state === a.state && a.deliveryCount === b.deliveryCount
 }
 
 /** Releases the lock of a run and sets its state. */
-export function unlock(run: Run, state: RecordState): void {
+export function unlock(run: RecordRun, state: RecordState): void {
   run.state = state
   run.nextState = null
   run.memberId = ''

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { ShareKey, ShareStateClient, StateResult } from '../../coordinator/share/share-state.js'
 import type { StateAccount } from '../../coordinator/state-budget.js'
-import type { Load, LoadWaiter } from '../../replication/fetch/record-load.js'
+import type { FetchLoad, LoadWaiter } from '../../replication/fetch/record-load.js'
 import { findOffset } from '../../replication/partition/offset-lookup.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { WaitingFetch } from '../../replication/partition/waiting-requests.js'
@@ -10,7 +10,7 @@ import type { OnceLog } from '../../runtime/once-log.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { DeadLetters } from '../dead-letter/dead-letters.js'
-import { type DeliveryConfig, resetTimestampOf } from '../share-config.js'
+import { type DeliveryConfig, parseOffsetReset } from '../share-config.js'
 import { type Acknowledgement, acknowledge, notInFlight } from './acknowledge.js'
 import {
   type AcquiredRange,
@@ -21,7 +21,7 @@ import {
   type LogBatch,
   undoAcquire,
 } from './acquire.js'
-import { InFlight, RecordState, type Run } from './in-flight.js'
+import { InFlight, type RecordRun, RecordState } from './in-flight.js'
 import { archive, commit, expire, releaseAll, rollBack } from './transitions.js'
 
 /** The estimated memory of a share partition, and of each of its runs. */
@@ -53,7 +53,7 @@ export interface ShareWaiter {
 
 /** State transitions that wait to be written to the share coordinator. */
 interface Change {
-  readonly runs: readonly Run[]
+  readonly runs: readonly RecordRun[]
   readonly done: ((result: StateResult) => void) | undefined
 }
 
@@ -146,7 +146,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
 
   async #resetOffset(): Promise<number> {
     const { offsetReset } = this.#config
-    const timestamp = resetTimestampOf(offsetReset, this.#host.clock.wallTime())
+    const timestamp = parseOffsetReset(offsetReset, this.#host.clock.wallTime())
     const query = { timestamp, currentLeaderEpoch: -1, reader: 'uncommitted', onlyLeader: true } as const
     const { offset } = await findOffset(this.partition, query)
     if (offset === -1) throw apiError('OFFSET_NOT_AVAILABLE')
@@ -192,7 +192,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   }
 
   /** Wakes the waiting fetches when a read of remote records has finished or failed. */
-  onLoaded(load: Load): void {
+  onLoaded(load: FetchLoad): void {
     load.waiters.delete(this)
     this.wake()
   }
@@ -249,7 +249,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     this.#afterChange()
   }
 
-  #store(runs: readonly Run[], done?: Change['done']): void {
+  #store(runs: readonly RecordRun[], done?: Change['done']): void {
     this.#queued.push({ runs, done })
     this.#write()
   }
@@ -287,7 +287,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     })
   }
 
-  #settle(runs: readonly Run[], { errorCode }: StateResult): void {
+  #settle(runs: readonly RecordRun[], { errorCode }: StateResult): void {
     if (errorCode === ErrorCode.NONE) {
       this.#mustStoreStart = false
       commit(this.inFlight!, runs)
@@ -297,7 +297,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     } else this.close(errorCode)
   }
 
-  #writeDeadLetters(run: Run, isRejected: boolean): void {
+  #writeDeadLetters(run: RecordRun, isRejected: boolean): void {
     const { firstOffset, lastOffset, deliveryCount } = run
     const cause = isRejected ? 'rejected' : 'delivery-limit'
     this.#deadLetterWrites++

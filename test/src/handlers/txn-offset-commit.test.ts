@@ -7,7 +7,7 @@ import { createShardLog } from '#src/broker/coordinators/partition-shard-log.js'
 import type { PartitionVerifier } from '#src/coordinator/transaction/partition-verifier.js'
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
 import { txnOffsetCommit } from '#src/handlers/txn-offset-commit.js'
-import type { TransactionalProducer } from '#src/replication/partition/leader-appender.js'
+import type { ProducerToVerify } from '#src/replication/partition/leader-appender.js'
 import { inlineIo } from '#storage/directory-io.js'
 import { LogError } from '#storage/log/log-error.js'
 import { VerificationGuard } from '#storage/producers/verification-guards.js'
@@ -24,7 +24,7 @@ function partitions(...indexes: number[]) {
 /** A transaction coordinator and the leader of the group's partition, which note what they are asked. */
 class Transactions {
   readonly asked: unknown[] = []
-  readonly begun: TransactionalProducer[] = []
+  readonly begun: ProducerToVerify[] = []
   /** The transaction coordinator's result for the partition. */
   result: ErrorCode = ErrorCode.NONE
   /** What happens before the transaction coordinator responds. */
@@ -49,7 +49,7 @@ class Transactions {
       return {
         log: { prepare: () => null, io: inlineIo(new SimDisk()) },
         requireLeader: () => {},
-        beginVerification: (producer: TransactionalProducer, nowMs: number) => {
+        beginVerification: (producer: ProducerToVerify, nowMs: number) => {
           if (this.failure !== null) throw this.failure
           this.begun.push(producer)
           const request = { producerId: 7, producerEpoch: 2, baseSequence: -1, addsPartition: false, leaderEpoch: 0 }

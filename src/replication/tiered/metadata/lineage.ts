@@ -30,7 +30,7 @@ export function lastEpochOf(segment: RemoteSegment): number {
  * Returns `fromOffset - 1` if they differ at once. Where the replica has lost its oldest epochs, any epoch up to its
  * first known epoch counts as agreeing.
  */
-export function sharedEndOf(segment: RemoteSegment, { epochs, logEndOffset }: Lineage, fromOffset: number): number {
+export function findSharedEnd(segment: RemoteSegment, { epochs, logEndOffset }: Lineage, fromOffset: number): number {
   const end = Math.min(segment.endOffset + 1, logEndOffset)
   let offset = fromOffset
   while (offset < end) {

@@ -5,15 +5,15 @@ import type { TieredPartitionId } from '../remote-segment.js'
 import { PartitionSegments } from './partition-segments.js'
 import { decodeRecord, type SegmentRecord } from './records.js'
 
-export interface ShardEvents {
+export interface MetadataPartitionEvents {
   /** Called for the first record about a tiered partition. */
-  onPartition(of: TieredPartitionId, shard: Shard): void
-  onChange(record: SegmentRecord, shard: Shard): void
-  onUnreadable(shard: Shard, offset: number, error: Error): void
+  onPartition(of: TieredPartitionId, source: MetadataPartition): void
+  onChange(record: SegmentRecord, source: MetadataPartition): void
+  onUnreadable(source: MetadataPartition, offset: number, error: Error): void
 }
 
 /** The replayed state of one partition of `__remote_log_metadata`. It is rebuilt if that partition is truncated. */
-export class Shard {
+export class MetadataPartition {
   readonly partition: number
   /** The next offset to read, and the epoch of the record before it. */
   offset = 0
@@ -21,15 +21,15 @@ export class Shard {
   /** Whether the initial load has reached the end of the partition. */
   isLoaded = false
   readonly #segments = new Map<string, PartitionSegments>()
-  readonly #events: ShardEvents
+  readonly #events: MetadataPartitionEvents
 
-  constructor(partition: number, events: ShardEvents) {
+  constructor(partition: number, events: MetadataPartitionEvents) {
     this.partition = partition
     this.#events = events
   }
 
   segmentsOf(of: TieredPartitionId): PartitionSegments | undefined {
-    return this.#segments.get(keyOf(of))
+    return this.#segments.get(tieredPartitionKey(of))
   }
 
   all(): IterableIterator<PartitionSegments> {
@@ -38,7 +38,7 @@ export class Shard {
 
   /** Forgets a deleted partition after all of its segments are gone. */
   forget(of: TieredPartitionId): void {
-    this.#segments.delete(keyOf(of))
+    this.#segments.delete(tieredPartitionKey(of))
   }
 
   /** Applies fetched batches, and skips batches that were applied before. Throws if a batch is damaged. */
@@ -64,7 +64,7 @@ export class Shard {
     if (record === null) return
     const { of } = record.segment
     if (record.type === 'update' && this.segmentsOf(of) === undefined) return
-    const segments = entryOf(this.#segments, keyOf(of), () => {
+    const segments = entryOf(this.#segments, tieredPartitionKey(of), () => {
       this.#events.onPartition(of, this)
       return new PartitionSegments(of)
     })
@@ -72,6 +72,6 @@ export class Shard {
   }
 }
 
-function keyOf({ topicId, partition }: TieredPartitionId): string {
+function tieredPartitionKey({ topicId, partition }: TieredPartitionId): string {
   return topicId + partition
 }

@@ -11,10 +11,10 @@ import { PeerError } from '../../../peers/peer.js'
 import { OnceLog } from '../../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
 import type { Catalog, Lineage, RemoteSegment, TieredPartitionId } from '../remote-segment.js'
-import { Shard, type ShardEvents } from './metadata-partition.js'
+import { MetadataPartition, type MetadataPartitionEvents } from './metadata-partition.js'
 import type { PartitionSegments } from './partition-segments.js'
-import { encodeRecord, placeHashOf, type SegmentRecord } from './records.js'
-import { type Fetched, fetchRecords, listOffsets, produceValues } from './topic-requests.js'
+import { encodeRecord, hashPartition, type SegmentRecord } from './records.js'
+import { type FetchedMetadata, fetchRecords, listOffsets, produceValues } from './topic-requests.js'
 
 const PRODUCE_MS_MAX: Millis = 15_000
 const BACK_OFF = { firstMs: 20, factor: 2, maxMs: 1000 }
@@ -44,7 +44,7 @@ export class MetadataTopic implements Catalog {
   readonly #parts: MetadataTopicParts
   readonly #warnings: OnceLog
   #topicId: string | null = null
-  #shards: Shard[] = []
+  #sources: MetadataPartition[] = []
   /**
    * The candidates for the partition count by which records are placed, the preferred count first. If partitions were
    * added to the topic, the original count still applies. A record that contradicts a candidate removes it.
@@ -71,7 +71,7 @@ export class MetadataTopic implements Catalog {
     const count = topic?.partitions.length ?? 0
     const configured = this.#parts.partitionCount
     this.#topicId = topic?.id ?? null
-    this.#shards = Array.from({ length: count }, (_, partition) => new Shard(partition, this.#events))
+    this.#sources = Array.from({ length: count }, (_, partition) => new MetadataPartition(partition, this.#events))
     this.#counts = count === 0 ? [] : configured < count ? [configured, count] : [count]
     this.#isCountInDoubt = configured !== count
     return topic
@@ -83,28 +83,28 @@ export class MetadataTopic implements Catalog {
 
   /** Whether all partitions were read, so that a segment that is not listed does not exist. */
   get isComplete(): boolean {
-    return this.exists && this.#counts.length > 0 && this.#shards.every(({ isLoaded }) => isLoaded)
+    return this.exists && this.#counts.length > 0 && this.#sources.every(({ isLoaded }) => isLoaded)
   }
 
-  #shardOf(of: TieredPartitionId): Shard | undefined {
+  #sourceOf(of: TieredPartitionId): MetadataPartition | undefined {
     if (!this.exists || this.#counts.length === 0 || (this.#isCountInDoubt && !this.isComplete)) return undefined
-    return this.#shards[placeHashOf(of) % this.#counts[0]!]
+    return this.#sources[hashPartition(of) % this.#counts[0]!]
   }
 
   /** The loaded partitions of the metadata topic that a broker leads. */
-  shardsLedBy(brokerId: number): Shard[] {
+  partitionsLedBy(brokerId: number): MetadataPartition[] {
     const partitions = this.#topic()?.partitions ?? []
-    return this.#shards.filter(({ partition, isLoaded }) => isLoaded && partitions[partition]!.leader === brokerId)
+    return this.#sources.filter(({ partition, isLoaded }) => isLoaded && partitions[partition]!.leader === brokerId)
   }
 
   /** The remote segments of a partition. Undefined if it has never had a segment, or the list is not loaded yet. */
   segmentsOf(of: TieredPartitionId): PartitionSegments | undefined {
-    const shard = this.#shardOf(of)
-    return shard?.isLoaded === true ? shard.segmentsOf(of) : undefined
+    const source = this.#sourceOf(of)
+    return source?.isLoaded === true ? source.segmentsOf(of) : undefined
   }
 
   isReady(of: TieredPartitionId): boolean {
-    return this.#shardOf(of)?.isLoaded === true
+    return this.#sourceOf(of)?.isLoaded === true
   }
 
   segmentAt(of: TieredPartitionId, epoch: number, offset: number): RemoteSegment | undefined {
@@ -112,17 +112,17 @@ export class MetadataTopic implements Catalog {
   }
 
   *segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment> {
-    for (const { segment, endOffset } of this.segmentsOf(of)?.piecesFrom(lineage, fromOffset) ?? []) {
+    for (const { segment, endOffset } of this.segmentsOf(of)?.rangesFrom(lineage, fromOffset) ?? []) {
       yield endOffset === segment.endOffset ? segment : { ...segment, endOffset }
     }
   }
 
   catchUp(of: TieredPartitionId): Promise<void> {
     return this.#retry().run(async () => {
-      const shard = this.#requireShard(of)
-      const [failure] = await this.#read(this.#topic()!, [shard])
+      const source = this.#requireSource(of)
+      const [failure] = await this.#read(this.#topic()!, [source])
       if (failure !== undefined) throw failure
-      if (this.#shardOf(of) !== shard) throw notReady()
+      if (this.#sourceOf(of) !== source) throw notReady()
     })
   }
 
@@ -135,7 +135,7 @@ export class MetadataTopic implements Catalog {
     const { of } = records[0]!.segment
     const values = records.map(encodeRecord)
     await this.#retry().run(() => {
-      const { partition } = this.#requireShard(of)
+      const { partition } = this.#requireSource(of)
       const written = { partition, values, timestamp: clock.wallTime(), timeoutMs: PRODUCE_MS_MAX }
       return produceValues(writing, this.#topic()!, written)
     })
@@ -146,10 +146,10 @@ export class MetadataTopic implements Catalog {
   poll(): void {
     const topic = this.#topic()
     if (topic === undefined) return
-    for (const [leader, shards] of groupBy(this.#shards, ({ partition }) => topic.partitions[partition]!.leader)) {
+    for (const [leader, sources] of groupBy(this.#sources, ({ partition }) => topic.partitions[partition]!.leader)) {
       if (this.#polled.has(leader)) continue
       this.#polled.add(leader)
-      void this.#read(topic, shards)
+      void this.#read(topic, sources)
         .catch((error: Error) => [error])
         .then(([failure]) => this.#onPolled(leader, failure))
     }
@@ -169,32 +169,32 @@ export class MetadataTopic implements Catalog {
   }
 
   /** Reads partitions that have the same leader up to their current ends. Returns the errors of failed partitions. */
-  async #read(topic: TopicImage, shards: readonly Shard[]): Promise<Error[]> {
+  async #read(topic: TopicImage, sources: readonly MetadataPartition[]): Promise<Error[]> {
     const { reading, clock, signal } = this.#parts
     const failures: Error[] = []
-    const partitions = shards.map(({ partition }) => partition)
+    const partitions = sources.map(({ partition }) => partition)
     const ends = await listOffsets(reading, topic, partitions, 'end')
-    let open = shards.flatMap((shard, at) => {
+    let open = sources.flatMap((source, at) => {
       const end = ends[at]!
-      if (typeof end === 'number') return [{ shard, end }]
+      if (typeof end === 'number') return [{ source, end }]
       failures.push(end)
       return []
     })
     // Fetch even if the end is reached already, to detect a log that has the same length but has diverged.
     while (open.length > 0) {
-      const positions = open.map(({ shard: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
+      const positions = open.map(({ source: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
       const results = await fetchRecords(reading, topic, positions)
       const behind: typeof open = []
-      for (const [at, { shard, end }] of open.entries()) {
+      for (const [at, { source, end }] of open.entries()) {
         try {
-          await this.#accept(topic, shard, positions[at]!.offset, results[at]!)
-          if (shard.offset >= end) this.#markLoaded(shard)
-          else behind.push({ shard, end })
+          await this.#accept(topic, source, positions[at]!.offset, results[at]!)
+          if (source.offset >= end) this.#markLoaded(source)
+          else behind.push({ source, end })
         } catch (error) {
           failures.push(error as Error)
         }
       }
-      const hasMoved = open.some(({ shard }, at) => shard.offset > positions[at]!.offset)
+      const hasMoved = open.some(({ source }, at) => source.offset > positions[at]!.offset)
       if (behind.length > 0 && !hasMoved) return [...failures, notReady()]
       open = behind
       // Yield explicitly, because requests to this same broker complete without yielding to the event loop.
@@ -204,14 +204,14 @@ export class MetadataTopic implements Catalog {
     return failures
   }
 
-  async #accept(topic: TopicImage, shard: Shard, offset: number, fetched: Fetched): Promise<void> {
+  async #accept(topic: TopicImage, source: MetadataPartition, offset: number, fetched: FetchedMetadata): Promise<void> {
     const { reading, logger } = this.#parts
-    const { partition } = shard
+    const { partition } = source
     if (fetched.errorCode === ErrorCode.NONE && !fetched.hasDiverged) {
       // Load the zstd codec on demand, because the topic may be configured with any compression.
       if (needsZstd(fetched.records)) await loadCompression('zstd')
-      if (this.#shards[partition] !== shard) throw notReady()
-      shard.replay(fetched.records)
+      if (this.#sources[partition] !== source) throw notReady()
+      source.replay(fetched.records)
       return
     }
     if (!fetched.hasDiverged && fetched.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -219,30 +219,30 @@ export class MetadataTopic implements Catalog {
     }
     const [start] = await listOffsets(reading, topic, [partition], 'start')
     if (typeof start !== 'number') throw start
-    if (this.#shards[partition] !== shard) throw notReady()
+    if (this.#sources[partition] !== source) throw notReady()
     const text = `records of ${REMOTE_METADATA_TOPIC}-${partition} were`
     if (start > offset) {
-      if (start <= shard.offset) return
+      if (start <= source.offset) return
       logger.warn({ startOffset: start }, `${text} deleted: remote segments may be missing. Set its retention.ms to -1`)
-      shard.offset = start
-      shard.lastEpoch = -1
+      source.offset = start
+      source.lastEpoch = -1
       return
     }
-    logger.error({ offset: shard.offset }, `${text} lost: reading it again. Remote segments may be missing`)
-    this.#shards[partition] = new Shard(partition, this.#events)
+    logger.error({ offset: source.offset }, `${text} lost: reading it again. Remote segments may be missing`)
+    this.#sources[partition] = new MetadataPartition(partition, this.#events)
     throw notReady()
   }
 
-  #markLoaded(shard: Shard): void {
-    if (shard.isLoaded) return
-    shard.isLoaded = true
+  #markLoaded(source: MetadataPartition): void {
+    if (source.isLoaded) return
+    source.isLoaded = true
     this.#parts.onLoaded()
   }
 
-  readonly #events: ShardEvents = {
+  readonly #events: MetadataPartitionEvents = {
     onPartition: (of, { partition }) => {
       if (this.#counts.length === 0) return
-      this.#counts = this.#counts.filter(count => placeHashOf(of) % count === partition)
+      this.#counts = this.#counts.filter(count => hashPartition(of) % count === partition)
       if (this.#counts.length > 0) return
       const text =
         `tiered storage has stopped: the records of ${REMOTE_METADATA_TOPIC} do not fit its partition count. Set ` +
@@ -257,10 +257,10 @@ export class MetadataTopic implements Catalog {
     },
   }
 
-  #requireShard(of: TieredPartitionId): Shard {
-    const shard = this.#shardOf(of)
-    if (shard === undefined) throw notReady()
-    return shard
+  #requireSource(of: TieredPartitionId): MetadataPartition {
+    const source = this.#sourceOf(of)
+    if (source === undefined) throw notReady()
+    return source
   }
 
   #retry(): Retry {

@@ -1,5 +1,5 @@
 import { type Lineage, type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
-import { epochAt, lastEpochOf, sharedEndOf } from './lineage.js'
+import { epochAt, findSharedEnd, lastEpochOf } from './lineage.js'
 import type { SegmentRecord, SegmentUpdate } from './records.js'
 import { SegmentList } from './segment-list.js'
 
@@ -15,7 +15,7 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
 const ABANDONED_IDS_MAX = 100
 
 /** The part of a finished segment that belongs to a replica's log: `fromOffset` to `endOffset`, inclusive. */
-export interface Piece {
+export interface SegmentRange {
   readonly segment: RemoteSegment
   readonly fromOffset: number
   readonly endOffset: number
@@ -113,24 +113,24 @@ export class PartitionSegments {
    * Yields the segment ranges that make up `lineage` from `fromOffset` on. The ranges do not overlap, and leave a gap
    * where no segment has the records. Segments may be added or removed during the iteration.
    */
-  *piecesFrom(lineage: Lineage, fromOffset: number): Generator<Piece, void, void> {
+  *rangesFrom(lineage: Lineage, fromOffset: number): Generator<SegmentRange, void, void> {
     let offset = Math.max(fromOffset, lineage.logStartOffset)
     while (offset < lineage.logEndOffset) {
-      const piece = this.#pieceAt(lineage, offset)
-      if (piece !== null) yield piece
-      offset = piece === null ? (this.finished.after(offset)?.startOffset ?? Infinity) : piece.endOffset + 1
+      const range = this.#rangeAt(lineage, offset)
+      if (range !== null) yield range
+      offset = range === null ? (this.finished.after(offset)?.startOffset ?? Infinity) : range.endOffset + 1
     }
   }
 
   /** Finds the best range at `fromOffset`. It prefers a segment that matches `lineage` to its end, then the longest. */
-  #pieceAt(lineage: Lineage, fromOffset: number): Piece | null {
-    let best: Piece | null = null
+  #rangeAt(lineage: Lineage, fromOffset: number): SegmentRange | null {
+    let best: SegmentRange | null = null
     for (const segment of this.finished.holding(fromOffset)) {
-      const piece = { segment, fromOffset, endOffset: sharedEndOf(segment, lineage, fromOffset) }
-      if (piece.endOffset < fromOffset) continue
+      const range = { segment, fromOffset, endOffset: findSharedEnd(segment, lineage, fromOffset) }
+      if (range.endOffset < fromOffset) continue
       const lead =
-        best === null ? 1 : Number(isWhole(piece)) - Number(isWhole(best)) || piece.endOffset - best.endOffset
-      if (lead > 0) best = piece
+        best === null ? 1 : Number(isWhole(range)) - Number(isWhole(best)) || range.endOffset - best.endOffset
+      if (lead > 0) best = range
     }
     return best
   }
@@ -139,9 +139,9 @@ export class PartitionSegments {
   coveredEnd(lineage: Lineage, fromOffset: number, toOffset = Infinity): number {
     let end = Math.max(fromOffset, lineage.logStartOffset) - 1
     while (end < toOffset) {
-      const piece = this.#pieceAt(lineage, end + 1)
-      if (piece === null || !isWhole(piece)) break
-      end = piece.endOffset
+      const range = this.#rangeAt(lineage, end + 1)
+      if (range === null || !isWhole(range)) break
+      end = range.endOffset
     }
     return end
   }
@@ -182,6 +182,6 @@ export class PartitionSegments {
   }
 }
 
-function isWhole({ segment, endOffset }: Piece): boolean {
+function isWhole({ segment, endOffset }: SegmentRange): boolean {
   return endOffset === segment.endOffset
 }

@@ -24,7 +24,7 @@ export type SegmentRecord =
   | { readonly type: 'update'; readonly segment: SegmentUpdate }
 
 /** Hashes a tiered partition. The hash modulo the partition count selects its partition of the metadata topic. */
-export function placeHashOf({ topicId, partition }: TieredPartitionId): number {
+export function hashPartition({ topicId, partition }: TieredPartitionId): number {
   const id = Buffer.from(topicId, 'base64url')
   const halfAt = (at: number): number => id.readInt32BE(at) ^ id.readInt32BE(at + 4)
   const hash = [halfAt(8), halfAt(0), partition].reduce((sum, value) => (Math.imul(sum, 31) + value) | 0, 1)
@@ -84,10 +84,10 @@ function readUpdate(reader: Reader): SegmentUpdate {
   const state = fields.remoteLogSegmentState
   if (state <= SegmentState.COPY_STARTED || state > SegmentState.DELETE_FINISHED) throw new Error(`state ${state}`)
   return {
-    of: partitionIdOf(fields.remoteLogSegmentId.topicIdPartition),
+    of: checkPartitionId(fields.remoteLogSegmentId.topicIdPartition),
     id: fields.remoteLogSegmentId.id,
     state: state as SegmentState,
-    customMetadata: copyOf(fields.customMetadata),
+    customMetadata: copyBytes(fields.customMetadata),
     brokerId: fields.brokerId,
     eventMs: fields.eventTimestampMs,
   }
@@ -107,7 +107,7 @@ function readSegment(reader: Reader): RemoteSegment {
     throw new Error('the epochs of a segment are missing or out of order')
   }
   return {
-    of: partitionIdOf(fields.remoteLogSegmentId.topicIdPartition),
+    of: checkPartitionId(fields.remoteLogSegmentId.topicIdPartition),
     id: fields.remoteLogSegmentId.id,
     startOffset,
     endOffset,
@@ -115,7 +115,7 @@ function readSegment(reader: Reader): RemoteSegment {
     size,
     epochs,
     isTransactionIndexEmpty: fields.txnIndexEmpty,
-    customMetadata: copyOf(fields.customMetadata),
+    customMetadata: copyBytes(fields.customMetadata),
     state,
     brokerId: fields.brokerId,
     eventMs: fields.eventTimestampMs,
@@ -123,12 +123,12 @@ function readSegment(reader: Reader): RemoteSegment {
 }
 
 /** Validates the partition of a record. The topic name must be legal, because it becomes part of object keys. */
-function partitionIdOf({ name, id, partition }: { name: string; id: string; partition: number }): TieredPartitionId {
+function checkPartitionId({ name, id, partition }: { name: string; id: string; partition: number }): TieredPartitionId {
   if (!TOPIC_NAME.test(name) || partition < 0) throw new Error('it names no valid partition')
   return { topic: name, topicId: id, partition }
 }
 
 /** Copies the bytes, because a view would keep the whole fetch response in memory. */
-function copyOf(bytes: Uint8Array | null): Buffer | null {
+function copyBytes(bytes: Uint8Array | null): Buffer | null {
   return bytes === null ? null : Buffer.from(bytes)
 }

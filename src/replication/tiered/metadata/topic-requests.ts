@@ -13,14 +13,14 @@ const ALL_REPLICAS = -1
 /** The size of one fetch, small enough that replaying it takes only a few milliseconds. */
 const FETCH_BYTES = 128 * 1024
 
-export interface Position {
+export interface MetadataPosition {
   readonly partition: number
   readonly offset: number
   /** The epoch of the record before `offset`; -1 at the start. */
   readonly lastEpoch: number
 }
 
-export interface Fetched {
+export interface FetchedMetadata {
   readonly errorCode: number
   readonly records: Uint8Array
   /** True if the leader's log has diverged from the records read so far. */
@@ -63,8 +63,8 @@ export async function listOffsets(
 export async function fetchRecords(
   brokers: Brokers,
   topic: TopicImage,
-  positions: readonly Position[],
-): Promise<Fetched[]> {
+  positions: readonly MetadataPosition[],
+): Promise<FetchedMetadata[]> {
   const partitions = positions.map(({ partition, offset, lastEpoch }) => ({
     partition,
     currentLeaderEpoch: topic.partitions[partition]!.leaderEpoch,

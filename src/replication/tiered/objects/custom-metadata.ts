@@ -14,7 +14,7 @@ export interface CustomPlace {
 }
 
 /** Decodes the location from the tagged fields in a segment's custom metadata. Throws StoreFailure if malformed. */
-export function customPlaceOf({ customMetadata, id }: RemoteSegment): CustomPlace {
+export function decodeCustomPlace({ customMetadata, id }: RemoteSegment): CustomPlace {
   let prefix: string | null = null
   let name: string | null = null
   if (customMetadata === null || customMetadata.length === 0) return { prefix, name }

@@ -15,7 +15,7 @@ const ABORTED_ENTRY_BYTES = 34
 /** The size of the smallest batch of any format. An index has at most one entry for each batch. */
 const BATCH_BYTES_MIN = 26
 /** The default of `segment.index.bytes`, which is the size of an index file that was not trimmed. */
-const UNTRIMMED_BYTES = 10 * 1048576
+const UNTRIMMED_BYTES = 10 * 1024 * 1024
 
 interface IndexFormat {
   readonly title: string

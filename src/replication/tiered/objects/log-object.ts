@@ -8,13 +8,12 @@
 import { zstdInflatedBytesMax } from '#protocol/records/compression/zstd.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { damaged, objectName, readExactly } from './damage.js'
-import type { Compression, Manifest } from './manifest.js'
+import type { Compression, SegmentManifest } from './manifest.js'
 
 /** The largest chunk, which must fit into memory for decompression. Aiven's plugin recommends 4 MiB. */
-const CHUNK_BYTES_MAX = 64 * 1048576
+const CHUNK_BYTES_MAX = 64 * 1024 * 1024
 const CHUNKS_MAX = 1_048_576
 /** The fixed part of the encoded frame sizes: the count, the smallest size, the width and the last size. */
 const SIZES_OVERHEAD_BYTES = 13
@@ -36,7 +35,7 @@ export interface LogObject {
 export async function openLogObject(
   store: ObjectStore,
   key: string,
-  { size, compression }: Manifest,
+  { size, compression }: SegmentManifest,
   runJob: RunBatchJob,
 ): Promise<LogObject> {
   const name = objectName(store, key)

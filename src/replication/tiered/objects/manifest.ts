@@ -7,10 +7,10 @@ import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'
 
 /** The chunk size in new manifests. It only sets how much Aiven's plugin fetches and caches at a time. */
-const CHUNK_BYTES = 4 * 1048576
+const CHUNK_BYTES = 4 * 1024 * 1024
 /** The size limit of a manifest, which grows with the segment's epochs and compressed chunks. */
-export const MANIFEST_BYTES_MAX = 4 * 1048576
-const INDEX_BYTES_MAX = 256 * 1048576
+export const MANIFEST_BYTES_MAX = 4 * 1024 * 1024
+const INDEX_BYTES_MAX = 256 * 1024 * 1024
 const INT32_MAX = 2 ** 31 - 1
 
 /** The byte range of one index within the `.indexes` object. */
@@ -23,7 +23,7 @@ export type IndexPlaces = Record<Exclude<keyof SegmentIndexes, 'transactionIndex
   readonly transactionIndex: IndexPlace | null
 }
 
-export interface Manifest {
+export interface SegmentManifest {
   /** The size of the segment before compression. */
   readonly size: number
   /** How the `.log` object is compressed, with one zstd frame per chunk; null if it is not compressed. */
@@ -87,7 +87,7 @@ export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes, 
 }
 
 /** Parses and validates a manifest. `name` identifies the object in error messages. Throws StoreFailure. */
-export function decodeManifest(bytes: Buffer, name: string): Manifest {
+export function decodeManifest(bytes: Buffer, name: string): SegmentManifest {
   const root = new Fields(parse(bytes, name), name, '')
   const version = root.any('version')
   if (version !== '1') {
@@ -101,12 +101,12 @@ export function decodeManifest(bytes: Buffer, name: string): Manifest {
   const isCompressed = root.any('compression')
   if (typeof isCompressed !== 'boolean') throw root.wrong('compression', 'true or false')
   const chunks = root.object('chunkIndex')
-  const compression = compressionOf(chunks)
+  const compression = readCompression(chunks)
   if (!isCompressed && chunks.any('type') !== 'fixed') throw chunks.wrong('type', '"fixed" without compression')
   return {
     size: chunks.integer('originalFileSize', 0, INT32_MAX),
     compression: isCompressed ? compression : null,
-    indexes: placesOf(root.object('segmentIndexes')),
+    indexes: readIndexPlaces(root.object('segmentIndexes')),
   }
 }
 
@@ -118,7 +118,7 @@ function parse(bytes: Buffer, name: string): unknown {
   }
 }
 
-function compressionOf(chunks: Fields): Compression {
+function readCompression(chunks: Fields): Compression {
   const chunkBytes = chunks.integer('originalChunkSize', 1, INT32_MAX)
   const type = chunks.any('type')
   if (type === 'fixed') {
@@ -131,7 +131,7 @@ function compressionOf(chunks: Fields): Compression {
   return { chunkBytes, frameSizes: Buffer.from(encoded, 'base64') }
 }
 
-function placesOf(indexes: Fields): IndexPlaces {
+function readIndexPlaces(indexes: Fields): IndexPlaces {
   const place = (key: string): IndexPlace => {
     const fields = indexes.object(key)
     return {

@@ -13,7 +13,7 @@ export interface OpenSegment {
 }
 
 /** The bytes `[start, end)` of a segment, read with one request to the store. Chunks of a segment do not overlap. */
-export class Chunk implements LimitedTask {
+export class CachedChunk implements LimitedTask {
   readonly of: OpenSegment
   readonly start: number
   readonly end: number
@@ -28,7 +28,7 @@ export class Chunk implements LimitedTask {
   readonly ended: Promise<unknown>
   readonly run: () => Promise<void>
 
-  constructor(of: OpenSegment, start: number, end: number, read: (chunk: Chunk) => Promise<unknown>) {
+  constructor(of: OpenSegment, start: number, end: number, read: (chunk: CachedChunk) => Promise<unknown>) {
     this.of = of
     this.start = start
     this.end = end
@@ -81,9 +81,9 @@ export class ChunkCache {
   readonly waiters = new Set<ChunkWaiter>()
   readonly #parts: ChunkCacheParts
   /** The chunks of each segment, by segment id, sorted by position. */
-  readonly #chunks = new Map<string, Chunk[]>()
+  readonly #chunks = new Map<string, CachedChunk[]>()
   /** The ready chunks without pins, the least recently used first. */
-  readonly #idle = new Set<Chunk>()
+  readonly #idle = new Set<CachedChunk>()
   #bytes = 0
   #idleBytes = 0
   #lentBytes = 0
@@ -107,10 +107,10 @@ export class ChunkCache {
    * Returns the chunks that cover `[start, end)`. Missing chunks are created in the state `planned`, and are not read
    * yet. The last new chunk is extended to `bytesMin` bytes, as far as the next cached chunk allows.
    */
-  plan(of: OpenSegment, start: number, end: number, bytesMin: number): Chunk[] {
+  plan(of: OpenSegment, start: number, end: number, bytesMin: number): CachedChunk[] {
     const { alignment, size } = of.log
     const known = this.#chunks.get(of.segment.id) ?? []
-    const chunks: Chunk[] = []
+    const chunks: CachedChunk[] = []
     let index = firstEndingAfter(known, start)
     for (let at = start - (start % alignment); at < end; at = chunks.at(-1)!.end) {
       const next = known[index]
@@ -120,13 +120,13 @@ export class ChunkCache {
         continue
       }
       const wanted = Math.ceil(Math.max(end, at + bytesMin) / alignment) * alignment
-      chunks.push(new Chunk(of, at, Math.min(wanted, next?.start ?? size), this.#read))
+      chunks.push(new CachedChunk(of, at, Math.min(wanted, next?.start ?? size), this.#read))
     }
     return chunks
   }
 
   /** By how much `pinnedBytes` grows if these chunks are pinned. */
-  costOf(chunks: readonly Chunk[]): number {
+  costOf(chunks: readonly CachedChunk[]): number {
     let bytes = 0
     for (const chunk of chunks) if (chunk.state === 'planned' || this.#idle.has(chunk)) bytes += chunk.cost
     return bytes
@@ -156,7 +156,7 @@ export class ChunkCache {
   }
 
   /** Pins chunks that `plan` has just returned, and starts to read the chunks that are not cached. */
-  pin(chunks: readonly Chunk[], isNeeded: boolean): void {
+  pin(chunks: readonly CachedChunk[], isNeeded: boolean): void {
     for (const chunk of chunks) {
       chunk.pins++
       if (this.#idle.delete(chunk)) this.#idleBytes -= chunk.cost
@@ -165,12 +165,12 @@ export class ChunkCache {
   }
 
   /** Gives the queued reads of these chunks priority over read-ahead, because a reader now waits for them. */
-  hurry(chunks: readonly Chunk[]): void {
+  hurry(chunks: readonly CachedChunk[]): void {
     for (const chunk of chunks) if (chunk.state === 'reading') this.#parts.slots.promote(chunk)
   }
 
   /** Unpins chunks and cancels reads that are no longer needed. A read that has started continues, for the cache. */
-  unpin(chunks: Iterable<Chunk>): void {
+  unpin(chunks: Iterable<CachedChunk>): void {
     for (const chunk of chunks) {
       if (--chunk.pins > 0) continue
       if (chunk.state === 'ready') this.#rest(chunk)
@@ -198,7 +198,7 @@ export class ChunkCache {
     }
   }
 
-  #add(chunk: Chunk, isNeeded: boolean): void {
+  #add(chunk: CachedChunk, isNeeded: boolean): void {
     const { id } = chunk.of.segment
     const known = this.#chunks.get(id) ?? []
     this.#chunks.set(id, known)
@@ -213,7 +213,7 @@ export class ChunkCache {
     this.#parts.slots.add(chunk, isNeeded)
   }
 
-  #evictLike({ cost }: Chunk): void {
+  #evictLike({ cost }: CachedChunk): void {
     for (const chunk of this.#idle) {
       if (chunk.cost !== cost) continue
       this.#remove(chunk)
@@ -221,7 +221,7 @@ export class ChunkCache {
     }
   }
 
-  readonly #read = async (chunk: Chunk): Promise<unknown> => {
+  readonly #read = async (chunk: CachedChunk): Promise<unknown> => {
     const { signal, counts } = this.#parts
     const length = chunk.end - chunk.start
     try {
@@ -241,14 +241,14 @@ export class ChunkCache {
     return null
   }
 
-  #rest(chunk: Chunk): void {
+  #rest(chunk: CachedChunk): void {
     chunk.unpinnedAt = this.#parts.clock.now()
     this.#idle.add(chunk)
     this.#idleBytes += chunk.cost
     this.trim(this.#parts.signal.aborted ? Infinity : -Infinity)
   }
 
-  #remove(chunk: Chunk): void {
+  #remove(chunk: CachedChunk): void {
     const { id } = chunk.of.segment
     const known = this.#chunks.get(id)!
     known.splice(firstEndingAfter(known, chunk.start), 1)
@@ -262,6 +262,6 @@ export class ChunkCache {
   }
 }
 
-function firstEndingAfter(chunks: readonly Chunk[], position: number): number {
+function firstEndingAfter(chunks: readonly CachedChunk[], position: number): number {
   return bisect(0, chunks.length, i => chunks[i]!.end <= position)
 }

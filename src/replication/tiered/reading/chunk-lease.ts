@@ -1,6 +1,6 @@
 import { apiError } from '../../replication-error.js'
 import type { RemoteSegment } from '../remote-segment.js'
-import type { Chunk, ChunkCache, ChunkWaiter, OpenSegment } from './chunk-cache.js'
+import type { CachedChunk, ChunkCache, ChunkWaiter, OpenSegment } from './chunk-cache.js'
 import { HeldBytes } from './held-bytes.js'
 import type { ReadCounts } from './reader-parts.js'
 
@@ -11,7 +11,7 @@ export const AHEAD_SHARE = 3 / 4
 export class ChunkLease {
   readonly #cache: ChunkCache
   readonly #counts: ReadCounts
-  readonly #pinned = new Set<Chunk>()
+  readonly #pinned = new Set<CachedChunk>()
   #waiter: ChunkWaiter | null = null
   #isClosed = false
   /** Rejects the `hold` in progress. */
@@ -73,7 +73,7 @@ export class ChunkLease {
     })
   }
 
-  async #whenReady(chunks: readonly Chunk[]): Promise<HeldBytes> {
+  async #whenReady(chunks: readonly CachedChunk[]): Promise<HeldBytes> {
     const isHit = chunks.every(({ state }) => state === 'ready')
     this.#counts[isHit ? 'chunkHits' : 'chunkMisses']++
     if (isHit) return new HeldBytes(chunks)
@@ -117,19 +117,19 @@ export class ChunkLease {
     this.release()
   }
 
-  #pin(chunks: readonly Chunk[], isNeeded: boolean): void {
+  #pin(chunks: readonly CachedChunk[], isNeeded: boolean): void {
     const added = chunks.filter(chunk => !this.#pinned.has(chunk))
     for (const chunk of added) this.#pinned.add(chunk)
     this.#cache.pin(added, isNeeded)
   }
 
-  #unpin(chunks: readonly Chunk[]): void {
+  #unpin(chunks: readonly CachedChunk[]): void {
     for (const chunk of chunks) this.#pinned.delete(chunk)
     this.#cache.unpin(chunks)
   }
 }
 
-function isBehind({ of, end }: Chunk, segment: RemoteSegment | null, position: number): boolean {
+function isBehind({ of, end }: CachedChunk, segment: RemoteSegment | null, position: number): boolean {
   if (segment === null) return false
   return of.segment.id === segment.id ? end <= position : of.segment.startOffset < segment.startOffset
 }

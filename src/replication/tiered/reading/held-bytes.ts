@@ -1,7 +1,7 @@
 import { HEADER_BYTES_MAX } from '#storage/segment/any-batch.js'
 
 /** The bytes `[start, end)` of a segment are at the beginning of `buffer`. */
-export interface Piece {
+export interface BufferedRange {
   readonly start: number
   readonly end: number
   readonly buffer: Buffer | null
@@ -14,11 +14,11 @@ export class HeldBytes {
   /** After `seek`, the batch header is in `buffer` at the index `at`. */
   buffer: Buffer
   at = 0
-  readonly #pieces: readonly Piece[]
+  readonly #pieces: readonly BufferedRange[]
   #index = 0
   #joined: Buffer | null = null
 
-  constructor(pieces: readonly Piece[]) {
+  constructor(pieces: readonly BufferedRange[]) {
     this.#pieces = pieces
     this.start = pieces[0]!.start
     this.end = pieces.at(-1)!.end

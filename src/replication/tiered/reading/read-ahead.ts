@@ -6,12 +6,12 @@ import type { SegmentSpans, Span } from './segment-spans.js'
 const SEGMENTS_MAX = 32
 
 /** How many bytes to read ahead in all (`bytes`), and in each request to the store (`readBytes`). */
-export interface Window {
+export interface ReadAheadWindow {
   readonly bytes: number
   readonly readBytes: number
 }
 
-export interface AheadRequest extends Window {
+export interface AheadRequest extends ReadAheadWindow {
   readonly spans: SegmentSpans
   readonly span: Span
   readonly position: number

@@ -11,7 +11,7 @@ import { type AbortedRange, abortedWithin, collectAborted } from './aborted-tran
 import { BatchCursor, type BatchPlace } from './batch-cursor.js'
 import type { ChunkLease } from './chunk-lease.js'
 import { HeldBytes } from './held-bytes.js'
-import { readAhead, type Window } from './read-ahead.js'
+import { type ReadAheadWindow, readAhead } from './read-ahead.js'
 import type { ReadTools } from './reader-parts.js'
 import { SegmentSpans, type Span } from './segment-spans.js'
 
@@ -26,7 +26,7 @@ export interface RemoteRequest {
 }
 
 /** The state of a sequential reader, which each load passes on to the load of the following records. */
-export interface Heritage {
+export interface ReadAheadState {
   readonly place: BatchPlace | null
   /** How far the reader needs to read ahead. */
   readonly aheadBytes: number
@@ -34,10 +34,10 @@ export interface Heritage {
   readonly aborted: (AbortedRange & { readonly leaderEpoch: number }) | null
 }
 
-export const NO_HERITAGE: Heritage = { place: null, aheadBytes: 0, aborted: null }
+export const NO_READ_AHEAD: ReadAheadState = { place: null, aheadBytes: 0, aborted: null }
 
 /** A prefix of a load's batches: its size, and the offset that follows it. */
-export interface Portion {
+export interface BatchPrefix {
   readonly bytes: number
   readonly nextOffset: number
 }
@@ -46,7 +46,7 @@ export interface Portion {
  * A background read of whole batches from one remote segment. A load outlives its request: if the fetch is answered
  * first, the next fetch of the same offset picks up the result.
  */
-export class RemoteLoad implements Portion {
+export class RemoteLoad implements BatchPrefix {
   readonly isRemote = true
   request: RemoteRequest
   readonly log: PartitionLog
@@ -72,21 +72,21 @@ export class RemoteLoad implements Portion {
   /** The segment and the position of the records. The segment is null if they are local. */
   segment: RemoteSegment | null = null
   position = 0
-  heritage: Heritage
+  ahead: ReadAheadState
   #held: HeldBytes | null = null
   #lastEpoch = -1
   #isTransactional = false
 
-  constructor(request: RemoteRequest, lease: ChunkLease, heritage: Heritage, now: Millis) {
+  constructor(request: RemoteRequest, lease: ChunkLease, ahead: ReadAheadState, now: Millis) {
     this.request = request
     this.askedBoundOffset = request.boundOffset
     this.log = request.partition.log
     this.lease = lease
-    this.heritage = heritage
+    this.ahead = ahead
     this.wantedAt = now
   }
 
-  async run(tools: ReadTools, window: Window): Promise<void> {
+  async run(tools: ReadTools, window: ReadAheadWindow): Promise<void> {
     const { partition, fetchOffset, boundOffset, isReadCommitted } = this.request
     const { leaderEpoch } = partition
     const spans = await SegmentSpans.of(tools.catalog, partition)
@@ -106,16 +106,16 @@ export class RemoteLoad implements Portion {
     if (this.bytes === 0) return
     this.#lastEpoch = spans.epochOf(this.nextOffset - 1)
     if (!isReadCommitted || !this.#isTransactional) return
-    const known = this.heritage.aborted
+    const known = this.ahead.aborted
     if (known?.leaderEpoch === leaderEpoch && known.from <= fetchOffset && known.to >= this.nextOffset) return
     const aborted = await collectAborted(tools, spans, fetchOffset, this.nextOffset, endOffset)
-    this.heritage = { ...this.heritage, aborted: { ...aborted, leaderEpoch } }
+    this.ahead = { ...this.ahead, aborted: { ...aborted, leaderEpoch } }
   }
 
-  async #readSpan({ files }: ReadTools, spans: SegmentSpans, span: Span, offset: number, window: Window) {
+  async #readSpan({ files }: ReadTools, spans: SegmentSpans, span: Span, offset: number, window: ReadAheadWindow) {
     const { bytesMax, boundOffset, isReadCommitted } = this.request
     const cursor = new BatchCursor(await files.open(span.segment), this.lease, window.readBytes)
-    await cursor.approach(files, offset, this.heritage.place)
+    await cursor.approach(files, offset, this.ahead.place)
     for (let wanted = bytesMax, isFirst = true; !cursor.isAtEnd; isFirst = false) {
       const holding = cursor.hold(wanted)
       const { position } = cursor
@@ -161,14 +161,14 @@ export class RemoteLoad implements Portion {
   answers({ partition, boundOffset }: RemoteRequest): boolean {
     if (partition.log !== this.log) return false
     if (this.bytes === 0) return boundOffset === this.request.boundOffset
-    const { aborted } = this.heritage
+    const { aborted } = this.ahead
     if (this.#isTransactional && aborted !== null && aborted.leaderEpoch !== partition.leaderEpoch) return false
     // If the last record still has the same leader epoch, no truncation has replaced the loaded records.
     return this.nextOffset <= boundOffset && this.log.epochOf(this.nextOffset - 1) === this.#lastEpoch
   }
 
   /** Selects the batches up to `lastOffset` that fit into `bytesMax`. `minOneBatch` allows a larger first batch. */
-  portion(bytesMax: number, minOneBatch: boolean, lastOffset = Infinity): Portion {
+  portion(bytesMax: number, minOneBatch: boolean, lastOffset = Infinity): BatchPrefix {
     if (this.bytes <= bytesMax && this.nextOffset - 1 <= lastOffset) return this
     const held = this.#held!
     let bytes = 0
@@ -195,7 +195,7 @@ export class RemoteLoad implements Portion {
 
   /** The aborted transactions of the records before `offset`. */
   abortedBefore(offset: number): AbortedTransaction[] {
-    const { aborted } = this.heritage
+    const { aborted } = this.ahead
     return aborted === null || !this.#isTransactional ? [] : abortedWithin(aborted, this.request.fetchOffset, offset)
   }
 

@@ -2,17 +2,17 @@ import type { Clock, Millis, Timer } from '../../../runtime/ports.js'
 import type { Partition } from '../../partition/partition.js'
 import type { ChunkCache } from './chunk-cache.js'
 import { AHEAD_SHARE, ChunkLease } from './chunk-lease.js'
-import type { Window } from './read-ahead.js'
+import type { ReadAheadWindow } from './read-ahead.js'
 import type { ReadCounts, ReadTools } from './reader-parts.js'
-import { type Heritage, NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
+import { NO_READ_AHEAD, type ReadAheadState, RemoteLoad, type RemoteRequest } from './remote-load.js'
 
 const LOADS_MAX = 20_000
 /** One load reads at most LOAD_BYTES_MAX and at most LOAD_SHARE of the cache, unless its first batch is larger. */
-const LOAD_BYTES_MAX = 8 * 1048576
+const LOAD_BYTES_MAX = 8 * 1024 * 1024
 const LOAD_SHARE = 1 / 8
 /** The smallest and the largest size of one read from the object store. */
-const READ_BYTES_MIN = 65536
-const READ_BYTES_MAX = 4 * 1048576
+const READ_BYTES_MIN = 64 * 1024
+const READ_BYTES_MAX = 4 * 1024 * 1024
 /**
  * The read-ahead window starts at this multiple of the bytes that the reader has taken. It grows by the same factor
  * whenever the reader has had to wait for WAITED_MS. So the window gets large only if the store is the bottleneck.
@@ -80,10 +80,10 @@ export class RemoteLoads {
     const { clock, slotsMax, pendingMax, counts } = this.#parts
     const request = { ...wanted, bytesMax: Math.max(1, Math.min(wanted.bytesMax, this.loadBytesMax)) }
     const now = clock.now()
-    let load = this.#loads.get(keyOf(request))
+    let load = this.#loads.get(remoteLoadKey(request))
     if (load !== undefined && isUseless(load, request)) {
       const isSameLog = load.log === request.partition.log
-      load = this.#replace(load, request, isSameLog ? load.heritage : NO_HERITAGE)
+      load = this.#replace(load, request, isSameLog ? load.ahead : NO_READ_AHEAD)
     }
     if (load !== undefined) load.wantedAt = now
     if (load === undefined || load.state === 'dormant') {
@@ -92,7 +92,7 @@ export class RemoteLoads {
         counts.refusals++
         return null
       }
-      load ??= this.#add(request, new ChunkLease(this.#parts.chunks, counts), NO_HERITAGE)
+      load ??= this.#add(request, new ChunkLease(this.#parts.chunks, counts), NO_READ_AHEAD)
       load.request = request
       this.#start(load)
     }
@@ -106,14 +106,14 @@ export class RemoteLoads {
     const request = { ...load.request, fetchOffset: nextOffset, boundOffset: load.askedBoundOffset }
     const { segment, log } = load
     const isRemote = segment !== null && nextOffset < Math.min(log.localStartOffset, request.boundOffset)
-    if (isRemote && !this.#loads.has(keyOf(request)) && this.#loads.size < LOADS_MAX) {
+    if (isRemote && !this.#loads.has(remoteLoadKey(request)) && this.#loads.size < LOADS_MAX) {
       const bytes = load.bytesBefore(nextOffset)
       const position = load.position + bytes
       const place = { segmentId: segment.id, position }
-      const grown = load.heritage.aheadBytes * (load.waitedMs < WAITED_MS ? 1 : AHEAD_FACTOR)
+      const grown = load.ahead.aheadBytes * (load.waitedMs < WAITED_MS ? 1 : AHEAD_FACTOR)
       const aheadBytes = Math.min(Math.max(grown, AHEAD_FACTOR * bytes), this.#parts.chunks.bytesMax)
-      const heritage = { ...load.heritage, place, aheadBytes }
-      const next = this.#add(request, load.lease.forkFrom(segment, position), heritage)
+      const ahead = { ...load.ahead, place, aheadBytes }
+      const next = this.#add(request, load.lease.forkFrom(segment, position), ahead)
       const isReadAlready = next.lease.bytesFrom(segment, position) >= request.bytesMax
       const isAffordable = this.#shareBytes >= 2 * request.bytesMax && this.#parts.chunks.waiters.size === 0
       if (isReadAlready || isAffordable) this.#startAhead(next)
@@ -125,7 +125,7 @@ export class RemoteLoads {
   /** Replaces a failed load after its error was delivered. The next attempt starts after a pause. */
   takeError(load: RemoteLoad): void {
     if (load.waiters.size > 0) return
-    const next = this.#replace(load, load.request, load.heritage)
+    const next = this.#replace(load, load.request, load.ahead)
     next.startsAt = this.#parts.clock.now() + RETRY_MS
   }
 
@@ -160,11 +160,11 @@ export class RemoteLoads {
     return (this.#parts.chunks.bytesMax * AHEAD_SHARE) / Math.max(1, this.#loads.size)
   }
 
-  #windowOf({ heritage, request }: RemoteLoad): Window {
+  #chooseWindow({ ahead, request }: RemoteLoad): ReadAheadWindow {
     const calls = Math.ceil(this.#parts.slotsMax() * WINDOW_FACTOR)
     // Leave a quarter of the reader's share free, because reads are rounded up to whole chunks.
     const affordable = (this.#shareBytes * 3) / 4
-    const wanted = Math.min(heritage.aheadBytes, calls * READ_BYTES_MAX, affordable)
+    const wanted = Math.min(ahead.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
     // Prefer few large requests: at least the size of a load, if the window holds two of them. Round down to a power of
     // two, which is the size of a pooled buffer.
@@ -182,21 +182,21 @@ export class RemoteLoads {
     return false
   }
 
-  #add(request: RemoteRequest, lease: ChunkLease, heritage: Heritage): RemoteLoad {
-    const load = new RemoteLoad(request, lease, heritage, this.#parts.clock.now())
-    this.#loads.set(keyOf(request), load)
+  #add(request: RemoteRequest, lease: ChunkLease, ahead: ReadAheadState): RemoteLoad {
+    const load = new RemoteLoad(request, lease, ahead, this.#parts.clock.now())
+    this.#loads.set(remoteLoadKey(request), load)
     return load
   }
 
   /** Replaces a load with a new, dormant load that keeps its chunks pinned. */
-  #replace(load: RemoteLoad, request: RemoteRequest, heritage: Heritage): RemoteLoad {
+  #replace(load: RemoteLoad, request: RemoteRequest, ahead: ReadAheadState): RemoteLoad {
     const lease = load.lease.forkFrom(null, 0)
     this.#drop(load)
-    return this.#add(request, lease, heritage)
+    return this.#add(request, lease, ahead)
   }
 
   #drop(load: RemoteLoad): void {
-    const key = keyOf(load.request)
+    const key = remoteLoadKey(load.request)
     if (this.#loads.get(key) !== load) return
     this.#loads.delete(key)
     load.lease.close()
@@ -226,7 +226,7 @@ export class RemoteLoads {
     const { tools, clock, onFailure } = this.#parts
     this.#pauses.delete(load)
     try {
-      await load.run(tools, this.#windowOf(load))
+      await load.run(tools, this.#chooseWindow(load))
     } catch (error) {
       load.bytes = 0
       load.lease.release()
@@ -250,6 +250,6 @@ function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
   return !load.answers(request) || load.request.bytesMax < request.bytesMax
 }
 
-function keyOf({ partition, isReadCommitted, fetchOffset }: RemoteRequest): string {
+function remoteLoadKey({ partition, isReadCommitted, fetchOffset }: RemoteRequest): string {
   return `${partition.topic.id} ${partition.index} ${isReadCommitted} ${fetchOffset}`
 }

@@ -20,7 +20,7 @@ import { ChunkCache, type Loan } from './chunk-cache.js'
 import { ChunkLease } from './chunk-lease.js'
 import { IndexCache } from './index-cache.js'
 import { ReadCounts, type ReadTools, type RemoteReaderParts } from './reader-parts.js'
-import { NO_HERITAGE, RemoteLoad, type RemoteRequest } from './remote-load.js'
+import { NO_READ_AHEAD, RemoteLoad, type RemoteRequest } from './remote-load.js'
 import { RemoteLoads } from './remote-loads.js'
 import { SegmentFiles } from './segment-files.js'
 import { SegmentSpans } from './segment-spans.js'
@@ -35,7 +35,7 @@ const SWEEP_MS: Millis = 250
 /** A loop over segments yields to the event loop after this many steps. */
 const STEPS_PER_TURN = 4096
 /** The read size for `batchAt`. It exceeds one batch, because the dead-letter writer often needs the next batch. */
-const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 262_144 }
+const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 256 * 1024 }
 
 export class RemoteReader {
   readonly counts = new ReadCounts()
@@ -159,7 +159,7 @@ export class RemoteReader {
     const boundOffset = partition.log.logEndOffset
     const request = { partition, fetchOffset, boundOffset, bytesMax: 1, isReadCommitted: false }
     return this.#withLease(partition, 0, async lease => {
-      const load = new RemoteLoad(request, lease, NO_HERITAGE, this.#parts.clock.now())
+      const load = new RemoteLoad(request, lease, NO_READ_AHEAD, this.#parts.clock.now())
       await load.run(this.#tools, SINGLE_BATCH_WINDOW)
       if (load.bytes === 0) return null
       const batch = Buffer.allocUnsafe(load.bytes)

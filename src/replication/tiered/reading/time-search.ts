@@ -8,8 +8,8 @@ import type { ReadTools } from './reader-parts.js'
 import type { SegmentSpans, Span } from './segment-spans.js'
 
 /** The first read is small, because the index points close to the record. Each further read doubles in size. */
-const FIRST_READ_BYTES = 65536
-const READ_BYTES_MAX = 2 * 1048576
+const FIRST_READ_BYTES = 64 * 1024
+const READ_BYTES_MAX = 2 * 1024 * 1024
 
 /** A span of a remote segment, with the offset at which the search in it starts. */
 interface Stretch extends Span {

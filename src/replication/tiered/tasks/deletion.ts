@@ -3,12 +3,16 @@ import { expectDeletionStarted } from '../invariants.js'
 import type { SegmentRecord } from '../metadata/records.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 import { deleteSegment } from '../segment-objects.js'
-import type { TaskContext } from './task-context.js'
+import type { TieringContext } from './task-context.js'
 
 /** The most segments that are deleted as one group, with shared writes to the metadata topic. */
 export const DELETED_TOGETHER_MAX = 32
 
-export function updateOf({ nodeId, clock }: TaskContext, segment: RemoteSegment, state: SegmentState): SegmentRecord {
+export function buildStateUpdate(
+  { nodeId, clock }: TieringContext,
+  segment: RemoteSegment,
+  state: SegmentState,
+): SegmentRecord {
   return { type: 'update', segment: { ...segment, state, brokerId: nodeId, eventMs: clock.wallTime() } }
 }
 
@@ -17,7 +21,7 @@ export function updateOf({ nodeId, clock }: TaskContext, segment: RemoteSegment,
  * DELETE_FINISHED. After a crash at any point, the next leader can finish the deletion.
  */
 export async function deleteSegments(
-  context: TaskContext,
+  context: TieringContext,
   segments: readonly RemoteSegment[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -26,7 +30,8 @@ export async function deleteSegments(
   const { of } = segments[0]!
   const known = metadata.segmentsOf(of)
   signal.throwIfAborted()
-  if (listed.length > 0) await metadata.write(listed.map(one => updateOf(context, one, SegmentState.DELETE_STARTED)))
+  if (listed.length > 0)
+    await metadata.write(listed.map(one => buildStateUpdate(context, one, SegmentState.DELETE_STARTED)))
   const deleted: RemoteSegment[] = []
   let hasFailed = false
   const deleteOne = async (segment: RemoteSegment): Promise<void> => {
@@ -48,7 +53,7 @@ export async function deleteSegments(
     await allFinished(segments.map(segment => deleters.run(() => deleteOne(segment))))
   } finally {
     if (deleted.length > 0) {
-      await metadata.write(deleted.map(segment => updateOf(context, segment, SegmentState.DELETE_FINISHED)))
+      await metadata.write(deleted.map(segment => buildStateUpdate(context, segment, SegmentState.DELETE_FINISHED)))
     }
   }
 }

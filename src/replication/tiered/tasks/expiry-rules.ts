@@ -1,10 +1,10 @@
 /** The rules by which the leader of a partition chooses remote segments to delete. */
 
-import { lastEpochOf, sharedEndOf } from '../metadata/lineage.js'
-import type { PartitionSegments, Piece } from '../metadata/partition-segments.js'
+import { findSharedEnd, lastEpochOf } from '../metadata/lineage.js'
+import type { PartitionSegments, SegmentRange } from '../metadata/partition-segments.js'
 import { type Lineage, type RemoteSegment, SegmentState } from '../remote-segment.js'
 
-export interface Retention {
+export interface RemoteRetention {
   /** `retention.ms` and `retention.bytes`, which cover local and remote records together; -1 for no limit. */
   readonly retentionMs: number
   readonly retentionBytes: number
@@ -15,20 +15,20 @@ export interface Retention {
 }
 
 /** Computes the log start offset that retention requires. It advances one remote segment of `lineage` at a time. */
-export function retainedStart(segments: PartitionSegments, lineage: Lineage, retention: Retention): number {
+export function retainedStart(segments: PartitionSegments, lineage: Lineage, retention: RemoteRetention): number {
   const { retentionMs, retentionBytes, onlyLocalBytes, highWatermark, nowMs } = retention
-  const pieces = () => segments.piecesFrom(lineage, 0)
+  const ranges = () => segments.rangesFrom(lineage, 0)
   let excess = retentionBytes < 0 ? -1 : onlyLocalBytes + segments.finishedBytes - retentionBytes
   // `finishedBytes` also counts segments outside of `lineage`. Compute the slower, exact sum only if it matters.
-  const first = pieces().next().value
+  const first = ranges().next().value
   if (first !== undefined && excess >= certainBytesOf(first)) {
     excess = onlyLocalBytes - retentionBytes
-    for (const piece of pieces()) excess += certainBytesOf(piece)
+    for (const range of ranges()) excess += certainBytesOf(range)
   }
   let start = lineage.logStartOffset
-  for (const piece of pieces()) {
-    const { segment, endOffset } = piece
-    const bytes = certainBytesOf(piece)
+  for (const range of ranges()) {
+    const { segment, endOffset } = range
+    const bytes = certainBytesOf(range)
     const isOld = retentionMs >= 0 && segment.maxTimestampMs < nowMs - retentionMs
     if (endOffset >= highWatermark || !(isOld || excess >= bytes)) break
     excess -= bytes
@@ -41,7 +41,7 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
  * The bytes that a range counts towards `retention.bytes`. A partial segment counts as 0, because its size is unknown.
  * Kafka counts the whole segment, and so deletes too much if the segments of two leaders overlap.
  */
-function certainBytesOf({ segment, fromOffset, endOffset }: Piece): number {
+function certainBytesOf({ segment, fromOffset, endOffset }: SegmentRange): number {
   return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
 }
 
@@ -88,7 +88,7 @@ export function uselessSegments(segments: PartitionSegments, lineage: Lineage, l
 export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
   if (!leader.areAllInSync) return []
   const used = new Set<RemoteSegment>()
-  for (const { segment } of segments.piecesFrom(lineage, 0)) used.add(segment)
+  for (const { segment } of segments.rangesFrom(lineage, 0)) used.add(segment)
   const isSettled = (segment: RemoteSegment): boolean =>
     segment.eventMs < leader.settledBeforeMs && lastEpochOf(segment) < leader.leaderEpoch
   // Delete nothing if the replica has lost its oldest epochs: it cannot tell which old segments are its own.
@@ -101,5 +101,5 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
 
 /** Whether the segment has records above the log start offset that are not in the replica's log. */
 export function isOfOtherHistory(segment: RemoteSegment, lineage: Lineage): boolean {
-  return sharedEndOf(segment, lineage, Math.max(segment.startOffset, lineage.logStartOffset)) < segment.endOffset
+  return findSharedEnd(segment, lineage, Math.max(segment.startOffset, lineage.logStartOffset)) < segment.endOffset
 }

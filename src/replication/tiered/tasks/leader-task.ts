@@ -11,11 +11,11 @@ import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../rem
 import { folderOf, uploadSegment } from '../segment-objects.js'
 import type { TierStatus } from '../tier.js'
 import { CopyBacklog, dueSegments } from './copy-backlog.js'
-import { DELETED_TOGETHER_MAX, deleteSegments, updateOf } from './deletion.js'
+import { buildStateUpdate, DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import { isOfOtherHistory, retainedStart, unusedSegments, uselessSegments } from './expiry-rules.js'
 import { findForgottenCopy } from './forgotten-copies.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
-import type { TaskContext } from './task-context.js'
+import type { TieringContext } from './task-context.js'
 
 /** While uploads and deletions both fail, only every tenth run uploads, because each attempt leaves a record behind. */
 const RUNS_PER_ATTEMPT = 10
@@ -27,7 +27,7 @@ const LATE_MS: Millis = 600_000
  * uploads, so that a segment is never deleted and uploaded at the same time.
  */
 export class LeaderTask {
-  readonly #context: TaskContext
+  readonly #context: TieringContext
   readonly #partition: Partition
   readonly #of: TieredPartitionId
   readonly #log: PartitionLog
@@ -47,7 +47,7 @@ export class LeaderTask {
   /** Why remote records are kept although they cannot be read. An operator has to decide about them. */
   #holdReason: string | null = null
 
-  constructor(context: TaskContext, partition: Partition) {
+  constructor(context: TieringContext, partition: Partition) {
     this.#context = context
     this.#partition = partition
     this.#of = idOf(partition)
@@ -235,7 +235,7 @@ export class LeaderTask {
     count(segment.of.topic, 'copyRequests')
     await uploadSegment(store, segment, copy, this.#stop.signal)
     this.#failedIds.delete(segment.id)
-    await metadata.write([updateOf(context, segment, SegmentState.COPY_FINISHED)])
+    await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
     logger.debug({ partition: this.#partition.name, baseOffset, bytes: segment.size }, 'copied a segment')
     await this.#withLog(() => {
@@ -279,7 +279,7 @@ export class LeaderTask {
   #listedStart(): number {
     const log = this.#log
     if (!log.isTiered || !this.#context.metadata.isComplete) return log.logStartOffset
-    const first = this.#segments?.piecesFrom(lineageOf(log), 0).next().value
+    const first = this.#segments?.rangesFrom(lineageOf(log), 0).next().value
     return Math.min(first?.fromOffset ?? Infinity, log.localStartOffset, this.#partition.highWatermark)
   }
 

@@ -3,7 +3,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Partition } from '../../partition/partition.js'
 import { epochsBetween } from '../metadata/lineage.js'
 import type { Lineage, TieredPartitionId } from '../remote-segment.js'
-import type { TaskContext } from './task-context.js'
+import type { TieringContext } from './task-context.js'
 
 export function idOf({ topic, index }: Partition): TieredPartitionId {
   return { topic: topic.name, topicId: topic.id, partition: index }
@@ -15,7 +15,7 @@ export function lineageOf(log: PartitionLog): Lineage {
 }
 
 /** Updates the log's highest remote offset, and runs local retention if it has risen. May throw ColdRead. */
-export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, partition: Partition): void {
+export function noteRemoteOffset({ metadata, enforceRetention }: TieringContext, partition: Partition): void {
   const { log } = partition
   const of = idOf(partition)
   if (!log.isTiered || log.isClosed) return
@@ -28,13 +28,13 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TaskContext, pa
  * Restores the leader epochs of remote records from the segment metadata, because new followers ask for them. They are
  * missing after a damaged `leader-epoch-checkpoint` was rebuilt from the local batches. May throw ColdRead.
  */
-export function restoreLostEpochs({ metadata }: TaskContext, partition: Partition): void {
+export function restoreLostEpochs({ metadata }: TieringContext, partition: Partition): void {
   const { log } = partition
   const lineage = lineageOf(log)
   const knownFrom = lineage.epochs[0]?.[1] ?? log.logEndOffset
   if (!log.isTiered || knownFrom <= log.logStartOffset) return
   const earlier: EpochEntry[] = []
-  for (const { segment, fromOffset, endOffset } of metadata.segmentsOf(idOf(partition))?.piecesFrom(lineage, 0) ?? []) {
+  for (const { segment, fromOffset, endOffset } of metadata.segmentsOf(idOf(partition))?.rangesFrom(lineage, 0) ?? []) {
     if (fromOffset >= knownFrom) break
     earlier.push(...epochsBetween(segment.epochs, fromOffset, endOffset + 1))
   }

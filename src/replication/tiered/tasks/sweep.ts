@@ -4,15 +4,15 @@ import type { MetadataImage } from '../../../metadata/image.js'
 import type { UnfinishedUpload } from '../../../object-store/object-store.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { expectOrphans } from '../invariants.js'
-import type { Shard } from '../metadata/metadata-partition.js'
+import type { MetadataPartition } from '../metadata/metadata-partition.js'
 import type { PartitionSegments } from '../metadata/partition-segments.js'
 import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 import { folderOf, isManifest, keysOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
-import type { TaskContext } from './task-context.js'
+import type { TieringContext } from './task-context.js'
 
 /** The folder of a deleted partition is checked for at least this long, because an outdated leader may still upload. */
-const GRAVE_MS_MIN: Millis = 600_000
+const DELETED_WATCH_MS_MIN: Millis = 600_000
 /** A broker remembers the ids of this many deleted topics. */
 const DELETED_IDS_MAX = 10_000
 const REMOVED_TOGETHER_MAX = 1000
@@ -25,7 +25,7 @@ export interface SweepParts {
 }
 
 /** The schedule for cleaning up the objects of a deleted partition. */
-interface Grave {
+interface DeletionSchedule {
   readonly foundAt: Millis
   /** When to list the folder again. An aborted upload may complete late, so the check repeats with growing pauses. */
   dueAt: Millis
@@ -40,15 +40,15 @@ interface Grave {
  * and the sweep looks into no other: clusters and backups may share a bucket, even a prefix.
  */
 export class Sweep {
-  readonly #context: TaskContext
+  readonly #context: TieringContext
   readonly #parts: SweepParts
-  readonly #graves = new WeakMap<PartitionSegments, Grave>()
+  readonly #schedules = new WeakMap<PartitionSegments, DeletionSchedule>()
   readonly #running = new Set<'deleted' | 'live'>()
   /** The topics whose deletion this process has seen. */
   readonly #deletedIds = new Set<string>()
   #sweptAt: Millis
 
-  constructor(context: TaskContext, parts: SweepParts) {
+  constructor(context: TieringContext, parts: SweepParts) {
     this.#context = context
     this.#parts = parts
     this.#sweptAt = context.clock.now()
@@ -63,25 +63,28 @@ export class Sweep {
   /** Starts the sweeps of deleted and of live partitions, if they are due and not running. */
   kick(): void {
     const { clock, metadata } = this.#context
-    void this.#forEach('deleted', (segments, shard) => this.#bury(segments, shard))
+    void this.#forEach('deleted', (segments, source) => this.#sweepDeleted(segments, source))
     if (this.#running.has('live') || !metadata.isComplete) return
     if (clock.now() - this.#sweptAt < this.#parts.intervalMs) return
     this.#sweptAt = clock.now()
     void this.#forEach('live', segments => this.#sweepLive(segments))
   }
 
-  async #forEach(kind: 'deleted' | 'live', work: (segments: PartitionSegments, shard: Shard) => Promise<void>) {
+  async #forEach(
+    kind: 'deleted' | 'live',
+    work: (segments: PartitionSegments, source: MetadataPartition) => Promise<void>,
+  ) {
     const { metadata, nodeId, warnings } = this.#context
     if (this.#running.has(kind)) return
     this.#running.add(kind)
     const chosen = metadata
-      .shardsLedBy(nodeId)
-      .flatMap(shard => [...shard.all()].map(segments => ({ shard, segments })))
-    for (const { shard, segments } of chosen) {
+      .partitionsLedBy(nodeId)
+      .flatMap(source => [...source.all()].map(segments => ({ source, segments })))
+    for (const { source, segments } of chosen) {
       if (this.#parts.signal.aborted) break
       if (this.#isDeleted(segments) !== (kind === 'deleted')) continue
       try {
-        await work(segments, shard)
+        await work(segments, source)
       } catch (error) {
         if (error instanceof AssertionError) this.#context.logger.error({ err: error }, 'cannot sweep the store')
         const fields = { folder: folderOf(segments.of), reason: (error as Error).message }
@@ -102,7 +105,7 @@ export class Sweep {
    * belong to another cluster. So the operator gets `safeAgeMs` to save the objects, or unlimited time if the sweep is
    * off.
    */
-  #isInDoubt({ of, finished }: PartitionSegments, { foundAt }: Grave): boolean {
+  #isInDoubt({ of, finished }: PartitionSegments, { foundAt }: DeletionSchedule): boolean {
     const { clock, safeAgeMs, warnings } = this.#context
     if (finished.size === 0 || this.#deletedIds.has(of.topicId)) return false
     if (this.#parts.intervalMs !== Infinity && clock.now() - foundAt >= safeAgeMs) return false
@@ -114,19 +117,19 @@ export class Sweep {
   }
 
   /** Deletes all objects of a deleted partition, whatever their age. Its topic id is never used again. */
-  async #bury(segments: PartitionSegments, shard: Shard): Promise<void> {
+  async #sweepDeleted(segments: PartitionSegments, source: MetadataPartition): Promise<void> {
     const { clock, metadata, store, confirmMetadata, safeAgeMs, intervalMs } = this.#context
     const { signal } = this.#parts
     const { of } = segments
-    const grave = this.#graves.get(segments) ?? { foundAt: clock.now(), dueAt: 0 }
-    if (segments.size === 0 && clock.now() < grave.dueAt) return
-    if (this.#graves.has(segments) && this.#isInDoubt(segments, grave)) return
+    const schedule = this.#schedules.get(segments) ?? { foundAt: clock.now(), dueAt: 0 }
+    if (segments.size === 0 && clock.now() < schedule.dueAt) return
+    if (this.#schedules.has(segments) && this.#isInDoubt(segments, schedule)) return
     // Refresh the metadata first. The topic may be new rather than deleted.
     await confirmMetadata()
     if (!this.#isDeleted(segments)) return
-    this.#graves.set(segments, grave)
+    this.#schedules.set(segments, schedule)
     await metadata.catchUp(of)
-    if (this.#isInDoubt(segments, grave)) return
+    if (this.#isInDoubt(segments, schedule)) return
     for (const some of batches([...segments.finished, ...segments.unsettled.values()], DELETED_TOGETHER_MAX)) {
       await deleteSegments(this.#context, some, signal)
     }
@@ -134,9 +137,9 @@ export class Sweep {
     for await (const page of store.list(folderOf(of), signal)) await this.#remove(segments, page.filter(isOwn), [])
     for await (const page of store.listUnfinished(folderOf(of), signal))
       await this.#remove(segments, [], page.filter(isOwn))
-    const ageMs = clock.now() - grave.foundAt
-    grave.dueAt = clock.now() + Math.max(intervalMs, Math.min(ageMs, this.#parts.intervalMs))
-    if (ageMs >= Math.max(safeAgeMs, GRAVE_MS_MIN) && segments.size === 0) shard.forget(of)
+    const ageMs = clock.now() - schedule.foundAt
+    schedule.dueAt = clock.now() + Math.max(intervalMs, Math.min(ageMs, this.#parts.intervalMs))
+    if (ageMs >= Math.max(safeAgeMs, DELETED_WATCH_MS_MIN) && segments.size === 0) source.forget(of)
   }
 
   async #sweepLive(segments: PartitionSegments): Promise<void> {

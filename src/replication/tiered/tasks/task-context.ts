@@ -9,7 +9,7 @@ import type { Tier } from '../tier.js'
 import type { CopyQuota } from './copy-quota.js'
 
 /** The services and settings that all tiering tasks of a broker share. */
-export interface TaskContext {
+export interface TieringContext {
   readonly nodeId: number
   readonly store: ObjectStore
   readonly metadata: MetadataTopic

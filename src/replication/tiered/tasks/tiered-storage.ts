@@ -21,7 +21,7 @@ import { CopyQuota } from './copy-quota.js'
 import { LeaderTask } from './leader-task.js'
 import { idOf, noteRemoteOffset } from './replica-view.js'
 import { Sweep } from './sweep.js'
-import type { TaskContext } from './task-context.js'
+import type { TieringContext } from './task-context.js'
 
 /** The longest interval between polls of the metadata topic, from which followers learn of uploaded segments. */
 const POLL_MS_MAX: Millis = 5000
@@ -50,7 +50,7 @@ export class TieredStorage implements MetadataSubscriber {
   readonly counts = new Map<string, TierCounts>()
   readonly totals = noCounts()
   readonly #parts: TieredStorageParts
-  readonly #context: TaskContext
+  readonly #context: TieringContext
   readonly #stop = new AbortController()
   readonly #chores: Housekeeping
   readonly #sweep: Sweep
@@ -87,7 +87,7 @@ export class TieredStorage implements MetadataSubscriber {
     this.#visiting = { name: this.name, initialDelayMs: 0, intervalMs: () => intervalMs, run: () => this.#visitAll() }
   }
 
-  #makeContext(): TaskContext {
+  #makeContext(): TieringContext {
     const { settings, config, replicas, clock, logger, confirmMetadata } = this.#parts
     const windowMs =
       config().get('remote.log.manager.copy.quota.window.num') *

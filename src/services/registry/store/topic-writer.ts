@@ -12,7 +12,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { LATE } from '../../../base/waits.js'
-import { conditionOf, WAITED_HEADER } from '../../../replication/produce/conditional-append.js'
+import { encodeCondition, WAITED_HEADER } from '../../../replication/produce/conditional-append.js'
 import type { Clock, Millis, Random } from '../../../runtime/ports.js'
 import type { EncodedRecord } from '../../../serde/registry/stored/encode.js'
 import { Attempts } from './attempts.js'
@@ -41,7 +41,7 @@ export interface WriterOptions<S> extends ReaderOptions<S> {
 interface Proposal<S extends ReplayedState> {
   readonly log: ReplayedLog<S>
   readonly watched: NonNullable<ReplayedLog<S>['watched']>
-  readonly condition: ReturnType<typeof conditionOf>
+  readonly condition: ReturnType<typeof encodeCondition>
   readonly records: readonly EncodedRecord[]
   readonly write: string
 }
@@ -105,7 +105,7 @@ export class TopicWriter<S extends ReplayedState> {
     if (bytes > INFLATED_AT_ONCE_BYTES_MAX)
       throw new StoreError('too-large', `The change exceeds ${INFLATED_AT_ONCE_BYTES_MAX} bytes.`)
     log.watched = { offset: log.offset }
-    const condition = conditionOf(log.offset, log.lastProducerId)
+    const condition = encodeCondition(log.offset, log.lastProducerId)
     return { proposal: { log, watched: log.watched, condition, records: encoded, write: random.uuid() }, result }
   }
 

@@ -4,7 +4,7 @@ import { decodeResponse } from '#protocol/frame.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { FetchPartition } from '#src/replication/fetch/fetch-partition.js'
-import { FetchResponse } from '#src/replication/fetch/fetch-response.js'
+import { FetchResponseWriter } from '#src/replication/fetch/fetch-response.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
@@ -46,7 +46,7 @@ function randomPartition(random: SeededRandom, version: number, bytesMax: number
 }
 
 /** Writes the records of each partition: bytes that depend on the partition and the position. */
-function fill(written: FetchResponse): void {
+function fill(written: FetchResponseWriter): void {
   for (const { partition, from, length, target, at } of written.pieces) {
     for (let i = 0; i < length; i++) target[at + i] = (partition.index * 31 + from + i) & 0xff
   }
@@ -73,7 +73,7 @@ test('the generic codec reads every version, with records in any number of buffe
       sessionId: random.below(1e9),
       throttleMs: 0,
     }
-    const written = new FetchResponse(pool, head, partitions)
+    const written = new FetchResponseWriter(pool, head, partitions)
     fill(written)
     const frame = Buffer.concat(written.frames())
     assert.equal(frame.readInt32BE(0), frame.length - 4, `seed ${seed}`)
@@ -124,7 +124,7 @@ test('the generic codec reads every version, with records in any number of buffe
 
 test('only adjacent partitions of a topic are grouped', () => {
   const partitions = ['a', 'a', 'b', 'a'].map((name, i) => new FetchPartition(name, ZERO_UUID, i, undefined))
-  const written = new FetchResponse(
+  const written = new FetchResponseWriter(
     new BufferPool(),
     { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
     partitions,
@@ -143,7 +143,7 @@ test('only adjacent partitions of a topic are grouped', () => {
 test('a response of one megabyte needs one buffer', () => {
   const one = new FetchPartition('x'.repeat(249), ZERO_UUID, 0, undefined)
   one.bytes = 1_048_576
-  const written = new FetchResponse(
+  const written = new FetchResponseWriter(
     new BufferPool(),
     { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
     [one],

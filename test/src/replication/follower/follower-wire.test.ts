@@ -5,8 +5,8 @@ import { decodeResponse, encodeRequest, encodeResponse } from '#protocol/frame.j
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { FollowerFetchState } from '#src/replication/follower/follower-replica.js'
-import type { SessionPartition } from '#src/replication/follower/follower-session.js'
-import { correlationIdOf, decodeFollowerFetch, encodeFollowerFetch } from '#src/replication/follower/follower-wire.js'
+import type { FollowedPartitionId } from '#src/replication/follower/follower-session.js'
+import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from '#src/replication/follower/follower-wire.js'
 import { TopicIndex } from '#src/replication/topic-index.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
@@ -76,7 +76,7 @@ test('a follower encodes fetches as the generic codec does', () => {
     const named = Array.from({ length: random.below(200) === 0 ? 300 : random.below(5) }, () =>
       followed(random, random.pick(ids)),
     )
-    const forgotten: SessionPartition[] = Array.from({ length: random.below(4) }, () => ({
+    const forgotten: FollowedPartitionId[] = Array.from({ length: random.below(4) }, () => ({
       topicId: random.pick(ids),
       index: random.below(1000),
     }))
@@ -153,7 +153,7 @@ test('a follower decodes responses as the generic codec does', () => {
       }),
     )
     const { errorCode, sessionId } = response
-    assert.equal(correlationIdOf(buffer, start, start + frame.length), correlationId)
+    assert.equal(readCorrelationId(buffer, start, start + frame.length), correlationId)
     const answer = decodeFollowerFetch(buffer, start, start + frame.length, indexOf(ids[0]!))
     assert.deepEqual(answer, { errorCode, sessionId, parts })
   }
@@ -171,7 +171,7 @@ test('a truncated response, or one with extra bytes, is malformed', () => {
     const longer = Buffer.concat([frame, Buffer.of(0)])
     assert.throws(() => decodeFollowerFetch(longer, 0, longer.length, topics), ProtocolError)
   }
-  assert.throws(() => correlationIdOf(Buffer.alloc(3), 0, 3), ProtocolError)
+  assert.throws(() => readCorrelationId(Buffer.alloc(3), 0, 3), ProtocolError)
 })
 
 test('a response with random bytes is decoded or raises ProtocolError', () => {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { ClusterImage, PartitionImage } from '#src/metadata/image.js'
-import { mayLeave, mustReturn, type ReplicaView } from '#src/replication/health/hand-over-rules.js'
+import { mayLeave, mustReturn, type ReplicaMetadata } from '#src/replication/health/hand-over-rules.js'
 
 const { LOST } = DirectoryId
 
 /** The replica on broker 1 of three. */
-function viewOf(image: Partial<PartitionImage>, { isUnclean = false, stopping = -1 } = {}): ReplicaView {
+function viewOf(image: Partial<PartitionImage>, { isUnclean = false, stopping = -1 } = {}): ReplicaMetadata {
   const broker = (id: number) => ({ fenced: false, inControlledShutdown: id === stopping, directories: ['d'] })
   const usual = { replicas: [1, 2, 3], directories: ['d', 'd', 'd'], leader: 1, isr: [1, 2], elr: [], lastKnownElr: [] }
   return {
@@ -41,7 +41,7 @@ test('a follower leaves an ISR of the minimum size only with its broker', () => 
 
 test('a replica returns early if its partition needs it', () => {
   const when = (image: Partial<PartitionImage>) =>
-    (['out', 'held', 'in'] as const).filter(standing => mustReturn(viewOf(image), standing))
+    (['out', 'held', 'in'] as const).filter(servingState => mustReturn(viewOf(image), servingState))
   assert.deepEqual(when({ leader: 2, isr: [2, 3] }), ['in'])
   assert.deepEqual(when({ leader: 2, isr: [2] }), ['held', 'in'])
   assert.deepEqual(when({ leader: -1, isr: [1] }), ['out', 'held', 'in'])

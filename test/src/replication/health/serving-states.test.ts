@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Standings } from '#src/replication/health/serving-states.js'
+import { ServingStates } from '#src/replication/health/serving-states.js'
 
 function setUp() {
   const make = () => ({ offline: null as Error | null, stalledAt: Infinity })
   const [one, two, metadata] = [make(), make(), make()]
   const quorum = { waitsForDisk: false }
-  const standings = new Standings({
+  const servingStates = new ServingStates({
     data: [one, two],
     metadata,
     stalledAt: ({ stalledAt }) => stalledAt,
@@ -14,8 +14,8 @@ function setUp() {
     sessionTimeoutMs: 9000,
   })
   const at = (now: number) => {
-    standings.update(now)
-    return [standings.of(one), standings.of(two), standings.cannotServe]
+    servingStates.update(now)
+    return [servingStates.of(one), servingStates.of(two), servingStates.cannotServe]
   }
   return { one, two, metadata, quorum, at }
 }

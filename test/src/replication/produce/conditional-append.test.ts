@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { ConditionalAppends, conditionOf, WAITED_HEADER } from '#src/replication/produce/conditional-append.js'
+import { ConditionalAppends, encodeCondition, WAITED_HEADER } from '#src/replication/produce/conditional-append.js'
 
 function batchFor(offset: number, waitedMs = 0): Buffer {
   const headers = [{ key: WAITED_HEADER, value: Buffer.from(String(waitedMs)) }]
   return buildBatch({
-    ...conditionOf(offset, -1),
+    ...encodeCondition(offset, -1),
     partitionLeaderEpoch: 3,
     records: [{ timestamp: 0, key: null, value: null, headers }],
   })
@@ -16,9 +16,9 @@ function batchFor(offset: number, waitedMs = 0): Buffer {
 const REFUSED = { code: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER }
 
 test('sequences continue within a run, and a foreign batch starts a new producer', () => {
-  const first = conditionOf(10, -1)
-  assert.deepEqual(conditionOf(13, first.producerId), { ...first, baseSequence: 3 })
-  assert.deepEqual(conditionOf(14, 5), { producerId: first.producerId + 4, producerEpoch: 0, baseSequence: 0 })
+  const first = encodeCondition(10, -1)
+  assert.deepEqual(encodeCondition(13, first.producerId), { ...first, baseSequence: 3 })
+  assert.deepEqual(encodeCondition(14, 5), { producerId: first.producerId + 4, producerEpoch: 0, baseSequence: 0 })
 })
 
 test('a batch is admitted only at its offset and in its leader epoch', () => {

@@ -6,7 +6,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { completeJob } from '#protocol/records/jobs.js'
 import { type AppendPolicy, type CheckedRecords, newValidatedBatch, validateBatch } from '#protocol/records/validate.js'
 import { batchJobRunner } from '#src/replication/batch-jobs.js'
-import { appendPolicyOf } from '#src/replication/partition/partition-config.js'
+import { buildAppendPolicy } from '#src/replication/partition/partition-config.js'
 import { createBatchThreads, processBatchThreads } from '#src/runtime/node/batch-threads.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { WorkBudget } from '#src/runtime/work-budget.js'
@@ -17,7 +17,7 @@ import { batchOf } from '../../handlers/replica-support.js'
 await loadCompression('zstd')
 
 const MIB = 1024 * 1024
-const defaults = { ...appendPolicyOf({ ...defaultLogConfig, minInsyncReplicas: 1 }), isOnLoop: false }
+const defaults = { ...buildAppendPolicy({ ...defaultLogConfig, minInsyncReplicas: 1 }), isOnLoop: false }
 const context = { topicPartition: 't-0', nowMs: 1_700_000_000_500, isFromClient: true }
 const values = Array.from({ length: 200 }, (_, index) => `value ${index * index}`)
 

@@ -35,7 +35,7 @@ function start() {
     batches.push([...readRecords(batch, 0)].map(({ headers, value }) => `${headers[2]!.value}=${value}`).join(' '))
   }
   const writer = new DeadLetterWriter({
-    destinationOf: async () => ({ copiesRecords: true, bytesMax: BYTES_MAX, produce }),
+    resolveDestination: async () => ({ copiesRecords: true, bytesMax: BYTES_MAX, produce }),
     sourceOf: () => (world.isLeader ? { topicName: 'jobs', read } : null),
     wallTime: () => 1,
     clock,

@@ -8,7 +8,7 @@ import {
   lastWantedOffset,
   undoAcquire,
 } from '#src/share-delivery/partition/acquire.js'
-import { InFlight, RecordState, type Run, sizeOf } from '#src/share-delivery/partition/in-flight.js'
+import { InFlight, type RecordRun, RecordState, sizeOf } from '#src/share-delivery/partition/in-flight.js'
 import { archive, commit, expire, releaseAll, rollBack } from '#src/share-delivery/partition/transitions.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { CONFIG } from './fixtures.js'
@@ -41,7 +41,7 @@ function compareWithModel(random: SeededRandom): number {
   const accepted = new Set<number>()
   let inFlight = new InFlight(0, [])
   let model = new RecordModel(config, 0, [])
-  let writes: { runs: Run[]; records: ModelRecord[] }[] = []
+  let writes: { runs: RecordRun[]; records: ModelRecord[] }[] = []
   let now = 0
 
   const fetch = (memberId: string) => {
@@ -137,7 +137,7 @@ test('records that are accepted one by one behind a locked one need few runs', (
   acquire(inFlight, [{ firstOffset: 0, lastOffset: 99_999, isAborted: false }], demand, CONFIG, 0)
   for (let offset = 1; offset < 1000; offset++) {
     const accept = { firstOffset: offset, lastOffset: offset, acknowledgeTypes: [1] }
-    commit(inFlight, acknowledge(inFlight, 'a', [accept], CONFIG, 0) as Run[])
+    commit(inFlight, acknowledge(inFlight, 'a', [accept], CONFIG, 0) as RecordRun[])
   }
   assert.deepEqual(inFlight.runs.map(sizeOf), [1, 999, 99_000])
 })

@@ -1,7 +1,7 @@
 import type { StateBatch } from '#src/coordinator/share/share-state.js'
 import type { Acknowledgement } from '#src/share-delivery/partition/acknowledge.js'
 import type { Demand, LogBatch } from '#src/share-delivery/partition/acquire.js'
-import { type OffsetRange, RecordState, sizeOf } from '#src/share-delivery/partition/in-flight.js'
+import { type InclusiveRange, RecordState, sizeOf } from '#src/share-delivery/partition/in-flight.js'
 import type { DeliveryConfig } from '#src/share-delivery/share-config.js'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState
@@ -13,10 +13,10 @@ export interface ModelRecord {
   count: number
   owner: string
   deadline: number
-  batch: OffsetRange | null
+  batch: InclusiveRange | null
 }
 
-export function offsetsOf(range: OffsetRange): number[] {
+export function offsetsOf(range: InclusiveRange): number[] {
   return Array.from({ length: sizeOf(range) }, (_, index) => range.firstOffset + index)
 }
 
@@ -53,7 +53,7 @@ export class RecordModel {
     return this.#records[offset]
   }
 
-  #of(range: OffsetRange): ModelRecord[] {
+  #of(range: InclusiveRange): ModelRecord[] {
     return offsetsOf(range).map(offset => this.at(offset))
   }
 
@@ -99,7 +99,13 @@ export class RecordModel {
     return taken
   }
 
-  #newBatch(log: readonly LogBatch[], firstOffset: number, last: number, wanted: number, demand: Demand): OffsetRange {
+  #newBatch(
+    log: readonly LogBatch[],
+    firstOffset: number,
+    last: number,
+    wanted: number,
+    demand: Demand,
+  ): InclusiveRange {
     const size = demand.isRecordLimit ? wanted : Math.min(wanted, demand.batchSize)
     const batch = { firstOffset, lastOffset: firstOffset }
     const isFull = () => sizeOf(batch) >= size && log.some(({ lastOffset }) => lastOffset === batch.lastOffset)

@@ -7,7 +7,7 @@ import { finished, lineageOf, replay, segmentOf } from '../segments.js'
 const { COPY_FINISHED, DELETE_STARTED, DELETE_FINISHED } = SegmentState
 
 function piecesOf(segments: PartitionSegments, lineage: Lineage): string[] {
-  return [...segments.piecesFrom(lineage, 0)].map(piece => `${piece.segment.id} ${piece.fromOffset}-${piece.endOffset}`)
+  return [...segments.rangesFrom(lineage, 0)].map(piece => `${piece.segment.id} ${piece.fromOffset}-${piece.endOffset}`)
 }
 
 test('only finished segments are found, and a state never goes back', () => {

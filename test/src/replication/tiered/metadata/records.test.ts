@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { decodeRecord, encodeRecord, placeHashOf } from '#src/replication/tiered/metadata/records.js'
+import { decodeRecord, encodeRecord, hashPartition } from '#src/replication/tiered/metadata/records.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { ORDERS, segmentOf } from '../segments.js'
 
@@ -14,7 +14,7 @@ function recordedValues(): Buffer[] {
 }
 
 test('partitions go where Kafka puts them', () => {
-  const places = [0, 1, 2, 3].map(partition => placeHashOf({ ...ORDERS, partition }) % 50)
+  const places = [0, 1, 2, 3].map(partition => hashPartition({ ...ORDERS, partition }) % 50)
   assert.deepEqual(places, [9, 49, 25, 46])
 })
 
@@ -26,7 +26,7 @@ test("Kafka's records are read, and written again byte for byte", () => {
     one.type === 'segment' ? [[one.segment.startOffset, one.segment.endOffset]] : [],
   )
   assert.deepEqual(ranges.flat(), [0, 1033, 1034, 2067, 2068, 3101])
-  assert.equal(placeHashOf(records[0]!.segment.of) % 7, 6)
+  assert.equal(hashPartition(records[0]!.segment.of) % 7, 6)
 })
 
 test('records that make no sense are refused', () => {

@@ -6,9 +6,9 @@ import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { DirectoryWatches } from './health/directory-watches.js'
 import { chooseLog } from './log-choice.js'
-import { guard } from './replication-error.js'
+import { ignoreLogError } from './replication-error.js'
 
-export interface PlacementParts {
+export interface DirectoryChooserParts {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
@@ -19,7 +19,7 @@ export interface PlacementParts {
 }
 
 /** The most preferred directories to remember for replicas that do not exist yet. The oldest is dropped first. */
-const WISHES_MAX = 10_000
+const PREFERENCES_MAX = 10_000
 
 export interface PlacedReplica {
   readonly topic: string
@@ -33,15 +33,15 @@ export interface PlacedReplica {
 }
 
 /** Chooses the log directory of each replica. */
-export class ReplicaPlacement {
-  readonly #parts: PlacementParts
+export class DirectoryChooser {
+  readonly #parts: DirectoryChooserParts
   readonly #counts = new Map<LogDirectory, number>()
   /** The directories that AlterReplicaLogDirs has named for replicas that this broker does not have yet. */
-  readonly #wishes = new Map<string, LogDirectory>()
+  readonly #preferred = new Map<string, LogDirectory>()
   /** The ids of the missing directories for which a warning was already logged. */
   readonly #missed = new Set<string>()
 
-  constructor(parts: PlacementParts) {
+  constructor(parts: DirectoryChooserParts) {
     this.#parts = parts
   }
 
@@ -54,11 +54,11 @@ export class ReplicaPlacement {
   }
 
   /** Sets the directory for a replica that this broker may get later. The preference is lost at a restart. */
-  wish(topic: string, index: number, directory: LogDirectory): void {
+  prefer(topic: string, index: number, directory: LogDirectory): void {
     const name = `${topic}-${index}`
-    this.#wishes.delete(name)
-    this.#wishes.set(name, directory)
-    if (this.#wishes.size > WISHES_MAX) this.#wishes.delete(this.#wishes.keys().next().value!)
+    this.#preferred.delete(name)
+    this.#preferred.set(name, directory)
+    if (this.#preferred.size > PREFERENCES_MAX) this.#preferred.delete(this.#preferred.keys().next().value!)
   }
 
   /** How many replicas a directory has. */
@@ -88,7 +88,7 @@ export class ReplicaPlacement {
           continue
         }
         logger.warn({ folder: log.directoryPath }, 'found a stray log: the metadata does not assign it to this broker')
-        guard(() => directory.markStray(log, clock.wallTime()))
+        ignoreLogError(() => directory.markStray(log, clock.wallTime()))
       }
       for (const copy of [...directory.futureLogs()]) {
         const topic = image.topics.byName(copy.topic)
@@ -97,7 +97,7 @@ export class ReplicaPlacement {
           { folder: copy.directoryPath },
           'found a stray copy: the metadata does not assign it to this broker',
         )
-        guard(() => directory.markStray(copy, clock.wallTime()))
+        ignoreLogError(() => directory.markStray(copy, clock.wallTime()))
       }
     }
   }
@@ -133,8 +133,8 @@ export class ReplicaPlacement {
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
-    const wished = this.#wishes.get(`${topic}-${index}`)
-    this.#wishes.delete(`${topic}-${index}`)
+    const preferred = this.#preferred.get(`${topic}-${index}`)
+    this.#preferred.delete(`${topic}-${index}`)
     const online = this.online()
     const holders = this.#findHolders(replica)
     if (this.#mustWait(replica, holders.length > 0)) return null
@@ -145,7 +145,7 @@ export class ReplicaPlacement {
     this.#warnIfMissing(assigned)
     const working = online.filter(directory => this.#parts.watches?.stateOf(directory) !== 'stalled')
     const open = working.filter(directory => !this.isCordoned(directory))
-    if (wished !== undefined && open.includes(wished)) return wished
+    if (preferred !== undefined && open.includes(preferred)) return preferred
     let best: LogDirectory | null = null
     for (const directory of [open, working].find(({ length }) => length > 0) ?? online) {
       if (best === null || this.countOf(directory) < this.countOf(best)) best = directory
@@ -239,6 +239,6 @@ export class ReplicaPlacement {
   #markStray(directory: LogDirectory, log: PartitionLog, reason: string): void {
     const { logger, clock } = this.#parts
     logger.warn({ folder: log.directoryPath }, `found a stray log: ${reason}`)
-    guard(() => directory.markStray(log, clock.wallTime()))
+    ignoreLogError(() => directory.markStray(log, clock.wallTime()))
   }
 }
