@@ -49,11 +49,13 @@ class Transactions {
       return {
         log: { prepare: () => null, io: inlineIo(new SimDisk()) },
         requireLeader: () => {},
-        beginVerification: (producer: ProducerToVerify, nowMs: number) => {
-          if (this.failure !== null) throw this.failure
-          this.begun.push(producer)
-          const request = { producerId: 7, producerEpoch: 2, baseSequence: -1, addsPartition: false, leaderEpoch: 0 }
-          return this.isOpen ? null : new VerificationGuard({ ...request, nowMs })
+        appender: {
+          beginVerification: (producer: ProducerToVerify, nowMs: number) => {
+            if (this.failure !== null) throw this.failure
+            this.begun.push(producer)
+            const request = { producerId: 7, producerEpoch: 2, baseSequence: -1, addsPartition: false, leaderEpoch: 0 }
+            return this.isOpen ? null : new VerificationGuard({ ...request, nowMs })
+          },
         },
       }
     },
