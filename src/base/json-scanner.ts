@@ -97,7 +97,7 @@ export class JsonScanner {
   readString(): string | undefined {
     const start = this.at
     if (this.#takeShortString(start + 1)) return this.text.slice(start + 1, this.at - 1)
-    return this.#takeRestOfString() ? stringOf(this.since(start)) : undefined
+    return this.#takeRestOfString() ? unquote(this.since(start)) : undefined
   }
 
   /** Returns the text from `start` to the current offset. */
@@ -204,7 +204,7 @@ export function countOutsideStrings(json: string, matches: (character: string) =
 }
 
 /** Splits a valid JSON list into the texts of its items. For an object, names and values alternate. */
-export function itemsOf(json: string): string[] {
+export function splitItems(json: string): string[] {
   const items: string[] = []
   let depth = 0
   let start = 0
@@ -223,6 +223,6 @@ export function itemsOf(json: string): string[] {
 }
 
 /** Returns the content of a valid JSON string. */
-export function stringOf(json: string): string {
+export function unquote(json: string): string {
   return json.includes('\\') ? JSON.parse(json) : json.slice(1, -1)
 }

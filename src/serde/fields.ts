@@ -2,7 +2,7 @@
 
 import { closestName } from '../config/closest-name.js'
 import { dateOf } from '../runtime/node/real-time.js'
-import { FormatError, unlessUnfit } from './formats/format.js'
+import { FormatError, unlessInvalid } from './formats/format.js'
 import { type Json, JsonNumber, parseJson, printJson } from './formats/json-text.js'
 import { isNumberFormat } from './numbers.js'
 import { bufferOf, plainContent } from './plain.js'
@@ -62,7 +62,7 @@ export function memberNamed<T>(members: ReadonlyMap<string, T>, name: string): T
  * Calls for the same record in a row decode it once.
  */
 export function fieldText(record: PlacedRecord, codec: RecordCodec, { root, steps }: FieldPath): string | null {
-  let json: Json | undefined = shownOf(record, codec, root)
+  let json: Json | undefined = decodeRoot(record, codec, root)
   for (const step of steps) {
     if (json instanceof Map) json = memberNamed<Json>(json, String(step))
     else json = Array.isArray(json) && typeof step === 'number' ? json[step] : undefined
@@ -71,7 +71,7 @@ export function fieldText(record: PlacedRecord, codec: RecordCodec, { root, step
 }
 
 /** The paths of the fields in the key, the value and the headers, after `codec.load`. A list is one field. */
-export function pathsOf(record: PlacedRecord, codec: RecordCodec): string[] {
+export function listFieldPaths(record: PlacedRecord, codec: RecordCodec): string[] {
   const paths: string[] = []
   const visit = (path: string, json: Json): void => {
     if (paths.length === PATHS_MAX || path.length > PATH_LENGTH_MAX) return
@@ -81,7 +81,7 @@ export function pathsOf(record: PlacedRecord, codec: RecordCodec): string[] {
     }
   }
   for (const root of ['key', 'value', 'headers'] as const) {
-    const json = shownOf(record, codec, root)
+    const json = decodeRoot(record, codec, root)
     if (json instanceof Map) visit(root, json)
   }
   return paths
@@ -89,7 +89,7 @@ export function pathsOf(record: PlacedRecord, codec: RecordCodec): string[] {
 
 const lastRecords = new WeakMap<RecordCodec, { readonly record: PlacedRecord; readonly shown: Map<Root, Json> }>()
 
-function shownOf(record: PlacedRecord, codec: RecordCodec, root: Root): Json {
+function decodeRoot(record: PlacedRecord, codec: RecordCodec, root: Root): Json {
   if (root === 'topic') return record.topic
   if (root === 'offset' || root === 'partition') return new JsonNumber(String(record[root]))
   if (root === 'timestamp') {
@@ -101,27 +101,27 @@ function shownOf(record: PlacedRecord, codec: RecordCodec, root: Root): Json {
     lastRecords.set(codec, last)
   }
   if (!last.shown.has(root)) {
-    last.shown.set(root, root === 'headers' ? headersOf(record) : jsonOf(codec.content(record, root)))
+    last.shown.set(root, root === 'headers' ? headersToJson(record) : contentToJson(codec.content(record, root)))
   }
   return last.shown.get(root) as Json
 }
 
 /** Converts the headers to a JSON object. The values of a repeated header become a list. */
-function headersOf({ headers }: PlacedRecord): Json {
+function headersToJson({ headers }: PlacedRecord): Json {
   const lists = new Map<string, Json[]>()
   for (const { key, value } of headers) {
     if (!lists.has(key)) lists.set(key, [])
-    lists.get(key)!.push(jsonOf(value && plainContent(bufferOf(value), 'auto')))
+    lists.get(key)!.push(contentToJson(value && plainContent(bufferOf(value), 'auto')))
   }
   return new Map([...lists].map(([name, values]) => [name, values.length === 1 ? (values[0] as Json) : values]))
 }
 
-function jsonOf(content: Content | null): Json {
+function contentToJson(content: Content | null): Json {
   if (content === null) return null
   const { format, text } = content
   if (format === 'text' || format === 'uuid' || format === 'bytes' || format === 'base64') return text
   if (isNumberFormat(format)) return Number.isFinite(Number(text)) ? new JsonNumber(text) : text
   // Text that exceeds the limits of the parser is treated as a plain string.
-  const json = unlessUnfit(() => parseJson(text))
+  const json = unlessInvalid(() => parseJson(text))
   return json === undefined ? text : json
 }

@@ -14,7 +14,7 @@ export const ID_HEADERS: Readonly<Record<Part, string>> = { key: '__key_schema_i
 /** Identifies a schema in a registry, by number or by GUID. */
 export type SchemaId = number | string
 
-export function schemaIdOf(bytes: Uint8Array): SchemaId | null {
+export function readSchemaId(bytes: Uint8Array): SchemaId | null {
   if (bytes[0] === 0 && bytes.length >= ID_PREFIX_BYTES && bytes[1]! < 0x80) {
     return (bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!
   }

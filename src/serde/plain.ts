@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { unicodeProblem } from './formats/exact-values.js'
 import { FormatError } from './formats/format.js'
-import { valueOfJsonText } from './formats/json-values.js'
+import { parseJsonValue } from './formats/json-values.js'
 import type { Value } from './formats/values.js'
 import { UUID } from './formats/values.js'
 import { isNumberFormat, NUMBER_BYTES, numberBytes, numberText, readNumber } from './numbers.js'
@@ -27,7 +27,7 @@ export function isBinary(bytes: Buffer, text: string): boolean {
 }
 
 /** Guesses from the size and the leading bytes whether the data is a serialized int or long. */
-function guessedNumber(bytes: Uint8Array): 'integer' | 'long' | undefined {
+function guessNumberFormat(bytes: Uint8Array): 'integer' | 'long' | undefined {
   if (bytes.length === 4) return bytes[0] === 0 ? 'integer' : undefined
   return bytes.length === 8 && bytes[0] === bytes[1] && (bytes[0] === 0 || bytes[0] === 0xff) ? 'long' : undefined
 }
@@ -47,7 +47,7 @@ export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinit
     const problem = `The format ${decoding} has ${NUMBER_BYTES[decoding]} bytes, not ${size}.`
     return { ...plainContent(bytes, 'auto', length), problem }
   }
-  const number = decoding === 'auto' && guessedNumber(bytes)
+  const number = decoding === 'auto' && guessNumberFormat(bytes)
   if (number) return plainContent(bytes, number)
   const text = bytes.toString('utf8', 0, Math.min(size, 4 * length))
   if (decoding === 'text') {
@@ -72,7 +72,7 @@ export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinit
 
 /** Returns the text to search in. Unlike `plainContent`, it reads binary data as UTF-8 and validates no JSON. */
 export function plainText(bytes: Buffer, decoding: Decoding): string {
-  const isCoded = isNumberFormat(decoding) || decoding === 'base64' || (decoding === 'auto' && guessedNumber(bytes))
+  const isCoded = isNumberFormat(decoding) || decoding === 'base64' || (decoding === 'auto' && guessNumberFormat(bytes))
   if (isCoded) return plainContent(bytes, decoding).text
   return decoding === 'text' ? bytes.toString() : unescaped(bytes.toString())
 }
@@ -128,7 +128,7 @@ export function plainValue(bytes: Buffer, decoding: Decoding, fields?: ReadonlyS
 
 function jsonValue(text: string, fields?: ReadonlySet<string>): Value | Undecodable | undefined {
   try {
-    return valueOfJsonText(text, fields)
+    return parseJsonValue(text, fields)
   } catch (error) {
     if (error instanceof FormatError) return new Undecodable(error.message)
     throw error
@@ -139,7 +139,7 @@ function jsonValue(text: string, fields?: ReadonlySet<string>): Value | Undecoda
 export function plainBytes(text: string, format: PlainFormat): Buffer {
   if (isNumberFormat(format)) return numberBytes(text, format)
   if (format === 'bytes' || format === 'hex' || format === 'base64') {
-    return binaryOf(text.replace(/\s+/g, ''), format === 'base64' ? format : 'hex')
+    return parseBinary(text.replace(/\s+/g, ''), format === 'base64' ? format : 'hex')
   }
   if (format === 'uuid') {
     if (!UUID.test(text.trim())) throw new FormatError('expected a UUID such as 123e4567-e89b-12d3-a456-426614174000')
@@ -164,7 +164,7 @@ function jsonProblem(text: string): string | null {
 }
 
 /** Decodes hexadecimal or Base64 text. It validates the text, because Buffer.from ignores invalid characters. */
-function binaryOf(text: string, format: 'hex' | 'base64'): Buffer {
+function parseBinary(text: string, format: 'hex' | 'base64'): Buffer {
   const bytes = Buffer.from(text, format)
   if (format === 'hex') {
     if (bytes.toString('hex') !== text.toLowerCase()) throw new FormatError('expected pairs of hexadecimal digits')

@@ -1,7 +1,7 @@
 import { HttpError } from '../base/http.js'
 import { type DecodedPayload, FormatError, isSchemaType, type ParsedSchema } from './formats/format.js'
 import type { Value } from './formats/values.js'
-import { framed, ID_HEADERS, prefixBytesOf, type SchemaId, schemaIdOf } from './framing.js'
+import { framed, ID_HEADERS, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
 import { OwnSchemaIds } from './registry/own-schema-ids.js'
 import type { SchemaLookup } from './registry/schema-lookup.js'
@@ -40,7 +40,7 @@ export interface CodecOptions {
 }
 
 /** A payload without its id prefix, and the schema that decodes it. */
-interface Reading {
+interface Payload {
   readonly schema: ParsedSchema
   readonly payload: Uint8Array
   readonly schemaId: number | undefined
@@ -253,13 +253,13 @@ export class RecordCodec {
     const decoding = this.decodingOf(part)
     if (bytes === null || (decoding !== 'auto' && decoding !== 'schema')) return null
     const header = headerOf(record, part)
-    const id = header ? schemaIdOf(header) : bytes[0] === 0 || decoding === 'schema' ? schemaIdOf(bytes) : null
+    const id = header ? readSchemaId(header) : bytes[0] === 0 || decoding === 'schema' ? readSchemaId(bytes) : null
     // Small 64-bit integers look like the id 0.
     return decoding === 'auto' && id === 0 ? null : id
   }
 
   /** Calls `use` with the record's schema. Returns its result, an error message, or undefined without a schema. */
-  #withSchema<T extends object>(record: RecordBytes, part: Part, use: (reading: Reading) => T): T | string | undefined {
+  #withSchema<T extends object>(record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string | undefined {
     const decoding = this.decodingOf(part)
     if (decoding !== 'auto' && decoding !== 'schema') return undefined
     const { schema } = this.#choices[part]
@@ -268,7 +268,7 @@ export class RecordCodec {
     return result
   }
 
-  #withRegistry<T>(record: RecordBytes, part: Part, use: (reading: Reading) => T): T | string | undefined {
+  #withRegistry<T>(record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string | undefined {
     const bytes = record[part]!
     const isGuess = this.decodingOf(part) === 'auto'
     const id = this.#idOf(record, part)
@@ -292,10 +292,10 @@ export class RecordCodec {
     return this.#unknownIds[part] < UNKNOWN_IDS_MAX ? 'it was not looked up' : "the topic's subjects do not have it"
   }
 
-  #withFile<T>(schema: ParsedSchema, record: RecordBytes, part: Part, use: (reading: Reading) => T): T | string {
+  #withFile<T>(schema: ParsedSchema, record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string {
     const bytes = record[part]!
     if (bytes.length > PARSED_BYTES_MAX) return `More than ${PARSED_BYTES_MAX} bytes are not decoded.`
-    const id = bytes[0] === 0 ? (schemaIdOf(bytes) as number | null) : null
+    const id = bytes[0] === 0 ? (readSchemaId(bytes) as number | null) : null
     let problem: string | undefined
     try {
       if (id) return use({ schema, payload: bytes.subarray(prefixBytesOf(id)), schemaId: id })
@@ -312,11 +312,11 @@ export class RecordCodec {
 }
 
 /** Converts decoded content to the input for `encode`. */
-export function inputOf({ format, text, schemaId, message }: Content): ContentInput {
+export function toInput({ format, text, schemaId, message }: Content): ContentInput {
   return isSchemaType(format) ? { format: 'schema', text, schemaId, message } : { format, text }
 }
 
-function decoded({ schema, payload }: Reading): DecodedPayload {
+function decoded({ schema, payload }: Payload): DecodedPayload {
   return schema.decode(payload)
 }
 

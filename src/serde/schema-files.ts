@@ -63,7 +63,7 @@ export function readSchemaText(text: string, options: SchemaFileOptions = {}): P
 async function readSource(root: SchemaSource, files: SourceFiles, options: SchemaFileOptions): Promise<SchemaFile> {
   const { importPaths = [] } = options
   for (const folder of importPaths) await checkFolder(folder)
-  const type = options.type ?? typeOf(root)
+  const type = options.type ?? detectType(root)
   const [format, finder] = await Promise.all([loadFormat(type), FINDERS[type]()])
   const references = options.references?.map(({ name, text }) => ({ name, text, path: name, uses: [] })) ?? []
   const uses = options.references ? [] : await collect(root, type, finder(root, importPaths, files), references)
@@ -107,7 +107,7 @@ function collect(root: SchemaSource, type: SchemaType, find: FindUses, reference
   return visit([root])
 }
 
-function typeOf(file: SchemaSource): SchemaType {
+function detectType(file: SchemaSource): SchemaType {
   const extension = extname(file.path).toLowerCase()
   if (extension === '.proto') return 'PROTOBUF'
   if (extension === '.avsc') return 'AVRO'

@@ -14,7 +14,7 @@ export const PLAIN_FORMATS = ['text', 'json', 'bytes', 'hex', 'base64', ...NUMBE
 /** How to read bytes. 'auto' tries a schema, a whole number, JSON, text and bytes in this order. */
 export type Decoding = 'auto' | 'schema' | PlainFormat
 
-/** A decoded key or value, for display. `inputOf` converts it to the input for encoding. */
+/** A decoded key or value, for display. `toInput` converts it to the input for encoding. */
 export interface Content {
   readonly format: Exclude<PlainFormat, 'hex'> | 'AVRO' | 'JSON' | 'PROTOBUF'
   /** The decoded text: hexadecimal for the format 'bytes', and JSON for content with a schema. */

@@ -2,8 +2,8 @@ import { get, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { urlOf } from '../../services/http/address.js'
-import type { Reason } from '../../services/http/health.js'
-import { httpSettingsOf, NODE_HEADER, nodeTagOf } from '../../services/http/settings.js'
+import type { HealthReason } from '../../services/http/health.js'
+import { NODE_HEADER, nodeTagOf, readHttpSettings } from '../../services/http/settings.js'
 
 const TIMEOUT_MS = 2000
 
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 2000
  * server, or if the port belongs to another container of the same network.
  */
 export async function readinessProblems(config: BrokerConfig): Promise<readonly string[]> {
-  const settings = httpSettingsOf(config, true)
+  const settings = readHttpSettings(config, true)
   if (settings === null || settings.port === 0) return []
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -23,7 +23,7 @@ export async function readinessProblems(config: BrokerConfig): Promise<readonly 
       response.destroy()
       return []
     }
-    const { reasons } = (await json(response)) as { readonly reasons: readonly Reason[] }
+    const { reasons } = (await json(response)) as { readonly reasons: readonly HealthReason[] }
     // A missing controller does not make the node unhealthy. A restart would not bring the quorum back, and the next
     // controller may start only when this one is healthy.
     return reasons.every(({ code }) => code === 'no-controller') ? [] : reasons.map(({ message }) => message)

@@ -1,5 +1,5 @@
 /**
- * The cells of an exported CSV file. A spreadsheet neither runs nor converts them, and `textOfCell` gives the exact
+ * The cells of an exported CSV file. A spreadsheet neither runs nor converts them, and `unescapeCell` gives the exact
  * text again. Both marks are part of the cell, because a spreadsheet drops the quotes of CSV when it saves a file.
  *
  *   (empty)     null
@@ -25,7 +25,7 @@ const MONTHS =
   'jan|ene|gen|f[eé][bv]|m[aäe][ryig]|mrt|a[pbv]r|ju[nli]|giu|lug|aug|ago|aoû|se[pt]|o[ckut]t|nov|d[eéi][cz]'
 const DATE_OR_AMOUNT = new RegExp(String.raw`^((${MONTHS})\p{L}{0,7}[ ./-]*|\p{L}{1,3}(\.? |\$ ?))\d[\d ,./:-]*$`, 'iu')
 
-export function cellOf(text: string | null): string {
+export function escapeCell(text: string | null): string {
   if (text === null) return ''
   const isCuttable = text.length > UNQUOTED_LENGTH_MAX
   if (isCuttable || NEEDS_QUOTES.test(text) || printable(text) !== text || text.search(INNER_FORMULA) >= 0) {
@@ -35,8 +35,8 @@ export function cellOf(text: string | null): string {
   return TEXT_START.test(text) && !TRUTH.test(text) && !DATE_OR_AMOUNT.test(text) ? text : `'${text}`
 }
 
-/** The reverse of `cellOf`, even if a spreadsheet has dropped the apostrophe. Throws FormatError. */
-export function textOfCell(cell: string): string | null {
+/** The reverse of `escapeCell`, even if a spreadsheet has dropped the apostrophe. Throws FormatError. */
+export function unescapeCell(cell: string): string | null {
   if (cell === '') return null
   if (cell[0] !== '"') return cell[0] === "'" ? cell.slice(1) : cell
   if (isJson(cell)) return JSON.parse(cell)

@@ -1,7 +1,7 @@
 /** Converts CSV cells to JSON. The type of a column comes from the schema, or is inferred from the first rows. */
 import { shown } from '../../base/place.js'
 import type { FieldType } from '../formats/format.js'
-import { type DecimalMark, numberOf, numberWith, provenMark, refuseRounded } from './csv-numbers.js'
+import { type DecimalMark, numberWith, parseNumber, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'
 
@@ -49,7 +49,7 @@ export function untypedReader(sample: readonly string[], mark: DecimalMark | und
     if (!hasNumbers && !hasBooleans) return JSON.stringify(given)
     if (cell === '') return 'null'
     if (hasBooleans) return BOOLEAN.test(cell) ? cell.toLowerCase() : JSON.stringify(given)
-    if (isPlainNumber(cell, '.') || isPlainNumber(cell, ',')) return numberOf(cell, mark)
+    if (isPlainNumber(cell, '.') || isPlainNumber(cell, ',')) return parseNumber(cell, mark)
     if (!isMixed) note(`has numbers, but ${shown(cell)} stays text; --text-columns makes all of it text`)
     isMixed = true
     return JSON.stringify(given)
@@ -70,7 +70,7 @@ export function typedReader({ kind, isNullable }: FieldType, mark: DecimalMark |
     if (kind !== 'float') refuseRounded(cell)
     if (kind === 'structure') return JSON.stringify(given)
     if (kind === 'symbol') return JSON.stringify(cell)
-    const number = numberOf(cell, mark)
+    const number = parseNumber(cell, mark)
     return (kind === 'integer' ? number?.replace(/\.0+$/, '') : number) ?? JSON.stringify(cell)
   }
 }

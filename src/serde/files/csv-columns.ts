@@ -1,14 +1,14 @@
 /** Turns the rows of a CSV file into records. Its columns are the fields of the value, or name parts of the record. */
 import { listed, shown, suggestion } from '../../base/place.js'
 import { parseFieldPath } from '../fields.js'
-import { type FieldType, FormatError, type ParsedSchema, unlessUnfit } from '../formats/format.js'
+import { type FieldType, FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import type { Part } from '../types.js'
-import { cellOf, textOfCell } from './cells.js'
+import { escapeCell, unescapeCell } from './cells.js'
 import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-cells.js'
 import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Note } from './entries.js'
-import { isJson, objectOf } from './json-parts.js'
-import { inField, type PartInput, type RecordInput, timestampOf } from './record-input.js'
+import { isJson, joinObject } from './json-parts.js'
+import { inField, type PartInput, parseTime, type RecordInput } from './record-input.js'
 
 export interface ColumnOptions {
   readonly keyColumn?: string | undefined
@@ -65,7 +65,8 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
   const rows = table.rows.map(plain)
   const sampleOf = ({ index }: Column) => rows.map(cells => cells[index]?.trim() ?? '').filter(cell => cell !== '')
   const fields = columns.filter(({ root, steps }) => (root === 'key' || root === 'value') && steps.length > 0)
-  const mark = options.decimalMark ?? (paths === undefined ? markOf(table, fields, sampleOf, textColumns) : '.')
+  const mark =
+    options.decimalMark ?? (paths === undefined ? inferDecimalMark(table, fields, sampleOf, textColumns) : '.')
   const readerOf = (column: Column): CellReader => {
     if (textColumns.includes(column.name)) return cell => JSON.stringify(cell)
     if (column.type !== undefined) return typedReader(column.type, mark)
@@ -78,8 +79,8 @@ export function rowReader(table: Table, options: ColumnOptions): (cells: readonl
     const own = fields.filter(({ root }) => root === part)
     // A column with the whole key or value takes precedence over the columns of its fields.
     if (index !== undefined || own.length === 0) return (cells: readonly string[]) => wholePart(names, cells, index)
-    const tree = treeOf(own, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
-    return (cells: readonly string[]): PartInput => ({ kind: 'json', text: jsonOf(tree, cells) })
+    const tree = buildTree(own, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
+    return (cells: readonly string[]): PartInput => ({ kind: 'json', text: buildJson(tree, cells) })
   }
   const [key, value] = [partReader('key', whole('key', keyColumn)), partReader('value', whole('value'))]
   const [time, partition] = [whole('timestamp', timestampColumn), whole('partition')]
@@ -107,7 +108,7 @@ function recordPaths(names: readonly string[]): Column[] | undefined {
   const columns: Column[] = []
   for (const [index, name] of names.entries()) {
     if (name === '') continue
-    const path = unlessUnfit(() => parseFieldPath(name))
+    const path = unlessInvalid(() => parseFieldPath(name))
     if (path === undefined) return undefined
     columns.push({ index, name, root: path.root, steps: path.steps.map(String) })
   }
@@ -146,7 +147,7 @@ function typeAt(options: ColumnOptions, part: Part, steps: readonly string[]): F
 }
 
 /** Infers the decimal mark from the first rows. If they are ambiguous, a comma-separated file uses the point. */
-function markOf(
+function inferDecimalMark(
   { delimiter }: Table,
   fields: readonly Column[],
   sampleOf: (column: Column) => string[],
@@ -167,7 +168,7 @@ function markOf(
   )
 }
 
-function treeOf(
+function buildTree(
   columns: readonly Column[],
   readerOf: (column: Column) => CellReader,
   isNullable: (steps: readonly string[]) => boolean,
@@ -192,17 +193,17 @@ function treeOf(
   return root
 }
 
-function jsonOf(branch: Branch, cells: readonly string[]): string {
+function buildJson(branch: Branch, cells: readonly string[]): string {
   if (branch.isNullable && isEmpty(branch, cells)) return 'null'
   const members: [string, string][] = []
   for (const [name, member] of branch.members) {
     const json =
       'column' in member
         ? inField(member.column.name, () => member.read(cells[member.column.index]!))
-        : jsonOf(member, cells)
+        : buildJson(member, cells)
     if (json !== undefined) members.push([name, json])
   }
-  return objectOf(members)
+  return joinObject(members)
 }
 
 function isEmpty(node: Branch | Leaf, cells: readonly string[]): boolean {
@@ -216,14 +217,14 @@ function wholePart(names: readonly string[], cells: readonly string[], index: nu
   return { kind: 'text', text: cells[index]! }
 }
 
-/** Removes the quotes or the apostrophe of `cellOf`, but only if an export would have written this very cell. */
+/** Removes the quotes or the apostrophe of `escapeCell`, but only if an export would have written this very cell. */
 function unprotected(cell: string): string {
-  const text = /^['"]/.test(cell) ? unlessUnfit(() => textOfCell(cell)) : undefined
-  return typeof text === 'string' && cellOf(text) === cell ? text : cell
+  const text = /^['"]/.test(cell) ? unlessInvalid(() => unescapeCell(cell)) : undefined
+  return typeof text === 'string' && escapeCell(text) === cell ? text : cell
 }
 
 function cellTimestamp(cell: string): number {
-  const ms = timestampOf(cell)
+  const ms = parseTime(cell)
   if (ms >= TIMESTAMP_MIN || !/^\d+$/.test(cell)) return ms
   throw new FormatError(`${cell} is too small for milliseconds since 1970; write a time such as 2025-01-31T12:00:00Z`)
 }

@@ -2,8 +2,8 @@
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
 import { type ColumnOptions, rowReader } from './csv-columns.js'
-import { type CsvLayout, isBlank, type LayoutOptions, layoutOf } from './csv-layout.js'
-import { type CsvRow, CsvSplitter, cellsOf } from './csv-splitter.js'
+import { type CsvLayout, detectLayout, isBlank, type LayoutOptions } from './csv-layout.js'
+import { type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
 import { utf8Text } from './encodings.js'
 import {
@@ -11,12 +11,12 @@ import {
   type Chunks,
   ENTRY_BYTES_MAX,
   type Entries,
-  type Entry,
+  type InputEntry,
   type Note,
   Pending,
   TOO_LARGE,
 } from './entries.js'
-import { isExportedCsv, recordOfExportedRow } from './exported-csv.js'
+import { isExportedCsv, parseExportedRow } from './exported-csv.js'
 import { inField, type RecordInput } from './record-input.js'
 
 export interface CsvOptions extends LayoutOptions, ColumnOptions {}
@@ -40,7 +40,7 @@ export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
       head.add(chunk)
       if (!isExport && head.length <= SAMPLE_BYTES) continue
       bytes = head.take()
-      reader = new CsvReader(layoutOf(bytes.subarray(0, SAMPLE_BYTES), false, options), options)
+      reader = new CsvReader(detectLayout(bytes.subarray(0, SAMPLE_BYTES), false, options), options)
     }
     yield reader.entriesOf(reader.splitter.push(bytes))
     if (reader.splitter.pending.length > ENTRY_BYTES_MAX) {
@@ -49,7 +49,7 @@ export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
   }
   if (reader === undefined) {
     const bytes = head.take()
-    const layout = layoutOf(bytes, true, options)
+    const layout = detectLayout(bytes, true, options)
     if (layout.header === undefined && options.headerLine === undefined) return
     reader = new CsvReader(layout, options)
     yield reader.entriesOf(reader.splitter.push(bytes))
@@ -80,7 +80,7 @@ class CsvReader {
     this.#headerLine = header.line
     const filled = header.cells.slice(1).filter(cell => cell !== '')
     this.#isSpaced = filled.length > 0 && filled.every(cell => cell[0] === ' ')
-    const names = inField(`line ${header.line}`, () => namesOf(this.#cellsOf(header), options))
+    const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(header), options))
     this.#names = names
     if (titles.length > 0) options.note(`line ${header.line} is read as the header, and the text above it is skipped`)
     const smallNames = names.map(name => name.toLowerCase())
@@ -91,14 +91,14 @@ class CsvReader {
       }
       const added = names.filter((name, at) => name !== '' && !RECORD_COLUMNS.includes(smallNames[at]!))
       if (added.length > 0) options.note(`these columns are no part of an export, and are ignored: ${listed(added)}`)
-      this.#recordOf = cells => recordOfExportedRow(smallNames, cells)
+      this.#recordOf = cells => parseExportedRow(smallNames, cells)
     } else {
       const sample = rows.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
       this.#recordOf = rowReader({ delimiter, names, rows: sample }, options)
     }
   }
 
-  entriesOf(rows: readonly CsvRow[]): Entry[] {
+  entriesOf(rows: readonly CsvRow[]): InputEntry[] {
     return rows
       .filter(row => row.line > this.#headerLine && !this.#isBlank(row))
       .map(row => ({ line: row.line, lastLine: row.lastLine, read: () => this.#read(row) }))
@@ -107,7 +107,7 @@ class CsvReader {
   #isBlank({ bytes }: CsvRow): boolean {
     // Fast path: a row with an ASCII letter or digit is not blank.
     if (bytes.some(byte => (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a))) return false
-    const cells = cellsOf(bytes.toString(), this.#delimiter)
+    const cells = splitCells(bytes.toString(), this.#delimiter)
     return typeof cells !== 'string' && isBlank(cells)
   }
 
@@ -138,7 +138,7 @@ class CsvReader {
   }
 
   #cellsOf({ bytes }: CsvRow): readonly string[] {
-    const cells = cellsOf(utf8Text(bytes), this.#delimiter)
+    const cells = splitCells(utf8Text(bytes), this.#delimiter)
     if (typeof cells === 'string') throw new FormatError(cells)
     return this.#trimmed(cells)
   }
@@ -148,7 +148,7 @@ class CsvReader {
   }
 }
 
-function namesOf(cells: readonly string[], { headerLine }: CsvOptions): string[] {
+function readNames(cells: readonly string[], { headerLine }: CsvOptions): string[] {
   const names = cells.map(cell => cell.trim())
   while (names.at(-1) === '') names.pop()
   const seen = new Set<string>()

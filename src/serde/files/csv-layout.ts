@@ -1,7 +1,7 @@
 /** Finds the delimiter and the header of a CSV file from its beginning. */
 import { groupBy } from '../../base/lists.js'
 import { FormatError } from '../formats/format.js'
-import { type CsvRow, CsvSplitter, cellsOf } from './csv-splitter.js'
+import { type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
 
 const DELIMITERS = [',', ';', '\t', '|']
 /** Matches a first line such as `sep=;`, with which Excel declares the delimiter. */
@@ -27,7 +27,7 @@ export interface CsvLayout {
 }
 
 /** Detects the layout from a sample, which is the entire input if `isWhole`. Throws FormatError. */
-export function layoutOf(sample: Buffer, isWhole: boolean, options: LayoutOptions): CsvLayout {
+export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOptions): CsvLayout {
   const named = SEPARATOR_LINE.exec(sample.toString('latin1', 0, 200))?.[1]
   const firstLine = options.headerLine ?? (named === undefined ? 1 : 2)
   const layoutWith = (delimiter: string): CsvLayout => {
@@ -35,7 +35,7 @@ export function layoutOf(sample: Buffer, isWhole: boolean, options: LayoutOption
     const rows = [...splitter.push(sample), ...(isWhole ? splitter.end() : [])]
       .filter(({ line }) => line >= firstLine)
       .flatMap(row => {
-        const cells = cellsOf(row.bytes.toString(), delimiter)
+        const cells = splitCells(row.bytes.toString(), delimiter)
         return typeof cells === 'string' ? [{ ...row, cells: [] }] : isBlank(cells) ? [] : [{ ...row, cells }]
       })
     const at = options.headerLine === undefined ? headerIndex(rows) : 0
@@ -44,7 +44,7 @@ export function layoutOf(sample: Buffer, isWhole: boolean, options: LayoutOption
   const given = options.delimiter ?? named
   if (given !== undefined) return layoutWith(given)
   const [best, second] = DELIMITERS.map(layoutWith)
-    .map(layout => ({ layout, score: scoreOf(layout) }))
+    .map(layout => ({ layout, score: rateLayout(layout) }))
     .sort((a, b) => b.score - a.score)
   if (best!.score === 0 || best!.score > second!.score) return best!.layout
   const names = [best!, second!].map(({ layout }) => JSON.stringify(layout.delimiter)).join(' or ')
@@ -71,7 +71,7 @@ function headerIndex(rows: readonly SampleRow[]): number {
 }
 
 /** Rates a delimiter by the most rows of equal width. It adds half a point if the header has that width. */
-function scoreOf({ header, rows }: CsvLayout): number {
+function rateLayout({ header, rows }: CsvLayout): number {
   if (header === undefined || header.cells.length < 2) return 0
   const widths = [header, ...rows].map(({ cells }) => cells.length).filter(width => width > 1)
   const scores = [...groupBy(widths, width => width)].map(

@@ -28,7 +28,7 @@ export function provenMark(cell: string): DecimalMark | undefined {
  * Converts a cell to a JSON number, or returns undefined if it is no number. Throws FormatError if the cell uses
  * another decimal mark than `mark`, or if `mark` is unknown and the cell is ambiguous.
  */
-export function numberOf(cell: string, mark: DecimalMark | undefined): string | undefined {
+export function parseNumber(cell: string, mark: DecimalMark | undefined): string | undefined {
   const own = mark && numberWith(mark, cell)
   if (own !== undefined) return own
   const [withPoint, withComma] = [numberWith('.', cell), numberWith(',', cell)]

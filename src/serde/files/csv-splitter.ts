@@ -67,7 +67,7 @@ export class CsvSplitter {
 }
 
 /** Splits a row into cells, or returns an error message. Spaces around a quoted cell are dropped. */
-export function cellsOf(row: string, delimiter: string): string[] | string {
+export function splitCells(row: string, delimiter: string): string[] | string {
   if (!row.includes('"')) return row.split(delimiter)
   const cells: string[] = []
   const afterSpaces = (from: number) => {

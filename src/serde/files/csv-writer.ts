@@ -1,14 +1,14 @@
 /** Records as rows of CSV. The default columns hold all that an import needs to write the same records. */
 
-import { stringOf } from '../../base/json-scanner.js'
+import { unquote } from '../../base/json-scanner.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
 import { type FieldPath, fieldText, parseFieldPath } from '../fields.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'
-import { cellOf } from './cells.js'
-import { exportedPart, type Member } from './exported-part.js'
-import { objectOf } from './json-parts.js'
+import { escapeCell } from './cells.js'
+import { exportedPart, type JsonMember } from './exported-part.js'
+import { joinObject } from './json-parts.js'
 import { headerMembers } from './json-writer.js'
 
 /** The default columns. `encoding` holds further fields as JSON, such as valueSchemaId. */
@@ -25,17 +25,19 @@ export class CsvWriter {
   /** `columns`: field paths instead of the default columns. Throws FormatError for an invalid one. */
   constructor(columns: readonly string[] = []) {
     this.#paths = columns.length === 0 ? null : columns.map(column => parseFieldPath(column))
-    this.header = rowOf(columns.length === 0 ? RECORD_COLUMNS : columns)
+    this.header = formatRow(columns.length === 0 ? RECORD_COLUMNS : columns)
   }
 
   /** Formats one record. First call `codec.loadSubjects` once, and `codec.load` for this record. */
   row(record: PlacedRecord, codec: RecordCodec): string {
-    return rowOf(this.#paths?.map(path => textOfField(fieldText(record, codec, path))) ?? recordTexts(record, codec))
+    return formatRow(
+      this.#paths?.map(path => textOfField(fieldText(record, codec, path))) ?? recordTexts(record, codec),
+    )
   }
 }
 
 function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[] {
-  const encoding: Member[] = []
+  const encoding: JsonMember[] = []
   const contents = (['key', 'value'] as const).map(part => {
     const exported = exportedPart(record, codec, part)
     if (exported === null) return null
@@ -50,17 +52,17 @@ function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[
   }
   const { topic, partition, offset, timestamp } = record
   const time = timestamp < 0 ? null : timestamp < ISO_MS_END ? dateOf(timestamp).toISOString() : `${timestamp}`
-  const marks = encoding.length === 0 ? null : printable(objectOf(encoding))
+  const marks = encoding.length === 0 ? null : printable(joinObject(encoding))
   return [topic, `${partition}`, `${offset}`, time, ...contents, headers, marks]
 }
 
 function textOfField(json: string | null): string | null {
   if (json === null || json === 'null') return null
-  return json[0] === '"' ? stringOf(json) : printable(json)
+  return json[0] === '"' ? unquote(json) : printable(json)
 }
 
-function rowOf(texts: readonly (string | null)[]): string {
-  const cells = texts.map(cellOf).map(cell => (/[",;|]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
+function formatRow(texts: readonly (string | null)[]): string {
+  const cells = texts.map(escapeCell).map(cell => (/[",;|]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
   // Write an empty row as "", because readers skip blank lines.
   return cells.join(',') || '""'
 }

@@ -37,7 +37,7 @@ export async function* asUtf8(input: Chunks, encoding: string | undefined, isTex
   const start = () => {
     const hex = head.toString('hex', 0, HEAD_BYTES)
     const [marked, mark = ''] = MARKS.find(([, mark]) => hex.startsWith(mark)) ?? []
-    convert = converterOf(marked ?? encoding ?? (isText ? guessed(hex) : 'utf-8'))
+    convert = createConverter(marked ?? encoding ?? (isText ? guessEncoding(hex) : 'utf-8'))
     return convert(head.subarray(mark.length / 2))
   }
   for await (const chunk of input) {
@@ -53,7 +53,7 @@ export async function* asUtf8(input: Chunks, encoding: string | undefined, isTex
   yield convert!()
 }
 
-function guessed(hex: string): string {
+function guessEncoding(hex: string): string {
   const archive = ARCHIVES.find(([start]) => hex.startsWith(start))
   if (archive !== undefined) throw new FormatError(`the input is ${archive[1]}`)
   if (/^(..000000|000000..)/.test(hex)) return 'utf-32'
@@ -63,7 +63,7 @@ function guessed(hex: string): string {
 /** Converts a chunk to UTF-8. Call it without a chunk at the end of the input. */
 type Converter = (chunk?: Buffer) => Buffer
 
-function converterOf(encoding: string): Converter {
+function createConverter(encoding: string): Converter {
   if (encoding === 'utf-32') throw new FormatError('the input is UTF-32; save it as UTF-8')
   if (encoding === 'utf-8') return chunk => chunk ?? Buffer.alloc(0)
   if (encoding === 'windows-1252') {

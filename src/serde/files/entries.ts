@@ -11,7 +11,7 @@ export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>
 export type Note = (message: string) => void
 
 /** The lines of one record in the input. They are parsed on demand, so that an import can skip invalid lines. */
-export interface Entry {
+export interface InputEntry {
   readonly line: number
   readonly lastLine: number
   /** Parses the record. Throws FormatError if it is invalid. */
@@ -19,10 +19,10 @@ export interface Entry {
 }
 
 /** A stream of entries, with one list for each chunk of input. */
-export type Entries = AsyncGenerator<readonly Entry[]>
+export type Entries = AsyncGenerator<readonly InputEntry[]>
 
 /** Creates an entry whose `read` throws. It covers the rest of an input that cannot be split into records. */
-export function brokenEntry(line: number, message: string): Entry {
+export function brokenEntry(line: number, message: string): InputEntry {
   return {
     line,
     lastLine: Infinity,

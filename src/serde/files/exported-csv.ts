@@ -1,9 +1,9 @@
 /** Reads the rows that csv-writer.ts wrote with its default columns. */
 import { FormatError } from '../formats/format.js'
-import { textOfCell } from './cells.js'
+import { unescapeCell } from './cells.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
-import { isJson, membersOf } from './json-parts.js'
-import { recordOfMembers } from './json-record.js'
+import { isJson, splitObject } from './json-parts.js'
+import { buildRecord } from './json-record.js'
 import { inField, type PartInput, type RecordInput } from './record-input.js'
 
 /** Whether these lower-case column names are an export's, even if columns were moved, added or removed. */
@@ -16,21 +16,21 @@ export function isExportedCsv(names: readonly string[]): boolean {
 }
 
 /** Parses one row of an export. Throws FormatError if it is invalid. */
-export function recordOfExportedRow(names: readonly string[], cells: readonly string[]): RecordInput {
+export function parseExportedRow(names: readonly string[], cells: readonly string[]): RecordInput {
   const texts = new Map(
-    RECORD_COLUMNS.map(name => [name, inField(name, () => textOfCell(cells[names.indexOf(name)] ?? ''))]),
+    RECORD_COLUMNS.map(name => [name, inField(name, () => unescapeCell(cells[names.indexOf(name)] ?? ''))]),
   )
   const object = (name: string) => {
     const json = texts.get(name) ?? '{}'
     if (json[0] !== '{' || !isJson(json)) throw new FormatError(`${name}: expected a JSON object`)
     return json
   }
-  const members = membersOf(object('encoding')).set('headers', object('headers'))
+  const members = splitObject(object('encoding')).set('headers', object('headers'))
   for (const name of ['key', 'value']) members.set(name, JSON.stringify(texts.get(name) ?? null))
   const [partition, timestamp] = [texts.get('partition'), texts.get('timestamp')]
   if (partition) members.set('partition', partition)
   if (timestamp) members.set('timestamp', JSON.stringify(timestamp))
-  const record = recordOfMembers(members)
+  const record = buildRecord(members)
   return { ...record, key: asCell(record.key), value: asCell(record.value) }
 }
 

@@ -1,14 +1,14 @@
 import { compact } from '../../base/json-scanner.js'
 import { printable } from '../../runtime/text.js'
-import { isSchemaType, unlessUnfit } from '../formats/format.js'
+import { isSchemaType, unlessInvalid } from '../formats/format.js'
 import { isNumberFormat } from '../numbers.js'
 import { bufferOf, plainBytes } from '../plain.js'
-import { inputOf, type RecordCodec } from '../record-codec.js'
+import { type RecordCodec, toInput } from '../record-codec.js'
 import type { Content, Part, RecordBytes } from '../types.js'
-import { decodesTo, hashOf, idHeaderOf, storedBytes } from './stored-schema.js'
+import { decodesTo, hashSchema, idHeaderOf, storedBytes } from './stored-schema.js'
 
 /** A field of a JSON record, with its JSON text. */
-export type Member = readonly [name: string, json: string]
+export type JsonMember = readonly [name: string, json: string]
 
 /** A key or a value in a file. */
 export interface ExportedPart {
@@ -16,7 +16,7 @@ export interface ExportedPart {
   readonly kind: 'text' | 'json' | 'base64'
   readonly text: string
   /** Extra fields that tell an import how to encode the text, such as valueSchemaId. */
-  readonly marks: readonly Member[]
+  readonly marks: readonly JsonMember[]
 }
 
 /** Exports a key or value so that an import restores its exact bytes. Call `codec.load` first. */
@@ -38,10 +38,12 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
   // Fall back to Base64 if the payload begins with a GUID or the record has two ids. Files cannot express that.
   if (isNamed ? schemaId !== undefined && stored.header !== undefined : !codec.choiceOf(part).schema) return undefined
   const text = printable(compact(content.text))
-  const marks: Member[] = [schemaId === undefined ? [`${part}Format`, '"schema"'] : [`${part}SchemaId`, `${schemaId}`]]
-  if (isNamed) marks.push([`${part}SchemaHash`, `"${hashOf(schema)}"`])
+  const marks: JsonMember[] = [
+    schemaId === undefined ? [`${part}Format`, '"schema"'] : [`${part}SchemaId`, `${schemaId}`],
+  ]
+  if (isNamed) marks.push([`${part}SchemaHash`, `"${hashSchema(schema)}"`])
   if (message !== undefined) marks.push([`${part}Message`, JSON.stringify(message)])
-  if (!unlessUnfit(() => storedBytes(stored, text))?.equals(bytes)) {
+  if (!unlessInvalid(() => storedBytes(stored, text))?.equals(bytes)) {
     if (!decodesTo(stored, bytes, text)) return undefined
     marks.push(original(part, bytes))
   }
@@ -50,22 +52,22 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
 
 function asPlain(record: RecordBytes, codec: RecordCodec, part: Part, content: Content): ExportedPart | undefined {
   const bytes = record[part]!
-  const { format } = inputOf(content)
+  const { format } = toInput(content)
   const isGuess = codec.decodingOf(part) === 'auto'
   if (format === 'schema' || (format === 'bytes' && (isGuess || content.problem !== undefined))) return undefined
   // Omit the format of text and JSON, unless an import into the same topic would then apply a schema.
   const isObvious =
     isGuess && (format === 'text' || format === 'json') && codec.lacksSchema(part) && !idHeaderOf(record.headers, part)
-  const marks: Member[] = isObvious ? [] : [[`${part}Format`, `"${format}"`]]
+  const marks: JsonMember[] = isObvious ? [] : [[`${part}Format`, `"${format}"`]]
   if (format === 'json') {
     const text = printable(compact(content.text))
     return { kind: 'json', text, marks: Buffer.from(text).equals(bytes) ? marks : [...marks, original(part, bytes)] }
   }
   const { text } = content
-  if (!unlessUnfit(() => plainBytes(text, format))?.equals(bytes)) return undefined
+  if (!unlessInvalid(() => plainBytes(text, format))?.equals(bytes)) return undefined
   return { kind: isNumberFormat(format) && Number.isFinite(Number(text)) ? 'json' : 'text', text, marks }
 }
 
-function original(part: Part, bytes: Uint8Array): Member {
+function original(part: Part, bytes: Uint8Array): JsonMember {
   return [`${part}Original`, `"${bufferOf(bytes).toString('base64')}"`]
 }

@@ -15,7 +15,7 @@ export interface InputOptions extends LineOptions, CsvOptions {
 const EXPORT_START = new RegExp(`^${RECORD_COLUMNS}[\\r\\n]`)
 
 /** Reads the input as entries. Throws FormatError for errors of the whole input, such as its encoding. */
-export function entriesOf(input: Chunks, options: InputOptions): Entries {
+export function readEntries(input: Chunks, options: InputOptions): Entries {
   const { format } = options
   const chunks = asUtf8(input, options.encoding, format !== 'lines')
   if (format === 'lines') {

@@ -2,11 +2,19 @@
 import { isUtf8 } from 'node:buffer'
 import { DocumentError } from '../../base/document.js'
 import { compact } from '../../base/json-scanner.js'
-import { FormatError, unlessUnfit } from '../formats/format.js'
+import { FormatError, unlessInvalid } from '../formats/format.js'
 import { utf8Text } from './encodings.js'
-import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Entry, type Note, TOO_LARGE } from './entries.js'
-import { checkJson, isJson, membersOf } from './json-parts.js'
-import { isExportedRecord, recordOfJson } from './json-record.js'
+import {
+  brokenEntry,
+  type Chunks,
+  ENTRY_BYTES_MAX,
+  type Entries,
+  type InputEntry,
+  type Note,
+  TOO_LARGE,
+} from './entries.js'
+import { checkJson, isJson, splitObject } from './json-parts.js'
+import { isExportedRecord, parseRecord } from './json-record.js'
 import { type JsonPiece, JsonSplitter } from './json-splitter.js'
 import type { RecordInput } from './record-input.js'
 
@@ -23,9 +31,9 @@ const NO_HEADERS: RecordInput['headers'] = []
 export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries {
   const splitter = new JsonSplitter(options.format !== 'jsonl')
   let hasRecords = options.format === 'records' ? true : undefined
-  const entryOf = (piece: JsonPiece): Entry => {
+  const entryOf = (piece: JsonPiece): InputEntry => {
     hasRecords ??= isExport(piece, options.note)
-    const read = hasRecords ? () => recordOf(piece, options) : () => valueIn(piece)
+    const read = hasRecords ? () => readRecord(piece, options) : () => valueIn(piece)
     return { line: piece.line, lastLine: piece.lastLine, read }
   }
   for await (const chunk of input) {
@@ -42,7 +50,7 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
 function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefined {
   const text = bytes.toString()
   if (!isJson(text)) return undefined
-  const members = text[0] === '{' ? unlessUnfit(() => membersOf(text)) : undefined
+  const members = text[0] === '{' ? unlessInvalid(() => splitObject(text)) : undefined
   if (!isInList && /^\[\s*\{/.test(text))
     note('a list is written as one value. For a record of each item, add --format json')
   if (members === undefined) return false
@@ -63,12 +71,12 @@ function valueIn(piece: JsonPiece): RecordInput {
   return { key: null, value: { kind: 'json', text: isLine ? text : compact(text) }, headers: NO_HEADERS }
 }
 
-function recordOf(piece: JsonPiece, { encoding }: JsonOptions): RecordInput {
+function readRecord(piece: JsonPiece, { encoding }: JsonOptions): RecordInput {
   const { bytes } = piece
-  const isOfKcat = (text: string) => text[0] === '{' && membersOf(text).has('payload')
+  const isOfKcat = (text: string) => text[0] === '{' && splitObject(text).has('payload')
   if (!isUtf8(bytes)) {
     const text = bytes.toString('latin1')
-    if (isJson(text) && isOfKcat(text)) return recordOfJson(text, true)
+    if (isJson(text) && isOfKcat(text)) return parseRecord(text, true)
   }
   const text = checked(utf8Text(bytes), piece)
   if (encoding === undefined && text.includes('\ufffd') && text.includes('\\u000') && isOfKcat(text)) {
@@ -77,7 +85,7 @@ function recordOf(piece: JsonPiece, { encoding }: JsonOptions): RecordInput {
         'Use the unchanged output of kcat, or add --encoding utf-8 if the record is right',
     )
   }
-  return recordOfJson(text)
+  return parseRecord(text)
 }
 
 function checked(text: string, { line }: JsonPiece): string {

@@ -2,7 +2,7 @@
 
 import { DocumentError } from '../../base/document.js'
 import { parseJsonDocument } from '../../base/json-document.js'
-import { compact, itemsOf, stringOf } from '../../base/json-scanner.js'
+import { compact, splitItems, unquote } from '../../base/json-scanner.js'
 import { shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
 
@@ -29,19 +29,19 @@ export function isSameJson(left: string, right: string): boolean {
 }
 
 /** The members of an object, each as JSON text. Throws FormatError for a repeated name. */
-export function membersOf(json: string): Map<string, string> {
-  const items = itemsOf(json)
+export function splitObject(json: string): Map<string, string> {
+  const items = splitItems(json)
   const members = new Map<string, string>()
   for (let at = 0; at < items.length; at += 2) {
-    const name = stringOf(items[at]!)
+    const name = unquote(items[at]!)
     if (members.has(name)) throw new FormatError(`${shown(name)}: this name appears twice`)
     members.set(name, items[at + 1]!)
   }
   return members
 }
 
-/** The reverse of `membersOf`. */
-export function objectOf(members: Iterable<readonly [name: string, json: string]>): string {
+/** The reverse of `splitObject`. */
+export function joinObject(members: Iterable<readonly [name: string, json: string]>): string {
   let text = ''
   for (const [name, json] of members) text += `${text && ','}${JSON.stringify(name)}:${json}`
   return `{${text}}`

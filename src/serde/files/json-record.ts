@@ -1,14 +1,14 @@
 /** Reads a record that json-writer.ts, `kcat -J` or a person wrote. Errors quote no values, which may be secret. */
 
-import { compact, itemsOf, stringOf } from '../../base/json-scanner.js'
+import { compact, splitItems, unquote } from '../../base/json-scanner.js'
 import { listed, shown, suggestion } from '../../base/place.js'
 import { unicodeProblem } from '../formats/exact-values.js'
 import { FormatError } from '../formats/format.js'
 import { plainBytes } from '../plain.js'
 import { type Part, PLAIN_FORMATS, type RecordBytes } from '../types.js'
-import { membersOf } from './json-parts.js'
+import { splitObject } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
-import { inField, type Marks, type PartInput, type RecordInput, timestampOf } from './record-input.js'
+import { inField, type Marks, type PartInput, parseTime, type RecordInput } from './record-input.js'
 
 /** The fields of a record, each as JSON text. */
 type Members = ReadonlyMap<string, string>
@@ -47,14 +47,14 @@ export function isExportedRecord(members: Members): boolean {
  * Parses a record from valid JSON. Throws FormatError. kcat prints binary data unescaped, so a line may not be UTF-8.
  * The caller then decodes the line as Latin-1 and sets `isLatin1`.
  */
-export function recordOfJson(json: string, isLatin1 = false): RecordInput {
+export function parseRecord(json: string, isLatin1 = false): RecordInput {
   if (!/^\s*\{/.test(json)) throw new FormatError('a record must be a JSON object such as {"key":"a","value":"b"}')
-  const members = membersOf(json)
-  return recordOfMembers(members.has('payload') ? fromKcat(members, isLatin1) : members)
+  const members = splitObject(json)
+  return buildRecord(members.has('payload') ? fromKcat(members, isLatin1) : members)
 }
 
 /** Builds a record from its JSON fields. Throws FormatError if one is unknown or invalid. */
-export function recordOfMembers(given: Members): RecordInput {
+export function buildRecord(given: Members): RecordInput {
   const members = withoutEmptyFields(given)
   let hasMarks = false
   for (const name of members.keys()) {
@@ -71,11 +71,11 @@ export function recordOfMembers(given: Members): RecordInput {
     throw new FormatError('a record needs a value; null is a tombstone')
   }
   return {
-    key: partOf(members, 'key', hasMarks),
-    value: partOf(members, 'value', hasMarks),
-    headers: headersOf(members),
-    partition: field(members, 'partition', integerOf),
-    timestamp: field(members, 'timestamp', json => timestampOf(json[0] === '"' ? stringOf(json) : `${Number(json)}`)),
+    key: readPart(members, 'key', hasMarks),
+    value: readPart(members, 'value', hasMarks),
+    headers: readHeaders(members),
+    partition: field(members, 'partition', readInteger),
+    timestamp: field(members, 'timestamp', json => parseTime(json[0] === '"' ? unquote(json) : `${Number(json)}`)),
   }
 }
 
@@ -104,14 +104,14 @@ function fromKcat(given: Members, isLatin1: boolean): Members {
     members.set(ours ?? name, json)
   }
   if (!isLatin1) return members
-  const base64 = (json: string) => (json[0] === '"' ? `"${latin1Bytes(stringOf(json)).toString('base64')}"` : json)
+  const base64 = (json: string) => (json[0] === '"' ? `"${latin1Bytes(unquote(json)).toString('base64')}"` : json)
   const utf8 = (json: string) => Buffer.from(json, 'latin1').toString()
   for (const name of ['key', 'value', 'headers']) {
     const json = members.get(name)
     if (json === undefined) continue
     if (name !== 'headers' && (json[0] !== '"' || members.has(`${name}SchemaId`))) members.set(name, utf8(json))
     else {
-      const items = name === 'headers' ? pairsOf(json).map(([key, value]) => `${utf8(key)},${base64(value)}`) : null
+      const items = name === 'headers' ? readPairs(json).map(([key, value]) => `${utf8(key)},${base64(value)}`) : null
       members.delete(name)
       members.set(`${name}Base64`, items === null ? base64(json) : `[${items}]`)
     }
@@ -124,28 +124,28 @@ function latin1Bytes(text: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
-function partOf(members: Members, part: Part, hasMarks: boolean): PartInput {
+function readPart(members: Members, part: Part, hasMarks: boolean): PartInput {
   const json = members.get(part)
   if (hasMarks && members.has(`${part}Base64`)) {
     const other = ['', ...MARKS].find(suffix => members.has(part + suffix))
     if (other !== undefined) throw new FormatError(`${part}${other} and ${part}Base64 cannot be combined`)
-    return field(members, `${part}Base64`, base64Of)!
+    return field(members, `${part}Base64`, readBase64)!
   }
   if (json === undefined || json === 'null') return null
-  const marks = hasMarks ? marksOf(members, part) : undefined
-  if (json[0] === '"') return { kind: 'string', text: stringOf(json), ...marks }
-  if (hasMarks) field(members, `${part}Digits`, digits => refuseRoundedNumbers(json, textsOf(digits)))
+  const marks = hasMarks ? readMarks(members, part) : undefined
+  if (json[0] === '"') return { kind: 'string', text: unquote(json), ...marks }
+  if (hasMarks) field(members, `${part}Digits`, digits => refuseRoundedNumbers(json, readTexts(digits)))
   return { kind: 'json', text: compact(json), ...marks }
 }
 
-function marksOf(members: Members, part: Part): Marks {
+function readMarks(members: Members, part: Part): Marks {
   const marks = {
-    format: field(members, `${part}Format`, formatOf),
-    subject: field(members, `${part}Subject`, nameOf),
-    schemaId: field(members, `${part}SchemaId`, integerOf),
-    schemaHash: field(members, `${part}SchemaHash`, nameOf),
-    message: field(members, `${part}Message`, nameOf),
-    original: field(members, `${part}Original`, base64Of) ?? undefined,
+    format: field(members, `${part}Format`, readFormat),
+    subject: field(members, `${part}Subject`, readName),
+    schemaId: field(members, `${part}SchemaId`, readInteger),
+    schemaHash: field(members, `${part}SchemaHash`, readName),
+    message: field(members, `${part}Message`, readName),
+    original: field(members, `${part}Original`, readBase64) ?? undefined,
   }
   const { format = 'schema', subject, schemaId, message } = marks
   if (format !== 'schema' && (subject ?? schemaId ?? message) !== undefined) {
@@ -154,15 +154,15 @@ function marksOf(members: Members, part: Part): Marks {
   return marks
 }
 
-function headersOf(members: Members): readonly Header[] {
+function readHeaders(members: Members): readonly Header[] {
   if (!members.has('headers') && !members.has('headersBase64')) return NO_HEADERS
   const read = (name: string, bytesOf: (json: string) => Buffer | null) =>
-    (field(members, name, pairsOf) ?? []).map(([keyJson, json]) => {
-      const key = stringOf(keyJson)
+    (field(members, name, readPairs) ?? []).map(([keyJson, json]) => {
+      const key = unquote(keyJson)
       return { key, value: inField(`${name}.${shown(key)}`, () => bytesOf(json)) }
     })
   const texts = read('headers', headerBytes)
-  const binaries = read('headersBase64', base64Of)
+  const binaries = read('headersBase64', readBase64)
   const names = new Set(binaries.length === 0 ? [] : texts.map(({ key }) => key))
   const twice = binaries.find(({ key }) => names.has(key))
   if (twice) throw new FormatError(`headersBase64.${shown(twice.key)}: this name is also in headers`)
@@ -171,13 +171,13 @@ function headersOf(members: Members): readonly Header[] {
 }
 
 /** Parses headers into pairs of JSON texts, from an object or from kcat's list `[name, value, name, …]`. */
-function pairsOf(json: string): (readonly [string, string])[] {
+function readPairs(json: string): (readonly [string, string])[] {
   if (json[0] === '{') {
-    return [...membersOf(json)].flatMap(([name, values]) =>
-      (values[0] === '[' ? itemsOf(values) : [values]).map(value => [JSON.stringify(name), value] as const),
+    return [...splitObject(json)].flatMap(([name, values]) =>
+      (values[0] === '[' ? splitItems(values) : [values]).map(value => [JSON.stringify(name), value] as const),
     )
   }
-  const items = json[0] === '[' ? itemsOf(json) : null
+  const items = json[0] === '[' ? splitItems(json) : null
   if (items === null || items.length % 2 === 1 || items.some((item, at) => at % 2 === 0 && item[0] !== '"')) {
     throw new FormatError('expected an object such as { "source": "test" }')
   }
@@ -186,7 +186,7 @@ function pairsOf(json: string): (readonly [string, string])[] {
 
 function headerBytes(json: string): Buffer | null {
   if (json === 'null') return null
-  const text = json[0] === '"' ? stringOf(json) : compact(json)
+  const text = json[0] === '"' ? unquote(json) : compact(json)
   const problem = unicodeProblem(text)
   if (problem !== undefined) throw new FormatError(problem)
   return Buffer.from(text)
@@ -194,7 +194,7 @@ function headerBytes(json: string): Buffer | null {
 
 /** Sorts the headers by the list `headerOrder`. Headers that are not in the list come last. */
 function inOrder(headers: readonly Header[], json: string): Header[] {
-  const names = textsOf(json)
+  const names = readTexts(json)
   const places = new Map<string | undefined, number[]>()
   for (let at = names.length - 1; at >= 0; at--) {
     if (places.get(names[at])?.push(at) === undefined) places.set(names[at], [at])
@@ -210,31 +210,31 @@ function field<T>(members: Members, name: string, read: (json: string) => T): T 
   return json === undefined ? undefined : inField(name, () => read(json))
 }
 
-function integerOf(json: string): number {
+function readInteger(json: string): number {
   const number = Number(json)
   if (Number.isInteger(number) && number >= 0 && number <= INT32_MAX) return number
   throw new FormatError(`expected an integer from 0 to ${INT32_MAX}`)
 }
 
-function nameOf(json: string): string {
+function readName(json: string): string {
   if (json[0] !== '"' || json === '""') throw new FormatError('expected text that is not empty')
-  return stringOf(json)
+  return unquote(json)
 }
 
-function textsOf(json: string): string[] {
+function readTexts(json: string): string[] {
   const texts: unknown = JSON.parse(json)
   if (Array.isArray(texts) && texts.every(text => typeof text === 'string')) return texts
   throw new FormatError('expected a list of strings')
 }
 
-function formatOf(json: string): (typeof FORMATS)[number] {
+function readFormat(json: string): (typeof FORMATS)[number] {
   const format = FORMATS.find(name => json === `"${name}"`)
   if (format === undefined) throw new FormatError(`expected one of ${listed(FORMATS)}`)
   return format
 }
 
-function base64Of(json: string): Buffer | null {
+function readBase64(json: string): Buffer | null {
   if (json === 'null') return null
   if (json[0] !== '"') throw new FormatError('expected Base64')
-  return plainBytes(stringOf(json), 'base64')
+  return plainBytes(unquote(json), 'base64')
 }

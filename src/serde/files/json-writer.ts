@@ -5,8 +5,8 @@ import { printable } from '../../runtime/text.js'
 import { bufferOf } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlacedRecord, RecordBytes } from '../types.js'
-import { exportedPart, type Member } from './exported-part.js'
-import { longNumbersOf } from './long-numbers.js'
+import { exportedPart, type JsonMember } from './exported-part.js'
+import { findLongNumbers } from './long-numbers.js'
 
 /**
  * Returns the line without its end. Without a codec, keys and values are text or Base64. With one, call
@@ -21,7 +21,7 @@ export function recordToJson(record: PlacedRecord, codec: RecordCodec | null): s
   return printable(`${line}}`)
 }
 
-function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part): readonly Member[] {
+function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part): readonly JsonMember[] {
   if (codec === null) {
     const [name, content] = encoded(part, [record[part]])
     return [[name, JSON.stringify(content)]]
@@ -30,7 +30,7 @@ function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part)
   if (exported === null) return [[part, 'null']]
   const { kind, text, marks } = exported
   if (kind !== 'json') return [[kind === 'base64' ? `${part}Base64` : part, JSON.stringify(text)], ...marks]
-  const numbers = longNumbersOf(text)
+  const numbers = findLongNumbers(text)
   return [
     [part, text],
     ...marks,
@@ -39,7 +39,7 @@ function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part)
 }
 
 /** Exports the headers, grouped by name. Adds the field `headerOrder` if grouping changes their order. */
-export function headerMembers(headers: RecordBytes['headers']): Member[] {
+export function headerMembers(headers: RecordBytes['headers']): JsonMember[] {
   if (headers.length === 0) return []
   const groups = groupBy(headers, ({ key }) => key)
   const fields: Record<string, object> = {}
@@ -49,7 +49,7 @@ export function headerMembers(headers: RecordBytes['headers']): Member[] {
     // The object has no prototype, because a header may be named __proto__.
     fields[field] = Object.assign(fields[field] ?? Object.create(null), { [name]: content })
   }
-  const members = Object.entries(fields).map(([field, names]): Member => [field, JSON.stringify(names)])
+  const members = Object.entries(fields).map(([field, names]): JsonMember => [field, JSON.stringify(names)])
   if (headers.length === 1) return members
   const grouped = [fields.headers, fields.headersBase64].flatMap(names =>
     Object.keys(names ?? {}).flatMap(name => groups.get(name)!),

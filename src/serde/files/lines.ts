@@ -1,10 +1,10 @@
 /** Input in which each line is a value, or a key and a value. Lines need not be text. */
 import { isUtf8 } from 'node:buffer'
-import { FormatError, unlessUnfit } from '../formats/format.js'
+import { FormatError, unlessInvalid } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { NAME_THE_ENCODING, utf8Text } from './encodings.js'
 import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Note, Pending, TOO_LARGE } from './entries.js'
-import { isJson, membersOf } from './json-parts.js'
+import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord } from './json-record.js'
 import type { PartInput, RecordInput } from './record-input.js'
 
@@ -78,7 +78,7 @@ function noteOtherFormat(line: Buffer, next: Buffer | undefined, note: Note): vo
   ) {
     note('each line is a value, also the first. For CSV with a header, add --format csv')
   }
-  if (text[0] === '{' && isJson(text) && unlessUnfit(() => isExportedRecord(membersOf(text)))) {
+  if (text[0] === '{' && isJson(text) && unlessInvalid(() => isExportedRecord(splitObject(text)))) {
     note('each line is a value. To write the records that the lines describe, add --json')
   }
 }

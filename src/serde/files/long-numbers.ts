@@ -10,15 +10,15 @@ const MANY_DIGITS = /\d[\d.]{15}/
 const NUMBER = /-?\d[\d.]*(e[+-]?\d+)?/gi
 
 /** Finds the numbers in a JSON text that a double cannot hold without changing their digits. */
-export function longNumbersOf(json: string): string[] {
+export function findLongNumbers(json: string): string[] {
   if (!MANY_DIGITS.test(json)) return []
-  return [...numbersOf(json)].filter(text => MANY_DIGITS.test(text) && digitsOf(text) !== digitsOf(`${Number(text)}`))
+  return [...findNumbers(json)].filter(text => MANY_DIGITS.test(text) && digitsOf(text) !== digitsOf(`${Number(text)}`))
 }
 
 /** Throws FormatError if one of the `exported` numbers appears in the JSON only in rounded form. */
 export function refuseRoundedNumbers(json: string, exported: readonly string[]): void {
-  const numbers = numbersOf(json)
-  const doubles = new Set([...numbers].filter(text => longNumbersOf(text).length === 0).map(Number))
+  const numbers = findNumbers(json)
+  const doubles = new Set([...numbers].filter(text => findLongNumbers(text).length === 0).map(Number))
   if (exported.some(text => !numbers.has(text) && doubles.has(Number(text)))) {
     throw new FormatError(
       'a program such as jq 1.6 has rounded a long number. Restore it from this field, or remove the field if you ' +
@@ -27,7 +27,7 @@ export function refuseRoundedNumbers(json: string, exported: readonly string[]):
   }
 }
 
-function numbersOf(json: string): Set<string> {
+function findNumbers(json: string): Set<string> {
   return new Set(compact(json, () => '""').match(NUMBER))
 }
 

@@ -1,12 +1,12 @@
 import { HttpError } from '../../base/http.js'
 import { FormatError, type ParsedSchema } from '../formats/format.js'
-import { ID_HEADERS, type SchemaId, schemaIdOf } from '../framing.js'
+import { ID_HEADERS, readSchemaId, type SchemaId } from '../framing.js'
 import { plainBytes } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlainFormat, RecordBytes } from '../types.js'
 import { isJson, isSameJson } from './json-parts.js'
 import type { PartInput, RecordInput, TextInput } from './record-input.js'
-import { decodesTo, hashOf, idHeaderOf, storedBytes } from './stored-schema.js'
+import { decodesTo, hashSchema, idHeaderOf, storedBytes } from './stored-schema.js'
 
 const MOVED_IDS_MAX = 1000
 const PARTS = ['key', 'value'] as const
@@ -164,13 +164,13 @@ export class RecordEncoder {
     const schemaId = input.schemaId === undefined ? undefined : await this.#idHere(input.schemaId, schemaHash, part)
     const json = input.kind === 'string' ? JSON.stringify(input.text) : input.text
     const message = codec.choiceOf(part).message ?? input.message
-    const id = schemaId ?? (header && schemaIdOf(header)!)
+    const id = schemaId ?? (header && readSchemaId(header)!)
     if (header !== undefined && (schemaId ?? subject) !== undefined) {
       throw new FormatError(`the header ${ID_HEADERS[part]} names a schema too`)
     }
     const schema = codec.choiceOf(part).schema ?? (id === undefined ? undefined : await this.#schemaById(id, part))
     if (schema === undefined) return codec.encode({ format: 'schema', text: json, subject, message }, part)
-    if (id !== undefined && schemaHash !== undefined && schemaHash !== hashOf(schema)) {
+    if (id !== undefined && schemaHash !== undefined && schemaHash !== hashSchema(schema)) {
       throw new FormatError(
         `schema ${id} was another schema when this record was exported. ${this.#adviceFor(part)}, ` +
           `or remove ${part}SchemaHash if the id is right`,
@@ -219,7 +219,7 @@ export class RecordEncoder {
 
   async #hasHash(id: number, hash: string, part: Part): Promise<boolean> {
     try {
-      return hashOf(await this.#codec.schemaById(id, part)) === hash
+      return hashSchema(await this.#codec.schemaById(id, part)) === hash
     } catch (error) {
       if (error instanceof FormatError) return false
       throw error

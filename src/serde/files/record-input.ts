@@ -43,7 +43,7 @@ export function inField<T>(name: string, work: () => T): T {
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i
 
 /** Parses milliseconds since 1970, or an ISO 8601 time. A time without a zone is in UTC. */
-export function timestampOf(text: string): number {
+export function parseTime(text: string): number {
   const ms = /^\d+$/.test(text) ? Number(text) : isoMs(text)
   if (Number.isSafeInteger(ms) && ms >= 0) return ms
   throw new FormatError('expected milliseconds since 1970, or a time such as 2025-01-31T12:00:00Z')

@@ -1,8 +1,8 @@
 /** Encoding with a schema, shared by export and import so that a round trip gives the same bytes. */
 
 import { createHash } from 'node:crypto'
-import { FormatError, type ParsedSchema, unlessUnfit } from '../formats/format.js'
-import { framed, ID_HEADERS, prefixBytesOf, schemaIdOf } from '../framing.js'
+import { FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
+import { framed, ID_HEADERS, prefixBytesOf, readSchemaId } from '../framing.js'
 import { bufferOf } from '../plain.js'
 import type { Part, RecordBytes } from '../types.js'
 import { isSameJson } from './json-parts.js'
@@ -20,10 +20,10 @@ const NOTHING = new Uint8Array(0)
 const hashes = new WeakMap<ParsedSchema, string>()
 
 /** Returns a short hash of a schema. An import uses it to check that an id still means the same schema. */
-export function hashOf(schema: ParsedSchema): string {
+export function hashSchema(schema: ParsedSchema): string {
   let hash = hashes.get(schema)
   if (hash === undefined) {
-    const text = unlessUnfit(() => schema.normalized()) ?? schema.text
+    const text = unlessInvalid(() => schema.normalized()) ?? schema.text
     hash = createHash('sha256').update(text).digest('hex').slice(0, HASH_LENGTH)
     hashes.set(schema, hash)
   }
@@ -33,7 +33,7 @@ export function hashOf(schema: ParsedSchema): string {
 /** The header that names the schema of the key or value, if the record has one. */
 export function idHeaderOf(headers: RecordBytes['headers'], part: Part): Uint8Array | undefined {
   const header = headers.findLast(({ key }) => key === ID_HEADERS[part])?.value
-  return header && schemaIdOf(header) !== null ? header : undefined
+  return header && readSchemaId(header) !== null ? header : undefined
 }
 
 /** Encodes JSON to the bytes of a key or value, with the id prefix if there is one. Throws FormatError. */
@@ -48,15 +48,15 @@ export function storedBytes(stored: StoredSchema, json: string): Buffer {
 /** Whether the bytes decode to this JSON. */
 export function decodesTo(stored: StoredSchema, bytes: Uint8Array, json: string): boolean {
   const { schema, schemaId } = stored
-  if (schemaId !== undefined && schemaIdOf(bytes) !== schemaId) return false
+  if (schemaId !== undefined && readSchemaId(bytes) !== schemaId) return false
   const payload =
     schemaId === undefined ? Buffer.concat([omittedIndexes(stored), bytes]) : bytes.subarray(prefixBytesOf(schemaId))
-  const decoded = unlessUnfit(() => schema.decode(payload))
+  const decoded = unlessInvalid(() => schema.decode(payload))
   if (decoded === undefined || (decoded.message !== undefined && decoded.message !== stored.message)) return false
   return isSameJson(decoded.json, json)
 }
 
 /** Returns the Protobuf message indexes, which a payload lacks if it has no id prefix. */
 function omittedIndexes({ schema, message, header }: StoredSchema): Uint8Array {
-  return header?.subarray(prefixBytesOf(schemaIdOf(header)!)) ?? schema.indexesOf?.(message) ?? NOTHING
+  return header?.subarray(prefixBytesOf(readSchemaId(header)!)) ?? schema.indexesOf?.(message) ?? NOTHING
 }

@@ -1,7 +1,7 @@
 /** The operators + - * / % for numbers, times, durations, texts, bytes and lists. */
 import { Instant } from '../formats/values.js'
 import { type Arithmetic, calculate, isNumeric, negated, stepsOf } from './decimals.js'
-import { Duration, described, misfit, type Operand, type Result, Unknown } from './operands.js'
+import { Duration, described, type Operand, type Result, typeError, Unknown } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 
 export function operate(operator: Arithmetic, left: Operand, right: Operand, scope: Scope): Result {
@@ -22,13 +22,13 @@ export function operate(operator: Arithmetic, left: Operand, right: Operand, sco
     if (times === 0) return new Duration(nanos)
     if (times === 1) return new Instant(nanos)
   }
-  return misfit(`cannot use ${operator} with ${described(left)} and ${described(right)}`, left, right)
+  return typeError(`cannot use ${operator} with ${described(left)} and ${described(right)}`, left, right)
 }
 
 export function negate(operand: Operand, scope: Scope): Result {
   const meaning = typeof operand === 'string' ? scope.meaningOf(operand) : operand
   if (meaning instanceof Duration) return new Duration(-meaning.nanos)
-  if (!isNumeric(meaning)) return misfit(`cannot use - with ${described(operand)}`, operand)
+  if (!isNumeric(meaning)) return typeError(`cannot use - with ${described(operand)}`, operand)
   scope.spend(stepsOf(meaning))
   return negated(meaning)
 }

@@ -6,13 +6,13 @@ import { Instant, UUID } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
 import { bufferOf } from '../plain.js'
 import { compareNumbers, DIGITS_MAX, isNumeric, type Numeric, orderOf, stepsOf } from './decimals.js'
-import { Duration, described, misfit, type Operand, Unknown, unwrapped, worse } from './operands.js'
+import { Duration, described, type Operand, typeError, Unknown, unwrapped, worse } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 import { isDay, timeOfMillis } from './times.js'
 
 const UUID_LENGTH = 36
 const ISO_START = /^\d{4}(-\d\d(-\d\dT\d\d)?)?$/
-const MISFIT_STEPS = 30
+const TYPE_ERROR_STEPS = 30
 const TOO_LONG = new Unknown(`a number has more than ${DIGITS_MAX} digits`)
 const NOT_MILLIS = new Unknown(
   'a number that is compared with a time must be in milliseconds since 1970; timestamp(number) takes seconds',
@@ -90,11 +90,11 @@ function equalBytes(bytes: Buffer, other: Operand, scope: Scope): boolean | unde
 /** Evaluates `item in container`. */
 export function isIn(item: Operand, container: Operand, scope: Scope): boolean | Unknown {
   if (container instanceof Map && (typeof item === 'string' || typeof item === 'bigint')) {
-    return container.has(keyOf(item, scope))
+    return container.has(toMapKey(item, scope))
   }
   if (!Array.isArray(container)) {
     const hint = typeof container === 'string' ? '; to search in a text, use text.contains("part")' : ''
-    return misfit(`cannot look for ${described(item)} in ${described(container)}${hint}`, item, container)
+    return typeError(`cannot look for ${described(item)} in ${described(container)}${hint}`, item, container)
   }
   let unknown: Unknown | undefined
   let isComparable = false
@@ -109,7 +109,7 @@ export function isIn(item: Operand, container: Operand, scope: Scope): boolean |
 }
 
 /** Converts an operand to a map key. All keys are strings, as in JSON. */
-export function keyOf(key: string | bigint, scope: Scope): string {
+export function toMapKey(key: string | bigint, scope: Scope): string {
   scope.spend(typeof key === 'string' ? key.length / CHARACTERS_PER_STEP : stepsOf(key))
   return typeof key === 'string' || BigInt.asIntN(65, key) === key ? String(key) : ''
 }
@@ -140,8 +140,8 @@ export function compare(leftGiven: Operand, rightGiven: Operand, scope: Scope): 
   // JSON shows NaN and the infinities as strings, so accept those strings as numbers.
   if (isNumeric(left) && isNotFinite(right)) return compareNumerics(left, Number(right), scope)
   if (isNotFinite(left) && isNumeric(right)) return compareNumerics(Number(left), right, scope)
-  scope.spend(MISFIT_STEPS)
-  return misfit(`cannot compare ${described(left)} with ${described(right)}`, left, right)
+  scope.spend(TYPE_ERROR_STEPS)
+  return typeError(`cannot compare ${described(left)} with ${described(right)}`, left, right)
 }
 
 function isNotFinite(operand: Operand): boolean {

@@ -4,13 +4,13 @@ import { closestName } from '../../config/closest-name.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import { Instant } from '../formats/values.js'
 import { negate, operate } from './arithmetic.js'
-import { compare, equal, isIn, keyOf } from './compare.js'
-import { numberOfText } from './decimals.js'
+import { compare, equal, isIn, toMapKey } from './compare.js'
+import { parseDecimal } from './decimals.js'
 import { FUNCTIONS } from './functions.js'
 import { MACROS } from './macros.js'
 import { lookUp, missingMember } from './members.js'
-import { ABSENT, described, misfit, type Operand, type Result, Unknown, worse } from './operands.js'
-import type { Patterns } from './patterns.js'
+import { ABSENT, described, type Operand, type Result, typeError, Unknown, worse } from './operands.js'
+import type { FilterPatterns } from './patterns.js'
 import type { Scope } from './scope.js'
 import type { Syntax } from './syntax.js'
 import { NANOS_PER_MS } from './times.js'
@@ -63,14 +63,14 @@ function not(result: boolean | Unknown): boolean | Unknown {
 export class Compiler {
   readonly #syntax: Syntax
   readonly #scope: Scope
-  readonly #patterns: Patterns
+  readonly #patterns: FilterPatterns
   /** The variables of the enclosing macros. */
   readonly #locals: string[] = []
   /** The closures whose result is the same for all records. */
   readonly #constants = new Set<Evaluate>()
   #nodes = 0
 
-  constructor(syntax: Syntax, scope: Scope, patterns: Patterns) {
+  constructor(syntax: Syntax, scope: Scope, patterns: FilterPatterns) {
     this.#syntax = syntax
     this.#scope = scope
     this.#patterns = patterns
@@ -88,7 +88,7 @@ export class Compiler {
       if (typeof result === 'boolean' || result instanceof Unknown) return result
       this.#scope.spend(UNKNOWN_STEPS)
       text ??= this.#syntax.textOf(node)
-      return misfit(`${text} is ${described(result)}, not true or false`, result)
+      return typeError(`${text} is ${described(result)}, not true or false`, result)
     }
   }
 
@@ -110,7 +110,7 @@ export class Compiler {
       case 'list':
         return this.#aggregate(node, node.args, items => items)
       case 'map':
-        return this.#aggregate(node, node.args.flat(), items => mapOf(items, this.#scope))
+        return this.#aggregate(node, node.args.flat(), items => buildMap(items, this.#scope))
       case '&&':
       case '||':
         return logical(this.condition(node.args[0]), this.condition(node.args[1]), node.op === '||')
@@ -151,7 +151,7 @@ export class Compiler {
     if (typeof value === 'object') return value === null || value instanceof Uint8Array ? value : value.value
     if (typeof value !== 'number') return value
     // Read the number from its token again, because the parser has rounded it to a double.
-    const exact = numberOfText(this.#syntax.tokenOf(node))
+    const exact = parseDecimal(this.#syntax.tokenOf(node))
     if (exact === undefined) throw this.#syntax.mistake(node, 'the number has too many digits')
     return exact
   }
@@ -174,24 +174,24 @@ export class Compiler {
   }
 
   /** Compiles `a` in `a.b`. It notes which fields of the value are used, so that only those are decoded. */
-  #owner(node: ASTNode, keyOf: Evaluate | undefined): Evaluate {
+  #owner(node: ASTNode, getKey: Evaluate | undefined): Evaluate {
     const scope = this.#scope
     const fields = scope.valueFields
     const owner = this.#compile(node)
     const isValue = node.op === 'id' && node.args === 'value' && !this.#locals.includes('value')
-    const key = isValue && keyOf !== undefined && this.#constants.has(keyOf) ? keyOf() : undefined
+    const key = isValue && getKey !== undefined && this.#constants.has(getKey) ? getKey() : undefined
     if (typeof key === 'string') scope.valueFields = fields?.add(key)
     return owner
   }
 
-  #member(ownerNode: ASTNode, keyOf: Evaluate): Evaluate {
-    const containerOf = this.#owner(ownerNode, keyOf)
+  #member(ownerNode: ASTNode, getKey: Evaluate): Evaluate {
+    const containerOf = this.#owner(ownerNode, getKey)
     const scope = this.#scope
     let owner: string | undefined
     return () => {
       const container = containerOf()
       if (container instanceof Unknown) return container
-      const key = keyOf()
+      const key = getKey()
       if (key instanceof Unknown) return key
       const member = lookUp(container, key, scope)
       if (member !== undefined) return member
@@ -212,9 +212,9 @@ export class Compiler {
     const rootOf = this.#owner(root, keys[0])
     return () => {
       let result = rootOf()
-      for (const keyOf of keys) {
+      for (const getKey of keys) {
         if (result instanceof Unknown) break
-        const key = keyOf()
+        const key = getKey()
         result = key instanceof Unknown ? key : (lookUp(result, key, this.#scope) ?? null)
       }
       return result instanceof Unknown && result !== ABSENT ? result : result !== null && result !== ABSENT
@@ -327,7 +327,7 @@ export class Compiler {
       scope.spend(Array.isArray(items) ? 2 : UNKNOWN_STEPS)
       if (Array.isArray(items)) return macro(items, test, transform)
       if (items instanceof Map) return macro(items.keys(), test, transform)
-      return misfit(`${text} is ${described(items)}, not a list`, items)
+      return typeError(`${text} is ${described(items)}, not a list`, items)
     }
   }
 }
@@ -351,13 +351,13 @@ function choice(condition: Test, whenTrue: Evaluate, whenFalse: Evaluate): Evalu
 }
 
 /** Builds a map from a list in which keys and values alternate. */
-function mapOf(items: readonly Operand[], scope: Scope): Result {
+function buildMap(items: readonly Operand[], scope: Scope): Result {
   const map = new Map<string, Operand>()
   for (let at = 0; at < items.length; at += 2) {
     const key = items[at] as Operand
     scope.spend(5)
-    if (typeof key !== 'string' && typeof key !== 'bigint') return misfit(`${described(key)} cannot be a key`, key)
-    map.set(keyOf(key, scope), items[at + 1] as Operand)
+    if (typeof key !== 'string' && typeof key !== 'bigint') return typeError(`${described(key)} cannot be a key`, key)
+    map.set(toMapKey(key, scope), items[at + 1] as Operand)
   }
   return map
 }

@@ -28,7 +28,7 @@ export function isNumeric(operand: Operand | undefined): operand is Numeric {
 }
 
 /** The number in a text such as "12.50", "+007" or "1e3". */
-export function numberOfText(text: string): bigint | ExactDecimal | undefined {
+export function parseDecimal(text: string): bigint | ExactDecimal | undefined {
   const match = text.length > DIGITS_MAX ? null : NUMBER.exec(text)
   if (match === null) return undefined
   const [, sign, whole, fraction = '', exponent] = match
@@ -38,8 +38,8 @@ export function numberOfText(text: string): bigint | ExactDecimal | undefined {
 }
 
 /** Converts a number to an exact decimal. Returns undefined if it is not finite or exceeds DIGITS_MAX. */
-function exactOf(number: Numeric): ExactDecimal | undefined {
-  const value = typeof number === 'number' ? numberOfText(String(number)) : number
+function toExact(number: Numeric): ExactDecimal | undefined {
+  const value = typeof number === 'number' ? parseDecimal(String(number)) : number
   const exact = typeof value === 'bigint' ? new ExactDecimal(value, 0) : value
   if (exact === undefined || Math.abs(exact.scale) > DIGITS_MAX) return undefined
   return exact.unscaled < LIMIT && exact.unscaled > NEGATIVE_LIMIT ? exact : undefined
@@ -66,7 +66,7 @@ export function compareNumbers(left: Numeric, right: Numeric): number | undefine
   if (typeof left === typeof right && typeof left !== 'object') return orderOf(left, right as bigint | number)
   if (typeof left === 'number' && !Number.isFinite(left)) return Math.sign(left)
   if (typeof right === 'number' && !Number.isFinite(right)) return -Math.sign(right)
-  const [one, other] = [exactOf(left), exactOf(right)]
+  const [one, other] = [toExact(left), toExact(right)]
   if (one === undefined || other === undefined) return undefined
   const scale = Math.max(one.scale, other.scale)
   return orderOf(scaledTo(scale, one), scaledTo(scale, other))
@@ -74,7 +74,7 @@ export function compareNumbers(left: Numeric, right: Numeric): number | undefine
 
 /** Applies an arithmetic operator. Returns the result, or an error message. */
 export function calculate(operator: Arithmetic, left: Numeric, right: Numeric): Numeric | string {
-  const [one, other] = [exactOf(left), exactOf(right)]
+  const [one, other] = [toExact(left), toExact(right)]
   if (one === undefined || other === undefined) return `a number is not finite or has more than ${DIGITS_MAX} digits`
   if (other.unscaled === 0n && (operator === '/' || operator === '%')) return 'division by zero'
   const result = calculateExactly(operator, one, other)
@@ -102,7 +102,7 @@ export function negated(number: Numeric): Numeric {
 
 /** `number * 10 ** shift` without its fraction. Undefined for NaN, for the infinities and beyond DIGITS_MAX. */
 export function truncated(number: Numeric, shift = 0): bigint | undefined {
-  const exact = exactOf(number)
+  const exact = toExact(number)
   if (exact === undefined) return undefined
   return exact.scale > shift ? exact.unscaled / power(exact.scale - shift) : scaledTo(shift, exact)
 }
@@ -110,7 +110,7 @@ export function truncated(number: Numeric, shift = 0): bigint | undefined {
 /** Formats a number. Returns undefined if it exceeds DIGITS_MAX. */
 export function numericText(number: Numeric): string | undefined {
   if (typeof number === 'number') return String(number)
-  const exact = exactOf(number)
+  const exact = toExact(number)
   const scale = Math.max(exact?.scale ?? 0, 0)
   return exact && plainDecimal(scaledTo(scale, exact), scale)
 }

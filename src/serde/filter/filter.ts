@@ -4,7 +4,7 @@ import type { RecordCodec } from '../record-codec.js'
 import type { PlacedRecord } from '../types.js'
 import { Compiler } from './compiler.js'
 import { Unknown } from './operands.js'
-import { Patterns } from './patterns.js'
+import { FilterPatterns } from './patterns.js'
 import { Scope } from './scope.js'
 import { Syntax } from './syntax.js'
 
@@ -22,7 +22,7 @@ export interface RecordFilter {
 /** Compiles a filter. Rejects with FormatError, which has the position of the mistake and a hint. */
 export async function compileFilter(source: string): Promise<RecordFilter> {
   const syntax = new Syntax(source)
-  const patterns = new Patterns(source.includes('matches') ? (await import('re2js')).RE2JS : undefined)
+  const patterns = new FilterPatterns(source.includes('matches') ? (await import('re2js')).RE2JS : undefined)
   const scope = new Scope()
   const condition = new Compiler(syntax, scope, patterns).condition(syntax.root)
   const hints = new Map<string, string>()

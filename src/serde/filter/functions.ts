@@ -4,7 +4,7 @@ import { timeText } from '../formats/readable/times.js'
 import { ExactDecimal, Instant } from '../formats/values.js'
 import { bufferOf } from '../plain.js'
 import { isNumeric, type Numeric, numericText, stepsOf, truncated } from './decimals.js'
-import { Duration, described, misfit, type Operand, type Result, typeOf, Unknown, unwrapped } from './operands.js'
+import { Duration, described, type Operand, type Result, typeError, typeOf, Unknown, unwrapped } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 import { dateOfTime, timeOfMillis } from './times.js'
 
@@ -49,7 +49,7 @@ export const FUNCTIONS: ReadonlyMap<string, Builtin> = new Map<string, Builtin>(
 ])
 
 function expected(kind: string, operand: Operand, hint = ''): Unknown {
-  return misfit(`expected ${kind}, not ${described(operand)}${hint}`, operand)
+  return typeError(`expected ${kind}, not ${described(operand)}${hint}`, operand)
 }
 
 /** Converts a string, number or time to the text that the user sees. */
@@ -135,22 +135,22 @@ function size(scope: Scope, operand: Operand): Result {
 function string(scope: Scope, operand: Operand): string | Unknown {
   if (typeof operand === 'boolean') return String(operand)
   if (operand instanceof Duration) return `${numericText(secondsOf(operand))?.replace(/\.?0+$/, '')}s`
-  if (operand instanceof Map || Array.isArray(operand)) return jsonOf(scope, operand)
+  if (operand instanceof Map || Array.isArray(operand)) return toJson(scope, operand)
   if (!(operand instanceof Uint8Array)) return shownText(scope, operand)
   scope.spend(10 + operand.length / CHARACTERS_PER_STEP)
   return isUtf8(operand) ? bufferOf(operand).toString() : new Unknown('the bytes are not UTF-8')
 }
 
-function jsonOf(scope: Scope, operand: Operand): string {
+function toJson(scope: Scope, operand: Operand): string {
   scope.spend(5)
   if (operand === null || typeof operand === 'boolean') return String(operand)
   let members = ''
   if (operand instanceof Map) {
-    for (const [name, member] of operand) members += `${members && ','}${jsonOf(scope, name)}:${jsonOf(scope, member)}`
+    for (const [name, member] of operand) members += `${members && ','}${toJson(scope, name)}:${toJson(scope, member)}`
     return `{${members}}`
   }
   if (Array.isArray(operand)) {
-    for (const member of operand) members += `${members && ','}${jsonOf(scope, member)}`
+    for (const member of operand) members += `${members && ','}${toJson(scope, member)}`
     return `[${members}]`
   }
   const text = operand instanceof Uint8Array ? bufferOf(operand).toString('hex') : string(scope, operand)

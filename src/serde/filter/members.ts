@@ -2,7 +2,7 @@
 import { closestName } from '../../config/closest-name.js'
 import { memberNamed } from '../fields.js'
 import { bufferOf } from '../plain.js'
-import { keyOf } from './compare.js'
+import { toMapKey } from './compare.js'
 import { ABSENT, described, type Operand, quoted, Unknown } from './operands.js'
 import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 
@@ -19,7 +19,7 @@ export function lookUp(container: Operand, key: Operand, scope: Scope): Operand 
     return bufferOf(container).toString(key === 'hex' ? key : 'utf8')
   }
   if (!(container instanceof Map) || (typeof key !== 'string' && typeof key !== 'bigint')) return undefined
-  const name = keyOf(key, scope)
+  const name = toMapKey(key, scope)
   const member = container.get(name)
   if (member !== undefined) return member
   scope.spend(10 + name.length)

@@ -39,7 +39,7 @@ export function worse(first: Unknown | undefined, second: Unknown): Unknown {
 }
 
 /** The result for operands of the wrong type. */
-export function misfit(problem: string, ...operands: readonly Operand[]): Unknown {
+export function typeError(problem: string, ...operands: readonly Operand[]): Unknown {
   return operands.includes(null) ? ABSENT : new Unknown(problem)
 }
 

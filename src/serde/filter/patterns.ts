@@ -14,7 +14,7 @@ const OPERATIONS_PER_STEP = 8
 type Matcher = (operand: Operand, scope: Scope) => boolean | Unknown
 
 /** The regular expressions of one filter. They run in re2js, which does not backtrack. */
-export class Patterns {
+export class FilterPatterns {
   readonly #engine: typeof RE2JS | undefined
   #length = 0
   #size = 0

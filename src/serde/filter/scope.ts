@@ -3,9 +3,9 @@ import { Instant, type Value } from '../formats/values.js'
 import { bufferOf, plainValue, Undecodable } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlacedRecord } from '../types.js'
-import { type Numeric, numberOfText } from './decimals.js'
+import { type Numeric, parseDecimal } from './decimals.js'
 import { type Duration, type Operand, type Result, Unknown } from './operands.js'
-import { durationOfText, NANOS_PER_MS, timeOfText } from './times.js'
+import { NANOS_PER_MS, parseTime, readDuration } from './times.js'
 
 /** The budget for one record, some tens of milliseconds. One step is about one operator. */
 const STEPS_MAX = 1_000_000
@@ -102,7 +102,7 @@ export class Scope {
 function meaningOf(text: string): Meaning {
   // Fast path: numbers, times and durations begin with a digit, a sign or a point.
   if (!(text.charCodeAt(0) <= 0x39)) return undefined
-  return numberOfText(text) ?? timeOfText(text) ?? durationOfText(text)
+  return parseDecimal(text) ?? parseTime(text) ?? readDuration(text)
 }
 
 function headerValue(bytes: Uint8Array | null): Value {

@@ -17,13 +17,13 @@ const DURATION_LENGTH_MAX = 256
 /** The years 1973 to 5138. A current time in seconds or microseconds, read as milliseconds, falls outside. */
 const PLAUSIBLE_NANOS = { min: 10n ** 17n, max: 10n ** 20n }
 
-/** Whether a text that `timeOfText` accepts has no time of day. */
+/** Whether a text that `parseTime` accepts has no time of day. */
 export function isDay(text: string): boolean {
   return text.length === 10
 }
 
 /** Parses an ISO 8601 time; a space may replace the T. The defaults are UTC and midnight. */
-export function timeOfText(text: string): Instant | undefined {
+export function parseTime(text: string): Instant | undefined {
   if (text[4] !== '-') return undefined
   const zoned = timeCount({ name: 'timestamp', digits: 9 }, text)
   const nanos = typeof zoned === 'string' ? timeCount({ name: 'local-timestamp', digits: 9 }, text) : zoned
@@ -38,7 +38,7 @@ export function timeOfMillis(number: Numeric): Instant | undefined {
 }
 
 /** Parses a duration such as "1h30m" or "7d". A time of day counts as the duration since midnight. */
-export function durationOfText(text: string): Duration | undefined {
+export function readDuration(text: string): Duration | undefined {
   const sinceMidnight = text[1] === ':' || text[2] === ':' ? timeCount({ name: 'time', digits: 9 }, text) : ''
   if (typeof sinceMidnight !== 'string') return new Duration(BigInt(sinceMidnight))
   const terms = text.length > DURATION_LENGTH_MAX ? null : parseTerms(text.replace(/^-/, ''), UNITS)

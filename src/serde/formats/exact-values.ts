@@ -1,6 +1,6 @@
 /** Converts JSON values for Avro and Protobuf, and detects values that the type of a field would change. */
 
-import { decimalOf, shortestFloat } from './java-numbers.js'
+import { shortestFloat, toDecimal } from './java-numbers.js'
 import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
 
 /** The most digits that `toExponential` prints. */
@@ -74,7 +74,7 @@ export function unicodeProblem(text: string): string | undefined {
 
 /** The magnitude of a number as `digits * 10 ** exponent`, without zeros at either end. Zero has no digits. */
 function significantPart(text: string): { digits: string; exponent: number } {
-  const { unscaled, scale } = decimalOf(new JsonNumber(text))
+  const { unscaled, scale } = toDecimal(new JsonNumber(text))
   const all = String(unscaled < 0n ? -unscaled : unscaled)
   let length = all.length
   while (all[length - 1] === '0') length--

@@ -40,7 +40,7 @@ export interface TagChange {
 }
 
 /** Tells the messages about incompatibilities which schema to call 'new' and which 'old'. */
-export interface Roles {
+export interface SchemaRoles {
   readonly reader: 'new' | 'old'
   readonly writer: 'new' | 'old'
 }
@@ -73,7 +73,7 @@ export interface ParsedSchema {
   /** The text with changed inline tags. */
   withTags(changes: readonly TagChange[]): string
   /** Confluent's messages on why this schema cannot read data of `writer`; empty if it can. */
-  incompatibilities(writer: ParsedSchema, roles: Roles): string[]
+  incompatibilities(writer: ParsedSchema, roles: SchemaRoles): string[]
   /** Decodes the bytes after the schema id to JSON. In Protobuf, they start with the message indexes. */
   decode(payload: Uint8Array): DecodedPayload
   /** Decodes a payload to a typed value. If it has all top-level `fields`, other fields may be omitted. */
@@ -111,7 +111,7 @@ export async function loadFormat(type: SchemaType): Promise<Format> {
 }
 
 /** Returns the result of `work`, or undefined if it throws FormatError. */
-export function unlessUnfit<T>(work: () => T): T | undefined {
+export function unlessInvalid<T>(work: () => T): T | undefined {
   try {
     return work()
   } catch (error) {

@@ -2,7 +2,7 @@
 import { isReadableNumber, type JsonNumber } from './json-text.js'
 
 /** A finite number as `unscaled * 10 ** -scale`. */
-export function decimalOf(number: JsonNumber): { unscaled: bigint; scale: number } {
+export function toDecimal(number: JsonNumber): { unscaled: bigint; scale: number } {
   const [mantissa = '', exponent = '0'] = number.text.split(/e/i)
   const [whole = '', fraction = ''] = mantissa.split('.')
   return { unscaled: BigInt(whole + fraction), scale: fraction.length - Number(exponent) }
@@ -51,7 +51,7 @@ export function spellAsDecimal(number: JsonNumber): string {
 }
 
 function bigDecimalText(number: JsonNumber): string {
-  const { unscaled, scale } = decimalOf(number)
+  const { unscaled, scale } = toDecimal(number)
   const fractionDigits = String(unscaled).length - (unscaled < 0n ? 2 : 1)
   const exponent = fractionDigits - scale
   if (scale >= 0 && exponent >= -6) return plainDecimal(unscaled, scale)

@@ -6,13 +6,13 @@ import {
   loadFormat,
   type ParsedSchema,
   type ParseOptions,
-  type Roles,
+  type SchemaRoles,
   type SchemaType,
   type TagChange,
 } from './format.js'
 import { TextCache } from './text-cache.js'
 
-export interface SchemaInput {
+export interface JobSchema {
   /** A hash of the type and of all texts. */
   readonly key: string
   readonly type: SchemaType
@@ -22,7 +22,7 @@ export interface SchemaInput {
   readonly length: number
 }
 
-type Parse = (input: SchemaInput) => ParsedSchema
+type Parse = (input: JobSchema) => ParsedSchema
 
 const OPERATIONS = {
   summary: ({ text, recordName, fieldNames }: ParsedSchema) => ({ text, recordName, fieldNames }),
@@ -32,20 +32,20 @@ const OPERATIONS = {
   formatted: (schema: ParsedSchema, format: string) => schema.formatted(format),
   inlineTags: (schema: ParsedSchema) => schema.inlineTags(),
   withTags: (schema: ParsedSchema, changes: readonly TagChange[]) => schema.withTags(changes),
-  incompatibilities: (reader: ParsedSchema, roles: Roles, writer: ParsedSchema) =>
+  incompatibilities: (reader: ParsedSchema, roles: SchemaRoles, writer: ParsedSchema) =>
     reader.incompatibilities(writer, roles),
 }
 
-export type Operation = keyof typeof OPERATIONS
-export type ArgumentOf<Name extends Operation> = Parameters<(typeof OPERATIONS)[Name]>[1]
-export type ResultOf<Name extends Operation> = ReturnType<(typeof OPERATIONS)[Name]>
+export type JobName = keyof typeof OPERATIONS
+export type JobArgument<Name extends JobName> = Parameters<(typeof OPERATIONS)[Name]>[1]
+export type JobResult<Name extends JobName> = ReturnType<(typeof OPERATIONS)[Name]>
 
 export interface SchemaJob {
-  readonly operation: Operation
-  readonly schema: SchemaInput
+  readonly operation: JobName
+  readonly schema: JobSchema
   readonly argument: unknown
   /** The second schema of a comparison. It has the same type. */
-  readonly writer: SchemaInput | undefined
+  readonly writer: JobSchema | undefined
 }
 
 /** `problem` is the message of a FormatError. */
@@ -56,13 +56,13 @@ export class SchemaJobs {
   readonly #parsed = new TextCache<ParsedSchema>()
 
   async run(job: SchemaJob): Promise<SchemaOutcome> {
-    return outcomeOf(job, this.#parser(await loadFormat(job.schema.type)))
+    return runJob(job, this.#parser(await loadFormat(job.schema.type)))
   }
 
   /** Runs a job, but gives up and returns null if it needs more than a few milliseconds of work. */
   async runBriefly(job: SchemaJob): Promise<SchemaOutcome | null> {
     const parse = this.#parser(await loadFormat(job.schema.type))
-    const outcome = briefly(() => outcomeOf(job, parse))
+    const outcome = briefly(() => runJob(job, parse))
     return outcome === NOT_BRIEF ? null : outcome
   }
 
@@ -75,7 +75,7 @@ export class SchemaJobs {
   }
 }
 
-function outcomeOf({ operation, schema, argument, writer }: SchemaJob, parse: Parse): SchemaOutcome {
+function runJob({ operation, schema, argument, writer }: SchemaJob, parse: Parse): SchemaOutcome {
   try {
     return { result: Reflect.apply(OPERATIONS[operation], null, [parse(schema), argument, writer && parse(writer)]) }
   } catch (error) {

@@ -27,8 +27,8 @@ export class JsonNumber {
   }
 }
 
-export type JsonObject = Map<string, Json>
-export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
+export type JsonMap = Map<string, Json>
+export type Json = null | boolean | string | JsonNumber | Json[] | JsonMap
 
 /** Options of the parser. Confluent accepts comments and trailing text in schemas. */
 export interface JsonSyntax {
@@ -88,8 +88,8 @@ class Parser {
     return new JsonNumber(number)
   }
 
-  #object(): JsonObject {
-    const object: JsonObject = new Map()
+  #object(): JsonMap {
+    const object: JsonMap = new Map()
     this.#scanner.at++
     if (this.#scanner.take('}')) return object
     do {

@@ -23,9 +23,9 @@ const ZERO = 0x30
  * Parses a text, or returns undefined if it is not JSON. Throws FormatError if it exceeds a limit. If the top-level
  * object has all `fields`, its other fields are omitted.
  */
-export function valueOfJsonText(text: string, fields?: ReadonlySet<string>): Value | undefined {
+export function parseJsonValue(text: string, fields?: ReadonlySet<string>): Value | undefined {
   const value = new Reader(text, fields).document()
-  return fields !== undefined && value instanceof Map && value.size < fields.size ? valueOfJsonText(text) : value
+  return fields !== undefined && value instanceof Map && value.size < fields.size ? parseJsonValue(text) : value
 }
 
 /** Builds the values. Each method returns undefined for invalid JSON, and null for a value that it skips. */

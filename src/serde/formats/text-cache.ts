@@ -3,7 +3,7 @@ const ENTRIES_MAX = 1000
  * The limit for the total length of the cached texts, including their references. A parsed schema is several times as
  * large as its text.
  */
-const LENGTH_MAX = 4 * 1048576
+const LENGTH_MAX = 4 * 1024 * 1024
 
 interface Entry<Value> {
   readonly value: Value

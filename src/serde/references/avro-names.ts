@@ -28,7 +28,7 @@ interface Names {
 export function avroNames(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
   /** The file for each type that is defined so far. A type must not come from a second file. */
   const known = new Map<string, Use>()
-  const namespace = namesOf(jsonIn(root)).top?.replace(/\.?[^.]*$/, '') ?? ''
+  const namespace = findNames(jsonIn(root)).top?.replace(/\.?[^.]*$/, '') ?? ''
   const folders = [...new Set([...importPaths, dirname(root.path), ...packageRoot(dirname(root.path), namespace)])]
   const parsed = new Map<SchemaSource, Names>()
 
@@ -36,7 +36,7 @@ export function avroNames(root: SchemaSource, importPaths: readonly string[], fi
     let nested: SchemaSource | undefined
     for (const folder of folders) {
       for await (const level of files.below(folder, '.avsc')) {
-        for (const { source, json } of level) if (!parsed.has(source)) parsed.set(source, namesOf(json))
+        for (const { source, json } of level) if (!parsed.has(source)) parsed.set(source, findNames(json))
         const having = level.filter(({ source }) => source !== user && parsed.get(source)!.defined.has(name))
         const own = having.filter(({ source }) => parsed.get(source)!.top === name)
         if (own.length > 0) return { name, source: chosen(name, own, user) }
@@ -47,7 +47,7 @@ export function avroNames(root: SchemaSource, importPaths: readonly string[], fi
   }
 
   return async file => {
-    const { defined, used } = namesOf(jsonIn(file))
+    const { defined, used } = findNames(jsonIn(file))
     const uses = new Set<Use>()
     for (const names of used.filter(names => !names.some(name => defined.has(name)))) {
       let use = names.map(name => known.get(name)).find(Boolean)
@@ -73,7 +73,7 @@ function chosen(name: string, found: readonly JsonFile[], user: SchemaSource): S
   throw new FormatError(`${user.path}: ${first!.source.path} and ${other.source.path} define ${name} differently`)
 }
 
-function namesOf(root: Json): Names {
+function findNames(root: Json): Names {
   const defined = new Set<string>()
   const used: string[][] = []
   const qualified = (name: string, namespace: string) =>

@@ -12,14 +12,14 @@ const DATA_KEYWORDS = ['const', 'enum', 'default', 'examples']
 const NAMING_KEYWORDS = ['properties', 'patternProperties', 'definitions', '$defs', 'dependencies', 'dependentSchemas']
 
 export function jsonRefs(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
-  const rootBase = urlOf(idOf(jsonIn(root)) ?? '', BASE)
+  const rootBase = resolveUrl(idOf(jsonIn(root)) ?? '', BASE)
   /** The file for each resolved URL. It detects collisions: `a.json` and `../a.json` may resolve to one URL. */
   const byUrl = new Map<string, SchemaSource>()
 
   const withId = async (url: string, folders: readonly string[]) => {
     for (const folder of folders) {
       for await (const level of files.below(folder, '.json')) {
-        const found = level.find(({ json }) => urlOf(idOf(json) ?? '', BASE) === url)
+        const found = level.find(({ json }) => resolveUrl(idOf(json) ?? '', BASE) === url)
         if (found !== undefined) return found.source
       }
     }
@@ -27,7 +27,7 @@ export function jsonRefs(root: SchemaSource, importPaths: readonly string[], fil
   }
 
   return async file => {
-    const { ids, refs } = linksOf(jsonIn(file))
+    const { ids, refs } = findLinks(jsonIn(file))
     const folders = [...new Set([dirname(file.path), ...importPaths, dirname(root.path)])]
     const uses: Use[] = []
     for (const [name, url] of refs) {
@@ -38,11 +38,11 @@ export function jsonRefs(root: SchemaSource, importPaths: readonly string[], fil
         const problem = `no file in ${folders.join(', ')} has the path or the $id "${name}"`
         throw new FormatError(`${file.path}: ${problem}; add its folder to the import paths`)
       }
-      const other = byUrl.get(urlOf(name, rootBase)) ?? source
+      const other = byUrl.get(resolveUrl(name, rootBase)) ?? source
       if (other !== source) {
         throw new FormatError(`${file.path}: "${name}" stands for two files, ${other.path} and ${source.path}`)
       }
-      byUrl.set(urlOf(name, rootBase), source)
+      byUrl.set(resolveUrl(name, rootBase), source)
       uses.push({ name, source })
     }
     return uses
@@ -50,16 +50,16 @@ export function jsonRefs(root: SchemaSource, importPaths: readonly string[], fil
 }
 
 /** The URLs of the schemas in a file, and the names in its `$ref`s with their URLs. */
-function linksOf(root: Json): { ids: Set<string>; refs: Map<string, string> } {
+function findLinks(root: Json): { ids: Set<string>; refs: Map<string, string> } {
   const ids = new Set<string>()
   const refs = new Map<string, string>()
   const visit = (json: Json, outer: string) => {
     if (Array.isArray(json)) for (const item of json) visit(item, outer)
     if (!(json instanceof Map)) return
-    const base = urlOf(idOf(json) ?? '', outer)
+    const base = resolveUrl(idOf(json) ?? '', outer)
     ids.add(base)
     const name = textOf(json, '$ref')?.split('#')[0]
-    if (name) refs.set(name, urlOf(name, base))
+    if (name) refs.set(name, resolveUrl(name, base))
     for (const [key, member] of json) {
       if (NAMING_KEYWORDS.includes(key) && member instanceof Map) visit([...member.values()], base)
       else if (!DATA_KEYWORDS.includes(key)) visit(member, base)
@@ -73,7 +73,7 @@ function idOf(json: Json): string | undefined {
   return textOf(json, '$id') ?? textOf(json, 'id')
 }
 
-function urlOf(reference: string, base: string): string {
+function resolveUrl(reference: string, base: string): string {
   const [name = ''] = reference.split('#')
   if (name === '') return base
   return URL.canParse(name, base) ? new URL(name, base).href : name

@@ -4,19 +4,19 @@ import { findVersion, optionsOf, requestOf, type SchemaTexts, type Step, walk } 
 import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, nullFor, segment } from './registry-calls.js'
 import { SchemaCache, SchemaLookup } from './schema-lookup.js'
-import { readLevel, readVersion, versionsOf } from './subjects.js'
-import type { NewVersion, Verdict } from './types.js'
+import { listVersions, readLevel, readVersion } from './subjects.js'
+import type { NewVersion, SchemaVerdict } from './types.js'
 
 const REASONS_MAX = 50
 const REASON_LENGTH_MAX = 1000
 
-export interface SubjectVerdict extends Verdict {
+export interface SubjectVerdict extends SchemaVerdict {
   readonly subject: string
   /** The version that has this schema already, if there is one. */
   readonly version: number | null
 }
 
-export async function check(registry: RegistryAccess, subject: string, version: NewVersion): Promise<Verdict> {
+export async function check(registry: RegistryAccess, subject: string, version: NewVersion): Promise<SchemaVerdict> {
   type Response = { is_compatible: boolean; messages?: string[] | null }
   const ask = (suffix: string) => {
     const path = `/compatibility/subjects/${segment(subject)}/versions${suffix}?verbose=true&${optionsOf(version)}`
@@ -48,9 +48,9 @@ export async function checkSchema(
 }
 
 /** Checks compatibility locally, because a registry cannot test a schema whose references it lacks. */
-async function compareHere(registry: RegistryAccess, texts: SchemaTexts, step: Step): Promise<Verdict> {
+async function compareHere(registry: RegistryAccess, texts: SchemaTexts, step: Step): Promise<SchemaVerdict> {
   const { subject, text, before: references } = step
-  const versions = (await versionsOf(registry, subject, false).catch(nullFor(404))) ?? []
+  const versions = (await listVersions(registry, subject, false).catch(nullFor(404))) ?? []
   if (versions.length === 0) return { isCompatible: true, reasons: [] }
   // BACKWARD is the default of registries. It applies here if the user may not read the level.
   const level = (await readLevel(registry, subject)).level ?? (await readLevel(registry, null)).level ?? 'BACKWARD'

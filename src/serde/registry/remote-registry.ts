@@ -5,7 +5,7 @@ import type { RegistryAccess } from './registry-calls.js'
 
 const CONNECT_TIMEOUT_MS = 3000
 const TIMEOUT_MS = 30_000
-const BYTES_MAX = 64 * 1048576
+const BYTES_MAX = 64 * 1024 * 1024
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 
 export interface RemoteRegistry {

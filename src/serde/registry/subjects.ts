@@ -2,7 +2,7 @@
 import { allFinished } from '../../base/concurrency.js'
 import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, getList, getSchema, inContextOf, nullFor, segment, unexpected } from './registry-calls.js'
-import type { Level, Subject, SubjectList, SubjectVersion, Usage, Version } from './types.js'
+import type { SubjectDetail, SubjectLevel, SubjectList, SubjectVersion, Usage, Version } from './types.js'
 
 const CALLS_AT_ONCE = 5
 const USAGES_MAX = 50
@@ -30,7 +30,7 @@ export async function listSubjects(registry: RegistryAccess, query: SubjectQuery
   const { search, deleted, offset, limit } = query
   const matching = await subjectNames(registry, search, deleted)
   const latestOf = async (subject: string) => {
-    const last = deleted ? (await versionsOf(registry, subject, true)).at(-1)! : 'latest'
+    const last = deleted ? (await listVersions(registry, subject, true)).at(-1)! : 'latest'
     const { version, id, type } = await readVersion(registry, subject, last)
     return { version, id, type }
   }
@@ -41,9 +41,9 @@ export async function listSubjects(registry: RegistryAccess, query: SubjectQuery
   return { total: matching.length, subjects }
 }
 
-export async function readSubject(registry: RegistryAccess, subject: string): Promise<Subject> {
-  const all = await versionsOf(registry, subject, true)
-  const live = new Set(await versionsOf(registry, subject, false).catch(nullFor(404)))
+export async function readSubject(registry: RegistryAccess, subject: string): Promise<SubjectDetail> {
+  const all = await listVersions(registry, subject, true)
+  const live = new Set(await listVersions(registry, subject, false).catch(nullFor(404)))
   return {
     versions: all.map(version => ({ version, isDeleted: !live.has(version) })),
     ...(await readLevel(registry, subject)),
@@ -51,7 +51,7 @@ export async function readSubject(registry: RegistryAccess, subject: string): Pr
 }
 
 /** Reads the compatibility level of a subject, or the global level if `subject` is null. */
-export async function readLevel(registry: RegistryAccess, subject: string | null): Promise<Level> {
+export async function readLevel(registry: RegistryAccess, subject: string | null): Promise<SubjectLevel> {
   const levelAt = async (path: string) => {
     const config = await callRegistry<{ compatibilityLevel?: string }>(registry, 'GET', path).catch(nullFor(403, 404))
     return config?.compatibilityLevel ?? null
@@ -101,7 +101,7 @@ export function versionsWithId(registry: RegistryAccess, id: number, subject: st
   return getList(registry, `/schemas/ids/${id}/versions${subject && `?subject=${segment(subject)}`}`)
 }
 
-export async function versionsOf(registry: RegistryAccess, subject: string, deleted: boolean): Promise<number[]> {
+export async function listVersions(registry: RegistryAccess, subject: string, deleted: boolean): Promise<number[]> {
   const versions = await getList<number>(registry, `/subjects/${segment(subject)}/versions?deleted=${deleted}`)
   return versions.toSorted((one, other) => one - other)
 }

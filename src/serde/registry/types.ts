@@ -21,13 +21,13 @@ export interface SubjectList {
   readonly subjects: readonly SubjectRow[]
 }
 
-export interface Level {
+export interface SubjectLevel {
   /** The compatibility level, or null if the user may not read it. */
   readonly level: string | null
   readonly isInherited: boolean
 }
 
-export interface Subject extends Level {
+export interface SubjectDetail extends SubjectLevel {
   /** Oldest first. */
   readonly versions: readonly { readonly version: number; readonly isDeleted: boolean }[]
 }
@@ -55,7 +55,7 @@ export interface NewVersion {
   readonly normalize?: boolean | undefined
 }
 
-export interface Verdict {
+export interface SchemaVerdict {
   readonly isCompatible: boolean
   readonly reasons: readonly string[]
 }

@@ -2,7 +2,7 @@ import { type Credentials, HttpError } from '../../base/http.js'
 import { pause } from '../../runtime/node/real-time.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import { isSameToken } from '../http/access.js'
-import { credentialsOf } from '../http/credentials.js'
+import { parseCredentials } from '../http/credentials.js'
 import type { HttpRequest } from '../http/route.js'
 import { Sessions } from './sessions.js'
 import { type Identity, User } from './user.js'
@@ -81,7 +81,7 @@ export class ConsoleLogins {
 }
 
 function keyOf(request: HttpRequest): string {
-  const credentials = credentialsOf(request.header('authorization'))
+  const credentials = parseCredentials(request.header('authorization'))
   return credentials !== null && 'token' in credentials ? credentials.token : ''
 }
 

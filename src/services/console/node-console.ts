@@ -10,7 +10,7 @@ import { ANONYMOUS } from '../../security/principal.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { isLoopback, reachableHost } from '../http/address.js'
 import type { LoginListener } from '../http/login-listener.js'
-import { type Login, servingNode } from '../http/logins.js'
+import { type HttpLogin, servingNode } from '../http/logins.js'
 import type { HttpServer } from '../http/server.js'
 import { listenAs, type ServiceParts } from '../http/service.js'
 import type { RegistryServer } from '../registry/server.js'
@@ -25,7 +25,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
   const token = config.get('console.token') || null
   const network = createNodeNetwork({ keepAlive: false })
   const history = new History({ broker: parts.broker, clock: createNodeClock(), logger })
-  const identityOf = (login: Login | null, clientAddress: string): Identity => {
+  const identityOf = (login: HttpLogin | null, clientAddress: string): Identity => {
     const request: RegistryAccess['request'] = async (method, path, body) =>
       registry!.call(logins.callerOf(login?.principal ?? ANONYMOUS, clientAddress), method, path, body)
     return {
@@ -91,7 +91,7 @@ async function clientSettingsOf(
   node: Broker,
   listener: LoginListener,
   network: Network,
-  login: Login | null,
+  login: HttpLogin | null,
 ): Promise<ClientSettings> {
   const { host, port } = node.listeners.find(({ name }) => name === listener.name)!
   const advertised = node.parts!.config().node.advertisedListeners.find(({ name }) => name === listener.name)

@@ -1,4 +1,4 @@
-const PORT_MAX = 65535
+const PORT_MAX = 65_535
 
 export interface HttpAddress {
   /** Empty for every interface. */

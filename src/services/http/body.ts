@@ -74,7 +74,7 @@ export class RequestBody {
 }
 
 /** Parses a body with records. The contents that `isVerbatim` selects stay text, so each counts as one value. */
-export function recordsBodyOf(bytes: Buffer, isVerbatim: IsVerbatim): unknown {
+export function parseRecordsBody(bytes: Buffer, isVerbatim: IsVerbatim): unknown {
   let values = 0
   let containers = 0
   const count = (isContainer: boolean): void => {

@@ -7,7 +7,7 @@ import { plainClient } from '../../security/sasl/plain.js'
 import { scramClient } from '../../security/sasl/scram/client.js'
 
 /** Reads the header Authorization. Null unless it is Basic or Bearer. */
-export function credentialsOf(header = ''): Credentials | null {
+export function parseCredentials(header = ''): Credentials | null {
   const [, scheme, value = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(header) ?? []
   if (scheme === undefined) return null
   if (scheme.toLowerCase() === 'bearer') return { token: value }
@@ -19,7 +19,7 @@ export function credentialsOf(header = ''): Credentials | null {
 }
 
 /** Creates the SASL client for a mechanism. Returns null if the mechanism cannot use this kind of credentials. */
-export function mechanismOf(name: string, credentials: Credentials): ClientMechanism | null {
+export function createMechanism(name: string, credentials: Credentials): ClientMechanism | null {
   if ('token' in credentials) {
     return name === 'OAUTHBEARER' ? oauthClient({ current: async () => credentials.token }) : null
   }

@@ -4,28 +4,28 @@ import { NO_LEADER } from '../../metadata/image.js'
 import { isVoter, replicaKey } from '../../metadata/voters.js'
 
 /** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
-export interface Reason {
+export interface HealthReason {
   readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled' | 'catching-up'
   readonly message: string
 }
 
-const FAILED: Reason = { code: 'failed', message: 'the node cannot continue: see its log, then restart it' }
-const STOPPING: Reason = { code: 'stopping', message: 'the node is shutting down' }
-const NO_CONTROLLER: Reason = {
+const FAILED: HealthReason = { code: 'failed', message: 'the node cannot continue: see its log, then restart it' }
+const STOPPING: HealthReason = { code: 'stopping', message: 'the node is shutting down' }
+const NO_CONTROLLER: HealthReason = {
   code: 'no-controller',
   message: 'no active controller: start a majority of the controllers, and check that this node can reach them',
 }
-const FENCED: Reason = {
+const FENCED: HealthReason = {
   code: 'fenced',
   message: 'the controller has fenced this broker: check its load and its connection to the controller',
 }
-const DISK_STALLED: Reason = {
+const DISK_STALLED: HealthReason = {
   code: 'disk-stalled',
   message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
 }
 
 /** Decides whether a node is alive and ready. */
-export class Health {
+export class HealthCheck {
   readonly #broker: () => Broker | null
   /** The states that the node has reached since each of its starts. */
   readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
@@ -43,11 +43,11 @@ export class Health {
   }
 
   /** The reasons why the node is not alive. The list is empty unless a restart would help. */
-  whyNotAlive(): readonly Reason[] {
+  whyNotAlive(): readonly HealthReason[] {
     return this.whyNotReady().filter(reason => reason === FAILED)
   }
 
-  whyNotReady(): readonly Reason[] {
+  whyNotReady(): readonly HealthReason[] {
     const broker = this.#broker()
     if (broker?.parts == null) return [starting('opening the log directories')]
     const { parts, isServing, nodeId } = broker
@@ -55,7 +55,7 @@ export class Health {
     const state = parts.broker?.lifecycle.state
     if (hasFailed) return [FAILED]
     if (state === 'stopping' || state === 'stopped' || (hasServed && !isServing)) return [STOPPING]
-    const reasons: Reason[] = []
+    const reasons: HealthReason[] = []
     if (!isServing) reasons.push(starting(stepOf(parts)))
     else if (!this.hasStarted) reasons.push(starting('applying the seed'))
     else if (state !== undefined && parts.image().cluster.broker(nodeId)?.fenced !== false) reasons.push(FENCED)
@@ -69,12 +69,12 @@ export class Health {
    * Like `whyNotReady`, but the node must also have caught up once since its start. A later lag does not count: it is
    * often the fault of the leader, and would make all its followers unready.
    */
-  whyNotInSync(): readonly Reason[] {
+  whyNotInSync(): readonly HealthReason[] {
     const reasons = this.whyNotReady()
     if (reasons.length > 0) return reasons
     const broker = this.#broker()!
     const run = this.#runOf(broker)
-    const lag = run.wasInSync ? null : lagOf(broker.nodeId, broker.parts!)
+    const lag = run.wasInSync ? null : describeLag(broker.nodeId, broker.parts!)
     run.wasInSync = lag === null
     return lag === null ? [] : [{ code: 'catching-up', message: `the node is catching up: ${lag}` }]
   }
@@ -90,7 +90,7 @@ export class Health {
   }
 }
 
-function lagOf(nodeId: number, { config, directories, image, quorum }: NodeParts): string | null {
+function describeLag(nodeId: number, { config, directories, image, quorum }: NodeParts): string | null {
   const own = replicaKey(nodeId, directories.metadata.metaProperties?.directoryId ?? undefined)
   const joins = config().get('controller.quorum.auto.join.enable') && config().node.roles.controller
   if (joins && quorum.kraftVersion > 0 && !isVoter(quorum.voters, own)) return 'it is not a voter yet'
@@ -105,7 +105,7 @@ function lagOf(nodeId: number, { config, directories, image, quorum }: NodeParts
   return behind === 0 ? null : `${behind} of its replicas ${behind === 1 ? 'is' : 'are'} not in sync`
 }
 
-function starting(step: string): Reason {
+function starting(step: string): HealthReason {
   return { code: 'starting', message: `the node is starting: ${step}` }
 }
 

@@ -17,7 +17,7 @@ export interface LoginListener extends Endpoint {
 }
 
 /** Chooses the listener for HTTP logins. Throws with a message for the user if the configured one is unknown. */
-export function loginListenerOf(config: BrokerConfig, broker: () => Broker | null): LoginListener {
+export function chooseLoginListener(config: BrokerConfig, broker: () => Broker | null): LoginListener {
   const endpoint = chosenEndpoint(config)
   const { name, securityProtocol } = endpoint
   const hasSasl = usesSasl(securityProtocol)

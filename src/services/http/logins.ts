@@ -9,7 +9,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { ALL_PERMISSIONS, type Permissions } from '../../security/acl/authorizer.js'
 import { ANONYMOUS, type Principal } from '../../security/principal.js'
 import type { ClientMechanism, ListenerMechanisms } from '../../security/sasl/mechanism.js'
-import { credentialsOf, mechanismOf } from './credentials.js'
+import { createMechanism, parseCredentials } from './credentials.js'
 import type { LoginListener } from './login-listener.js'
 import type { HttpRequest } from './route.js'
 
@@ -20,7 +20,7 @@ const ACCEPTED_MAX = 10_000
 const CHECKS_MAX = 100
 const CHALLENGE = { 'www-authenticate': 'Basic realm="Ottla", charset="UTF-8"' }
 
-export interface Login {
+export interface HttpLogin {
   readonly principal: Principal
   /** The SASL client with which to log in at brokers as the same user. */
   readonly mechanism: ClientMechanism
@@ -34,7 +34,7 @@ export class Logins {
   readonly #broker: () => Broker | null
   readonly #log: OnceLog
   /** Accepted and pending logins, by the hash of their credentials. A refused login resolves to null. */
-  #known = new Map<string, Promise<Login | null>>()
+  #known = new Map<string, Promise<HttpLogin | null>>()
   /** The mechanisms that checked the logins in `#known`. When they change, `#known` is cleared. */
   #source: ListenerMechanisms | null = null
   readonly #checksByAddress = new Map<string, number>()
@@ -55,7 +55,7 @@ export class Logins {
   async identify(request: HttpRequest): Promise<Caller> {
     const { clientAddress } = request
     if (!this.#listener.hasSasl) return this.callerOf(this.#principalOf(request.certificate()), clientAddress)
-    const credentials = credentialsOf(request.header('authorization'))
+    const credentials = parseCredentials(request.header('authorization'))
     const login = credentials && (await this.logIn(credentials, clientAddress))
     if (login === null) throw new HttpError(401, 'Unauthorized', CHALLENGE)
     return this.callerOf(login.principal, clientAddress)
@@ -68,10 +68,10 @@ export class Logins {
   }
 
   /** Checks credentials. Returns null if they are wrong, and rejects with HttpError if it cannot check them now. */
-  async logIn(credentials: Credentials, clientAddress: string): Promise<Login | null> {
+  async logIn(credentials: Credentials, clientAddress: string): Promise<HttpLogin | null> {
     const parts = this.#parts()
     const known = this.#knownLogins(parts)
-    const key = keyOf(credentials, parts)
+    const key = loginCacheKey(credentials, parts)
     const earlier = known.get(key)
     if (earlier !== undefined) {
       const login = await earlier
@@ -92,14 +92,14 @@ export class Logins {
     return login
   }
 
-  #knownLogins(parts: NodeParts): Map<string, Promise<Login | null>> {
+  #knownLogins(parts: NodeParts): Map<string, Promise<HttpLogin | null>> {
     const source = this.#mechanisms(parts)
     if (source !== this.#source) this.#known = new Map()
     this.#source = source
     return this.#known
   }
 
-  async #check(parts: NodeParts, credentials: Credentials, clientAddress: string): Promise<Login | null> {
+  async #check(parts: NodeParts, credentials: Credentials, clientAddress: string): Promise<HttpLogin | null> {
     const mechanisms = this.#mechanisms(parts)
     const reasons: string[] = []
     const attempt = () => firstLogin(mechanisms, credentials, reasons)
@@ -140,7 +140,7 @@ export function servingNode(broker: Broker | null): Broker {
 }
 
 /** Returns the cache key of a login. It covers the stored SCRAM keys, so a password change invalidates it. */
-function keyOf(credentials: Credentials, { image }: NodeParts): string {
+function loginCacheKey(credentials: Credentials, { image }: NodeParts): string {
   const hash = createHash('sha256').update(JSON.stringify(credentials))
   if ('username' in credentials) {
     for (const { type } of SCRAM_MECHANISMS)
@@ -154,9 +154,9 @@ async function firstLogin(
   mechanisms: ListenerMechanisms,
   credentials: Credentials,
   reasons: string[],
-): Promise<Login | null> {
+): Promise<HttpLogin | null> {
   for (const name of mechanisms.names) {
-    const mechanism = mechanismOf(name, credentials)
+    const mechanism = createMechanism(name, credentials)
     const login = mechanism && (await exchange(mechanisms, mechanism, reasons).catch(() => null))
     if (login !== null) return login
   }
@@ -167,7 +167,7 @@ async function exchange(
   mechanisms: ListenerMechanisms,
   mechanism: ClientMechanism,
   reasons: string[],
-): Promise<Login | null> {
+): Promise<HttpLogin | null> {
   const server = mechanisms.begin(mechanism.name)
   const client = mechanism.begin()
   for (let message = await client.step(null); message !== null; ) {

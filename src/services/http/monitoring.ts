@@ -3,11 +3,11 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import { Collector } from '../metrics/collector.js'
 import { PROMETHEUS_CONTENT_TYPE, PrometheusText } from '../metrics/prometheus-text.js'
 import { isLoopback } from './address.js'
-import { Health, type Reason } from './health.js'
+import { HealthCheck, type HealthReason } from './health.js'
 import { type HttpResponse, json, type Route } from './route.js'
 import { type HttpServer, startHttpServer } from './server.js'
 import type { ServiceOptions } from './service.js'
-import { type HttpSettings, httpSettingsOf, NODE_HEADER, nodeTagOf, otlpUrlOf } from './settings.js'
+import { type HttpSettings, NODE_HEADER, nodeTagOf, readHttpSettings, readOtlpUrl } from './settings.js'
 
 export interface MonitoringOptions extends ServiceOptions {
   /** Further routes. They answer 503 until `ready` is called. */
@@ -26,10 +26,10 @@ export interface Monitoring {
 /** Starts the HTTP server and the OTLP export. On failure, it closes both and rejects with a readable message. */
 export async function startMonitoring(options: MonitoringOptions): Promise<Monitoring> {
   const { config, logger, broker, routes = [], isImage = false } = options
-  const settings = httpSettingsOf(config, isImage)
-  const url = otlpUrlOf(config)
+  const settings = readHttpSettings(config, isImage)
+  const url = readOtlpUrl(config)
   const clock = createNodeClock()
-  const health = new Health(broker)
+  const health = new HealthCheck(broker)
   const collector = new Collector({ broker, clock, isReady: () => health.whyNotReady().length === 0 })
   let server: HttpServer | null = null
   let exporter: { close(): void } | null = null
@@ -86,7 +86,7 @@ async function listen(
   }
 }
 
-function afterStart(route: Route, health: Health): Route {
+function afterStart(route: Route, health: HealthCheck): Route {
   const handle: Route['handle'] = request => {
     if (!health.hasStarted) throw new HttpError(503, 'the node is starting: wait until /readyz answers 200')
     return route.handle(request)
@@ -96,8 +96,8 @@ function afterStart(route: Route, health: Health): Route {
 
 const NAMES_HIDDEN = '# This node uses TLS, SASL or ACLs. Set http.token to get the series of topics and groups.\n'
 
-function healthRoutes(health: Health, nodeTag: string): readonly Route[] {
-  const respond = (reasons: readonly Reason[]): HttpResponse => {
+function healthRoutes(health: HealthCheck, nodeTag: string): readonly Route[] {
+  const respond = (reasons: readonly HealthReason[]): HttpResponse => {
     const ok = reasons.length === 0
     const response = json({ ok, reasons }, ok ? 200 : 503)
     return { ...response, headers: { ...response.headers, [NODE_HEADER]: nodeTag } }

@@ -7,7 +7,7 @@ const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE']
 /** Errors quote this much of a path. */
 const QUOTED_LENGTH_MAX = 100
 /** A path parameter may be as long as the longest group id. */
-const PARAMETER_LENGTH_MAX = 32767
+const PARAMETER_LENGTH_MAX = 32_767
 
 export interface FoundRoute {
   readonly route: Route

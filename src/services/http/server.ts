@@ -18,9 +18,9 @@ const CONNECTIONS_MAX = 1000
 /** The most pipelined requests that may wait on one connection. */
 const PIPELINED_MAX = 16
 /** The size limit for the bodies of all requests in progress together. */
-const BODY_BYTES_MAX = 64 * 1048576
+const BODY_BYTES_MAX = 64 * 1024 * 1024
 /** The limit for responses that clients have not read. Beyond it, the connections of the oldest ones are closed. */
-const UNSENT_BYTES_MAX = 64 * 1048576
+const UNSENT_BYTES_MAX = 64 * 1024 * 1024
 /** A connection is closed if it sends no request, or reads nothing, for this long. Longer than a scrape interval. */
 const IDLE_MS: Millis = 75_000
 const USUAL_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' }

@@ -5,7 +5,7 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import type { Logger } from '../../runtime/ports.js'
 import { printable } from '../../runtime/text.js'
 import type { HttpAddress } from './address.js'
-import { type LoginListener, loginListenerOf } from './login-listener.js'
+import { chooseLoginListener, type LoginListener } from './login-listener.js'
 import { Logins } from './logins.js'
 import { addressOfOption } from './settings.js'
 
@@ -26,7 +26,7 @@ export interface ServiceParts extends ServiceOptions {
 /** Sets up the logins for the services. Throws with a message for the user if the options are invalid. */
 export function servicePartsOf(options: ServiceOptions): ServiceParts {
   const { config, broker, logger } = options
-  const listener = loginListenerOf(config, broker)
+  const listener = chooseLoginListener(config, broker)
   return { ...options, listener, logins: new Logins(listener, broker, createNodeClock(), logger) }
 }
 

@@ -18,7 +18,7 @@ export interface HttpSettings extends HttpAddress {
 }
 
 /** Reads the settings of the monitoring server. Returns null if the server is off. */
-export function httpSettingsOf(config: BrokerConfig, isImage: boolean): HttpSettings | null {
+export function readHttpSettings(config: BrokerConfig, isImage: boolean): HttpSettings | null {
   const given = config.get('http.listener')
   const hasControls = config.get('http.controls.enable')
   const text = given ?? (isImage ? String(IMAGE_PORT) : '')
@@ -61,7 +61,7 @@ function isSecured(config: BrokerConfig): boolean {
 }
 
 /** Reads the URL for the OTLP export. Returns null if the export is off. */
-export function otlpUrlOf(config: BrokerConfig): URL | null {
+export function readOtlpUrl(config: BrokerConfig): URL | null {
   const text = config.get('metrics.otlp.endpoint')
   if (!text) return null
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {

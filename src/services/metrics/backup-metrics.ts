@@ -1,11 +1,11 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import { backupNameOf, latestBackupMark, overdueMsOf } from '../../kafka-client/admin/backup-groups.js'
-import type { Report, Steps } from './catalog.js'
-import { labelOf } from './catalog.js'
+import type { ReportSeries, Scrape } from './catalog.js'
+import { toLabel } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 
 /** Reports the backups whose consumer groups this broker coordinates. */
-export function* reportBackups(shards: readonly GroupMachine[], ends: HighWatermarks, report: Report): Steps {
+export function* reportBackups(shards: readonly GroupMachine[], ends: HighWatermarks, report: ReportSeries): Scrape {
   for (const { offsets } of shards) {
     for (const group of [...offsets.groupIds()]) {
       const name = backupNameOf(group)
@@ -21,7 +21,7 @@ export function* reportBackups(shards: readonly GroupMachine[], ends: HighWaterm
       }
       const mark = latestBackupMark(metadata)
       if (mark === null) continue
-      const label = labelOf(name)
+      const label = toLabel(name)
       report('ottla_backup_completed_timestamp_seconds', mark.completedMs / 1000, label)
       report('ottla_backup_overdue_timestamp_seconds', overdueMsOf(mark) / 1000, label)
       report('ottla_backup_problems', mark.problems, label)

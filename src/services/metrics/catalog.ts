@@ -227,7 +227,7 @@ export const METRICS = {
 export type MetricName = keyof typeof METRICS
 
 /** Receives one series with its label values. The total over all topics has no label values. */
-export type Report = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
+export type ReportSeries = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
 
 export interface Metric {
   readonly name: string
@@ -235,7 +235,7 @@ export interface Metric {
   readonly labels: readonly string[]
 }
 
-/** Like `Report`, but also accepts the metrics that clients push, which are not in the catalog. */
+/** Like `ReportSeries`, but also accepts the metrics that clients push, which are not in the catalog. */
 export type SeriesTarget = (metric: MetricName | Metric, value: number, ...labels: readonly (string | number)[]) => void
 
 export function definitionOf(metric: MetricName | Metric): Metric {
@@ -245,7 +245,7 @@ export function definitionOf(metric: MetricName | Metric): Metric {
 }
 
 /** Work that yields whenever the event loop may run. */
-export type Steps = Generator<void, void, void>
+export type Scrape = Generator<void, void, void>
 
 export function isCounter(name: string): boolean {
   return name.endsWith('_total') || histogramOf(name) !== undefined
@@ -267,7 +267,7 @@ const HASH_LENGTH = 12
  * A name that a user chose, as the value of a label. A name that has to be escaped or shortened ends with its hash,
  * because two series must not have the same labels.
  */
-export function labelOf(name: string): string {
+export function toLabel(name: string): string {
   if (name.length <= LABEL_LENGTH_MAX && printable(name) === name) return name
   const start = printable(name.slice(0, LABEL_LENGTH_MAX)).slice(0, LABEL_LENGTH_MAX - HASH_LENGTH - 1)
   const hash = createHash('sha256').update(name).digest('hex').slice(0, HASH_LENGTH)

@@ -4,7 +4,7 @@ import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { ClientSeries } from '../../telemetry/pushed-metrics.js'
 import { reportBackups } from './backup-metrics.js'
-import { labelOf, METRICS, type MetricName, type Report, type SeriesTarget, type Steps } from './catalog.js'
+import { METRICS, type MetricName, type ReportSeries, type Scrape, type SeriesTarget, toLabel } from './catalog.js'
 import { reportController } from './controller-metrics.js'
 import { EventLoopDelay } from './event-loop.js'
 import { consumedTopics, reportGroups, reportLag, wantHighWatermarks } from './group-metrics.js'
@@ -63,7 +63,7 @@ export class Collector {
   async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0
-    const report: Report = (name, value, ...labels) => {
+    const report: ReportSeries = (name, value, ...labels) => {
       const [first] = METRICS[name].labels
       if (labels.length === 0 || !NAMES.includes(first!)) return target(name, value, ...labels)
       if (!showsNames) return
@@ -83,15 +83,15 @@ export class Collector {
     this.#eventLoop.close()
   }
 
-  async #collectNode(report: Report, target: SeriesTarget, showsNames: boolean): Promise<void> {
+  async #collectNode(report: ReportSeries, target: SeriesTarget, showsNames: boolean): Promise<void> {
     const { clock, isReady } = this.#parts
     this.refresh()
     const broker = this.#parts.broker()
     const requests = this.#requests
     if (broker === null || requests === null) return report('ottla_ready', 0)
-    const run = (steps: Steps) => inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isClosed })
+    const run = (steps: Scrape) => inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isClosed })
     const { parts } = requests
-    report('ottla_ready', Number(isReady()), broker.nodeId, labelOf(broker.clusterId))
+    report('ottla_ready', Number(isReady()), broker.nodeId, toLabel(broker.clusterId))
     reportNode(parts, report)
     await run(requests.report(report))
     await run(reportController(parts, report))
@@ -119,10 +119,10 @@ export class Collector {
 }
 
 /** The metrics that clients have pushed (KIP-714). */
-export function* reportClients(series: Iterable<ClientSeries>, target: SeriesTarget): Steps {
+export function* reportClients(series: Iterable<ClientSeries>, target: SeriesTarget): Scrape {
   for (const { name, labels, value } of series) {
     const metric = { name, help: 'Pushed by a client.', labels: labels.map(([key]) => key) }
-    target(metric, value, ...labels.map(([, text]) => labelOf(text)))
+    target(metric, value, ...labels.map(([, text]) => toLabel(text)))
     yield
   }
 }

@@ -1,9 +1,9 @@
 import type { NodeParts } from '../../broker/node-parts.js'
 import { NO_LEADER } from '../../metadata/image.js'
-import type { Report, Steps } from './catalog.js'
+import type { ReportSeries, Scrape } from './catalog.js'
 
 /** The state of the cluster. As in Kafka, every controller reports it, not only the active one. */
-export function* reportController({ controller, image }: NodeParts, report: Report): Steps {
+export function* reportController({ controller, image }: NodeParts, report: ReportSeries): Scrape {
   if (controller === null) return
   const { cluster, topics } = image()
   const fenced = [...cluster.brokers.values()].filter(broker => broker.fenced).length
@@ -28,7 +28,7 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
 }
 
 /** Reports automatic balancing. The gauges are 0 unless this node is the active controller and balances. */
-function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: Report): void {
+function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: ReportSeries): void {
   const { runningMoves = 0, plannedMoves = 0, journal } = balancing.driver?.balancer ?? {}
   report('ottla_auto_balance_running_moves', runningMoves)
   report('ottla_auto_balance_planned_moves', plannedMoves)

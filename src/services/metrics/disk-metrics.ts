@@ -3,17 +3,16 @@ import { setAsideKinds } from '#storage/set-aside/entry.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/directory-watch.js'
-import type { Report } from './catalog.js'
-import { labelOf } from './catalog.js'
+import { type ReportSeries, toLabel } from './catalog.js'
 
 /** Reports the space, queue and state of each log directory. With inline I/O, the queue and state stay at 0. */
-export function reportDisks(parts: NodeParts, report: Report): void {
+export function reportDisks(parts: NodeParts, report: ReportSeries): void {
   const { directories, watches, broker } = parts
   const online = directories.all.filter(({ offline }) => offline === null)
   report('kafka_log_logmanager_offlinelogdirectorycount', directories.all.length - online.length)
   report('ottla_set_aside_given_up_total', parts.setAside.lossesGivenUp)
   for (const directory of online) {
-    const label = labelOf(directory.absolutePath)
+    const label = toLabel(directory.absolutePath)
     reportSpace(parts, directory, label, report)
     reportSetAside(directory, label, report)
     const watch = watches.of(directory)
@@ -28,7 +27,7 @@ export function reportDisks(parts: NodeParts, report: Report): void {
   }
 }
 
-function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: string, report: Report): void {
+function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: string, report: ReportSeries): void {
   const { path, io } = directory
   try {
     // With inline I/O, ask the disk directly, because a failure of `directory.space` would take it offline.
@@ -41,14 +40,14 @@ function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: strin
   }
 }
 
-function reportSetAside({ setAside: { entries } }: LogDirectory, label: string, report: Report): void {
+function reportSetAside({ setAside: { entries } }: LogDirectory, label: string, report: ReportSeries): void {
   for (const kind of setAsideKinds) {
     const bytes = entries.reduce((sum, entry) => sum + (entry.kind === kind ? entry.bytes : 0), 0)
     report('ottla_set_aside_bytes', bytes, label, kind)
   }
 }
 
-function reportTimes({ counts, sumMs }: IoTimes, labels: readonly string[], report: Report): void {
+function reportTimes({ counts, sumMs }: IoTimes, labels: readonly string[], report: ReportSeries): void {
   let count = 0
   for (const [bucket, boundMs] of IO_BUCKETS_MS.entries()) {
     count += counts[bucket]!

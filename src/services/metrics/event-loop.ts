@@ -1,5 +1,5 @@
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
-import type { Report } from './catalog.js'
+import type { ReportSeries } from './catalog.js'
 import { RecentTimes } from './recent-times.js'
 
 const PROBE_MS: Millis = 100
@@ -18,7 +18,7 @@ export class EventLoopDelay {
     this.#timer = this.#probe()
   }
 
-  report(report: Report): void {
+  report(report: ReportSeries): void {
     for (const quantile of ['0.50', '0.99', '1']) {
       report('ottla_event_loop_delay_seconds', Math.round(this.times.quantile(Number(quantile)) * 1000) / 1e6, quantile)
     }

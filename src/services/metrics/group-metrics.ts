@@ -1,8 +1,8 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import type { Group } from '../../coordinator/group/group-types.js'
 import { backupNameOf } from '../../kafka-client/admin/backup-groups.js'
-import type { Report, Steps } from './catalog.js'
-import { labelOf } from './catalog.js'
+import type { ReportSeries, Scrape } from './catalog.js'
+import { toLabel } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 
 const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
@@ -12,7 +12,7 @@ const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
   streams: ['Empty', 'NotReady', 'Assigning', 'Reconciling', 'Stable'],
 }
 
-export interface Position {
+export interface GroupPosition {
   /** The committed offset, or the start offset of a share group. */
   readonly offset: number
   /** The number of records after `offset` that a share group has acknowledged or archived. */
@@ -24,11 +24,11 @@ export interface ConsumedTopic {
   readonly group: string
   readonly topic: string
   /** The group's position in each partition, or null where it is not available. */
-  readonly partitions: Iterable<readonly [number, Position | null]>
+  readonly partitions: Iterable<readonly [number, GroupPosition | null]>
 }
 
 /** Counts the groups that this broker coordinates. */
-export function* reportGroups(shards: readonly GroupMachine[], report: Report): Steps {
+export function* reportGroups(shards: readonly GroupMachine[], report: ReportSeries): Scrape {
   const states = new Map<string, number>()
   const countOf = (state: string) => states.get(state) ?? 0
   let groupCount = 0
@@ -38,7 +38,7 @@ export function* reportGroups(shards: readonly GroupMachine[], report: Report): 
       groupCount++
       for (const key of [state, type + state]) states.set(key, countOf(key) + 1)
       for (const partitions of offsets.of(groupId).values()) offsetCount += partitions.size
-      report('kafka_consumergroup_members', members.size, labelOf(groupId))
+      report('kafka_consumergroup_members', members.size, toLabel(groupId))
       yield
     }
   }
@@ -54,7 +54,7 @@ export function* reportGroups(shards: readonly GroupMachine[], report: Report): 
 }
 
 /** Registers the consumed partitions with `ends`, so that it fetches their high watermarks. */
-export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Steps {
+export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Scrape {
   for (const { topic, partitions } of topics) {
     for (const [partition] of partitions) {
       ends.want(topic, partition)
@@ -64,7 +64,7 @@ export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighW
 }
 
 /** Reports consumer lag. The groups of backups are left out, because they have their own metrics and alerts. */
-export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: Report): Steps {
+export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks, report: ReportSeries): Scrape {
   let unknown = 0
   for (const { group, topic, partitions } of topics) {
     if (backupNameOf(group) !== null) continue
@@ -104,7 +104,7 @@ export function* consumedTopics(
   const sharing = new Set(shared.map(({ group }) => group))
   for (const { offsets } of shards) {
     for (const groupId of offsets.groupIds()) {
-      const group = labelOf(groupId)
+      const group = toLabel(groupId)
       if (sharing.has(group)) continue
       for (const [topic, partitions] of [...offsets.of(groupId)]) yield { group, topic, partitions: [...partitions] }
     }

@@ -1,6 +1,6 @@
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { LifecycleState } from '../../metadata/registration/broker-lifecycle.js'
-import type { Report } from './catalog.js'
+import type { ReportSeries } from './catalog.js'
 import { reportDisks } from './disk-metrics.js'
 
 /** The numbers of Kafka's BrokerState. */
@@ -14,7 +14,7 @@ const BROKER_STATES: Readonly<Record<LifecycleState, number>> = {
 }
 
 /** The state, memory and disks of a node. */
-export function reportNode(parts: NodeParts, report: Report): void {
+export function reportNode(parts: NodeParts, report: ReportSeries): void {
   const { broker, budget, pool, server, quorum, publisher } = parts
   report('kafka_server_raft_metrics_current_leader', quorum.leaderPlace.leaderId)
   report('kafka_server_raft_metrics_current_epoch', quorum.leaderPlace.epoch)

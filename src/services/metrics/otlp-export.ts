@@ -84,14 +84,14 @@ export class OtlpExport {
     const metrics = [...batch].map(([name, { help, points }]) => metricOf(name, help, points))
     const request = { resource: this.#resource, scopeMetrics: [{ scope: { name: 'ottla' }, metrics }] }
     this.#sending = new AbortController()
-    const exporter = exporterOf(this.#parts.url, this.#sending.signal)
+    const exporter = createExporter(this.#parts.url, this.#sending.signal)
     return new Promise((resolve, reject) => {
       exporter.export(request, ({ error }) => (error === undefined ? resolve() : reject(error)))
     })
   }
 }
 
-function exporterOf(url: URL, signal: AbortSignal): OTLPMetricExporter {
+function createExporter(url: URL, signal: AbortSignal): OTLPMetricExporter {
   // Called before each attempt. A retry after the abort must not open a socket: its error would be uncaught.
   const headers = async () => {
     signal.throwIfAborted()

@@ -2,14 +2,14 @@ import { opendir, readFile, stat } from 'node:fs/promises'
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { wallTime } from '../../runtime/node/real-time.js'
-import type { Report } from './catalog.js'
+import type { ReportSeries } from './catalog.js'
 
 const DESCRIPTORS = '/proc/self/fd'
 /** The start time of the process. It is calculated once, because a changed value would look like a restart. */
 const START_SECONDS = Math.round(wallTime() / 1000 - process.uptime())
 
 /** CPU time, memory and files of the whole process. */
-export async function reportProcess(report: Report): Promise<void> {
+export async function reportProcess(report: ReportSeries): Promise<void> {
   const { user, system } = process.cpuUsage()
   const heap = getHeapStatistics()
   report('process_cpu_seconds_total', (user + system) / 1e6)

@@ -3,7 +3,7 @@ import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
 import type { TopicIndex } from '../../replication/topic-index.js'
 import { addTraffic, type TopicTraffic } from '../../replication/topic-index.js'
-import type { MetricName, Report, Steps } from './catalog.js'
+import type { MetricName, ReportSeries, Scrape } from './catalog.js'
 
 class Counts {
   replicas = 0
@@ -17,7 +17,7 @@ class Counts {
 }
 
 /** Reports the replicas of a broker. Each is read in a single step, because they may move between steps. */
-export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: Report): Steps {
+export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: ReportSeries): Scrape {
   const counts = new Counts()
   const { cluster } = replicas
   for (const topic of [...replicas.topics.all()]) {
@@ -48,14 +48,14 @@ export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataI
   report('kafka_server_replicamanager_failedisrupdates_total', cluster?.isrManager.failedUpdates ?? 0)
 }
 
-function reportLog({ topic, index, log }: Partition, report: Report): void {
+function reportLog({ topic, index, log }: Partition, report: ReportSeries): void {
   report('kafka_log_log_size', log.size, topic.name, index)
   report('kafka_log_log_logstartoffset', log.logStartOffset, topic.name, index)
   report('kafka_log_log_logendoffset', log.logEndOffset, topic.name, index)
   report('kafka_log_log_numlogsegments', log.segmentCount, topic.name, index)
 }
 
-function reportLeader(partition: Partition, image: MetadataImage, counts: Counts, report: Report): void {
+function reportLeader(partition: Partition, image: MetadataImage, counts: Counts, report: ReportSeries): void {
   const { topic, index, isr, replicas } = partition
   const { isUnderMinInsync, effectiveMinInsyncReplicas } = partition.leader!
   const { addingReplicas = [], removingReplicas = [] } = image.topics.partitionById(topic.id, index) ?? {}
@@ -85,7 +85,7 @@ const BY_TOPIC: readonly (readonly [MetricName, keyof TopicTraffic])[] = [
 ]
 
 /** Reports traffic as Kafka does: one series for each topic, and one without a topic for the whole broker. */
-export function* reportTraffic(topics: TopicIndex, report: Report): Steps {
+export function* reportTraffic(topics: TopicIndex, report: ReportSeries): Scrape {
   const total = { ...topics.removedTraffic }
   for (const { name, traffic, hosted } of [...topics.all()]) {
     addTraffic(total, traffic)

@@ -1,7 +1,7 @@
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { ApiCounters } from '../../server/request-metrics.js'
-import type { Report, Steps } from './catalog.js'
-import { labelOf } from './catalog.js'
+import type { ReportSeries, Scrape } from './catalog.js'
+import { toLabel } from './catalog.js'
 import { RecentTimes } from './recent-times.js'
 
 /** The quantiles, spelled as the JMX exporter writes them. */
@@ -33,7 +33,7 @@ export class RequestMetrics {
     for (const times of this.#times.values()) times.beginPeriod()
   }
 
-  *report(report: Report): Steps {
+  *report(report: ReportSeries): Scrape {
     for (const [api, counters] of this.#counters) {
       const sumOf = (key: 'requests' | 'errors'): number => counters.reduce((sum, one) => sum + one[key], 0)
       if (sumOf('requests') === 0) continue
@@ -50,13 +50,13 @@ export class RequestMetrics {
     this.#reportConnections(report)
   }
 
-  #reportConnections(report: Report): void {
+  #reportConnections(report: ReportSeries): void {
     const { server, config } = this.parts
     const { counters } = server
     const open = new Map(config().node.listeners.map(({ name }) => [name, 0]))
     for (const { listenerName } of server.connections()) open.set(listenerName, (open.get(listenerName) ?? 0) + 1)
     for (const [name, count] of open)
-      report('kafka_server_socket_server_metrics_connection_count', count, labelOf(name))
+      report('kafka_server_socket_server_metrics_connection_count', count, toLabel(name))
     report('kafka_network_requestchannel_requestqueuesize', server.queued.count)
     report('ottla_connections_accepted_total', counters.accepted)
     report('ottla_connections_dropped_total', counters.refusedByCount + counters.refusedByIp, 'limit')

@@ -3,9 +3,9 @@ import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
 import type { ShareKey, ShareStateClient } from '../../coordinator/share/share-state.js'
 import type { TopicsImage } from '../../metadata/image.js'
-import type { Steps } from './catalog.js'
-import { labelOf } from './catalog.js'
-import type { ConsumedTopic, Position } from './group-metrics.js'
+import type { Scrape } from './catalog.js'
+import { toLabel } from './catalog.js'
+import type { ConsumedTopic, GroupPosition } from './group-metrics.js'
 
 /** The most pending reads. It leaves most of the share state client's capacity to acknowledgements. */
 const PENDING_MAX = 50_000
@@ -24,15 +24,15 @@ export class SharePositions {
     this.#pending = pending
   }
 
-  *ask(shards: readonly GroupMachine[], topics: TopicsImage): Steps {
+  *ask(shards: readonly GroupMachine[], topics: TopicsImage): Scrape {
     for (const group of shards.flatMap(({ groups }) => [...groups.values()])) {
       if (group.type !== 'share') continue
       const { groupId } = group
       for (const [topicId, indexes] of group.partitions?.initialized ?? []) {
         const topic = topics.byId(topicId)?.name
         if (topic === undefined) continue
-        const partitions = new Map<number, Position | null>()
-        this.topics.push({ group: labelOf(groupId), topic, partitions })
+        const partitions = new Map<number, GroupPosition | null>()
+        this.topics.push({ group: toLabel(groupId), topic, partitions })
         for (const partition of indexes) {
           this.answers.push(this.#read({ groupId, topicId, partition }, partitions))
           yield
@@ -41,7 +41,7 @@ export class SharePositions {
     }
   }
 
-  async #read(key: ShareKey, positions: Map<number, Position | null>): Promise<void> {
+  async #read(key: ShareKey, positions: Map<number, GroupPosition | null>): Promise<void> {
     positions.set(key.partition, null)
     const id = coordinatorKeyOf(key)
     if (this.#pending.has(id) || this.#pending.size >= PENDING_MAX) return

@@ -3,8 +3,8 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
 import type { Tier, TierCounts, TierStatus } from '../../replication/tiered/tier.js'
-import type { MetricName, Report, Steps } from './catalog.js'
-import { labelOf } from './catalog.js'
+import type { MetricName, ReportSeries, Scrape } from './catalog.js'
+import { toLabel } from './catalog.js'
 
 const COUNTS: readonly (readonly [MetricName, keyof TierCounts])[] = [
   ['kafka_server_brokertopicmetrics_remotecopybytes_total', 'copyBytes'],
@@ -39,14 +39,14 @@ class Gauges {
     this.#lagMs = Math.max(this.#lagMs, status.copyLagMs)
   }
 
-  report(report: Report, ...topic: readonly string[]): void {
+  report(report: ReportSeries, ...topic: readonly string[]): void {
     for (const [at, [metric]] of SUMS.entries()) report(metric, this.#sums[at]!, ...topic)
     report('ottla_remote_copy_lag_seconds', Math.round(this.#lagMs) / 1000, ...topic)
   }
 }
 
 /** Reports tiered storage, with one series for each topic and one without a topic for the whole broker. */
-export function* reportTier(replicas: ReplicaManager, tier: Tier, report: Report): Steps {
+export function* reportTier(replicas: ReplicaManager, tier: Tier, report: ReportSeries): Scrape {
   const total = new Gauges()
   const waiting = new Map<LogDirectory, number>(replicas.directories.map(directory => [directory, 0]))
   for (const { name, hosted } of [...replicas.topics.all()]) {
@@ -77,11 +77,11 @@ export function* reportTier(replicas: ReplicaManager, tier: Tier, report: Report
   report('ottla_remote_swept_objects_total', tier.totals.sweptObjects)
   for (const [directory, bytes] of waiting) {
     if (directory.offline === null)
-      report('ottla_log_directory_upload_backlog_bytes', bytes, labelOf(directory.absolutePath))
+      report('ottla_log_directory_upload_backlog_bytes', bytes, toLabel(directory.absolutePath))
   }
 }
 
-function reportReader({ counts, queueSize, cacheBytes }: Tier['reader'], report: Report): void {
+function reportReader({ counts, queueSize, cacheBytes }: Tier['reader'], report: ReportSeries): void {
   report('kafka_server_delayedremotelistoffsetsmetrics_expires_total', counts.expiredLookups)
   report('ottla_remote_read_queue', queueSize)
   report('ottla_remote_read_refusals_total', counts.refusals)
@@ -94,7 +94,7 @@ function reportReader({ counts, queueSize, cacheBytes }: Tier['reader'], report:
   report('ottla_memory_bytes', cacheBytes, 'remote-cache')
 }
 
-function reportRetention({ topic, index, log }: Partition, status: TierStatus, report: Report): void {
+function reportRetention({ topic, index, log }: Partition, status: TierStatus, report: ReportSeries): void {
   const { retentionBytes, tiering } = log.config
   const reportShare = (metric: MetricName, bytes: number, limit: number) => {
     if (limit > 0 && limit < Infinity) report(metric, Math.floor((100 * bytes) / limit), topic.name, index)

@@ -7,7 +7,7 @@ import { type Api, inRange } from '#protocol/schema.js'
 import { CLIENT_APIS, isFromNode, OPENING_APIS } from './client-apis.js'
 
 // biome-ignore lint/suspicious/noExplicitAny: decoded messages of all APIs
-export type Body = Record<string, any>
+export type ApiBody = Record<string, any>
 
 /** The header of a request of a client, and the node that received it. */
 export interface ClientRequest {
@@ -32,7 +32,7 @@ const LOGIN_ELEMENTS_MAX = 100
 const BY_KEY = new Map([...CLIENT_APIS.values()].map(api => [api.key, api]))
 
 /** Reads the header of a frame without size prefix. Returns null for requests of nodes and unsupported ones. */
-export function clientRequestOf(nodeId: number, frame: Buffer): ClientRequest | null {
+export function readClientRequest(nodeId: number, frame: Buffer): ClientRequest | null {
   if (frame.length < CLIENT_ID_AT) return null
   const api = BY_KEY.get(frame.readInt16BE(0))
   const version = frame.readInt16BE(2)
@@ -44,11 +44,11 @@ export function clientRequestOf(nodeId: number, frame: Buffer): ClientRequest | 
 }
 
 /** Decodes a request, or returns null if it is malformed. Byte fields are views of the frame. */
-export function requestBodyOf(request: ClientRequest, frame: Buffer): Body | null {
+export function readRequestBody(request: ClientRequest, frame: Buffer): ApiBody | null {
   return unlessMalformed(() => requestCodec(request.api, request.version).read(bodyReader(request, frame)))
 }
 
-export function responseBodyOf({ api, version }: ClientRequest, frame: Buffer): Body | null {
+export function readResponseBody({ api, version }: ClientRequest, frame: Buffer): ApiBody | null {
   const read = (as: number) => unlessMalformed(() => decodeResponse(api, as, frame).response)
   return read(version) ?? (api.name === 'ApiVersions' ? read(0) : null)
 }
@@ -66,7 +66,7 @@ export function expectsResponse(request: ClientRequest, frame: Buffer): boolean 
 }
 
 /** Reads the session epoch of a Fetch without decoding the whole request. */
-export function sessionEpochOf(request: ClientRequest, frame: Buffer): number {
+export function readSessionEpoch(request: ClientRequest, frame: Buffer): number {
   if (request.version < SESSIONS_FROM) return SESSIONLESS
   const epoch = unlessMalformed(() => {
     const reader = bodyReader(request, frame)

@@ -2,7 +2,7 @@ import { FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import { type ClientRequest, expectsResponse } from './client-request.js'
 import type { TopicNames } from './items.js'
-import { type Side, summarize, WITH_CREDENTIALS } from './message-summary.js'
+import { type MessageSide, summarize, WITH_CREDENTIALS } from './message-summary.js'
 import type { Names, TimelineEntry, TimelineSnapshot } from './timeline-types.js'
 import { recordCount, shortened } from './trace-text.js'
 
@@ -10,7 +10,7 @@ export const TIMELINE_ENTRIES_MAX = 500
 const NAMES_MAX = 5
 /** The most requests recorded each second. A large message counts as several, because decoding it costs more. */
 export const REQUESTS_PER_SECOND = 200
-const FRAME_BYTES_PER_REQUEST = 262144
+const FRAME_BYTES_PER_REQUEST = 256 * 1024
 const SUMMARY_CHARACTERS_PER_REQUEST = 8192
 
 const NO_NAMES: Names = { first: [], count: 0 }
@@ -84,7 +84,7 @@ export class ClientTimeline {
     return true
   }
 
-  #describe(entry: TimelineEntry, request: ClientRequest, side: Side, frame: Buffer): void {
+  #describe(entry: TimelineEntry, request: ClientRequest, side: MessageSide, frame: Buffer): void {
     const { message, topics, groups, errors } = summarize(request, side, frame, this.#nameOf)
     this.#allowance -= Math.floor(
       frame.length / FRAME_BYTES_PER_REQUEST + JSON.stringify(message).length / SUMMARY_CHARACTERS_PER_REQUEST,

@@ -1,10 +1,10 @@
 /** Finds, removes and fails the groups, topics and partitions in messages of any API. */
 import { ZERO_UUID } from '#protocol/schema.js'
-import type { Body } from './client-request.js'
-import type { Layout, Level, Path } from './layouts.js'
+import type { ApiBody } from './client-request.js'
+import type { ApiLayout, ListLevel, ListPath } from './layouts.js'
 
 /** One thing that a message names, such as a partition of a topic, with its group if the message has one. */
-export interface Item {
+export interface ApiItem {
   readonly group?: string | undefined
   /** The name, or the id if no topic has it. */
   readonly topic?: string | undefined
@@ -14,25 +14,25 @@ export interface Item {
   readonly resourceName?: string
 }
 
-/** Failed items and their error codes, by `keyOf`. */
-export type Failures = Map<string, { readonly item: Item; readonly code: number }>
+/** Failed items and their error codes, by `itemKey`. */
+export type Failures = Map<string, { readonly item: ApiItem; readonly code: number }>
 
 export type TopicNames = (topicId: string) => string | undefined
 
 const TOPIC_RESOURCE = 2
 const GROUP_RESOURCE = 32
 
-export function keyOf({ group, topic, partition, resourceType, resourceName }: Item): string {
+export function itemKey({ group, topic, partition, resourceType, resourceName }: ApiItem): string {
   return JSON.stringify([group, topic, partition, resourceType, resourceName])
 }
 
 /** Returns the item that the top-level fields of a request name. */
-export function rootOf(request: Body): Item {
+export function rootOf(request: ApiBody): ApiItem {
   return { group: request.groupId || (request.keyType === 0 && request.key) || undefined }
 }
 
 /** The item for an element of a list. APIs differ in the names of the fields, and some lists have plain values. */
-function within(outer: Item, level: Level, element: Body | string | number, nameOf: TopicNames): Item {
+function within(outer: ApiItem, level: ListLevel, element: ApiBody | string | number, nameOf: TopicNames): ApiItem {
   if (typeof element !== 'object') return { ...outer, [level]: element }
   switch (level) {
     case 'group':
@@ -59,22 +59,22 @@ function within(outer: Item, level: Level, element: Body | string | number, name
 
 /** Calls `visit` for the message itself and for each element of its lists. */
 export function visitItems(
-  message: Body,
-  [step, ...deeper]: Path,
-  item: Item,
+  message: ApiBody,
+  [step, ...deeper]: ListPath,
+  item: ApiItem,
   nameOf: TopicNames,
-  visit: (item: Item, element: Body, isInnermost: boolean) => void,
+  visit: (item: ApiItem, element: ApiBody, isInnermost: boolean) => void,
 ): void {
-  const list: Body[] = step === undefined ? [] : (message[step[0]] ?? [])
+  const list: ApiBody[] = step === undefined ? [] : (message[step[0]] ?? [])
   visit(item, message, list.length === 0)
   for (const element of list) visitItems(element, deeper, within(item, step![1], element, nameOf), nameOf, visit)
 }
 
 /** The innermost items of a request; at least one, which may be empty. */
-export function itemsOf(request: Body, { request: path }: Layout, nameOf: TopicNames): Item[] {
+export function listItems(request: ApiBody, { request: path }: ApiLayout, nameOf: TopicNames): ApiItem[] {
   // The keys of FindCoordinator are groups only with key type 0.
   if (request.keyType) return [{}]
-  const items: Item[] = []
+  const items: ApiItem[] = []
   visitItems(request, path, rootOf(request), nameOf, (item, _element, isInnermost) => {
     if (isInnermost) items.push(item)
   })
@@ -82,12 +82,17 @@ export function itemsOf(request: Body, { request: path }: Layout, nameOf: TopicN
 }
 
 /** A copy of the request without the failed items; null if nothing else is left. */
-export function withoutItems(request: Body, layout: Layout, failures: Failures, nameOf: TopicNames): Body | null {
-  const prune = (element: Body, [step, ...deeper]: Path, item: Item): Body | null => {
-    if (failures.has(keyOf(item))) return null
+export function withoutItems(
+  request: ApiBody,
+  layout: ApiLayout,
+  failures: Failures,
+  nameOf: TopicNames,
+): ApiBody | null {
+  const prune = (element: ApiBody, [step, ...deeper]: ListPath, item: ApiItem): ApiBody | null => {
+    if (failures.has(itemKey(item))) return null
     if (step === undefined || !element[step[0]]?.length) return element
     const [field, level] = step
-    const left = (element[field] as Body[])
+    const left = (element[field] as ApiBody[])
       .map(inner => prune(inner, deeper, within(item, level, inner, nameOf)))
       .filter(inner => inner !== null)
     return left.length === 0 ? null : { ...element, [field]: left }
@@ -96,20 +101,26 @@ export function withoutItems(request: Body, layout: Layout, failures: Failures, 
 }
 
 /** Puts the errors into a response: replaces the elements of failed items, or adds them. */
-export function addFailures(response: Body, root: Item, layout: Layout, failures: Failures, nameOf: TopicNames): Body {
-  const elements = new Map<string, Body>()
-  visitItems(response, layout.response, root, nameOf, (item, element) => elements.set(keyOf(item), element))
+export function addFailures(
+  response: ApiBody,
+  root: ApiItem,
+  layout: ApiLayout,
+  failures: Failures,
+  nameOf: TopicNames,
+): ApiBody {
+  const elements = new Map<string, ApiBody>()
+  visitItems(response, layout.response, root, nameOf, (item, element) => elements.set(itemKey(item), element))
   for (const { item, code } of failures.values()) {
     let element = response
     let reached = root
     for (const [field, level] of layout.response) {
-      if (level !== 'resource' && item[level as keyof Item] === undefined) {
+      if (level !== 'resource' && item[level as keyof ApiItem] === undefined) {
         element[field] = []
         break
       }
       const added = elementOf(item)
       reached = within(reached, level, added, nameOf)
-      const key = keyOf(reached)
+      const key = itemKey(reached)
       if (!elements.has(key)) {
         elements.set(key, added)
         element[field] ??= []
@@ -123,7 +134,7 @@ export function addFailures(response: Body, root: Item, layout: Layout, failures
 }
 
 /** Builds a list element for an item, with the field names of all APIs. A codec ignores unknown names. */
-function elementOf(item: Item): Body {
+function elementOf(item: ApiItem): ApiBody {
   const { group, topic, partition } = item
   const ofPartition = { index: partition, partitionIndex: partition, partitionId: partition }
   return { ...item, ...ofPartition, groupId: group, key: group, name: topic, topicName: topic }

@@ -2,16 +2,16 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
 
 /** The kind of the elements of a list. A resource is a topic, group or node in a request about configs. */
-export type Level = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
+export type ListLevel = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
 
 /** Nested lists of a message, the outermost first: the field, and what its elements are. */
-export type Path = readonly (readonly [field: string, level: Level])[]
+export type ListPath = readonly (readonly [field: string, level: ListLevel])[]
 
 /** Where the messages of an API name groups, topics and partitions. */
-export interface Layout {
-  readonly request: Path
+export interface ApiLayout {
+  readonly request: ListPath
   /** The lists of the response that have error codes. Empty if the request can only fail as a whole. */
-  readonly response: Path
+  readonly response: ListPath
   /** The fields of a failed element, where Kafka does not use the defaults. */
   readonly failed?: object
   /** An outer level that has error codes too. It gets the error unless the filter selects only a part of it. */
@@ -20,18 +20,23 @@ export interface Layout {
   readonly isInnerError?: (code: number) => boolean
 }
 
-const groups = (field: string): Path => [[field, 'group']]
-const topics = (field = 'topics'): Path => [[field, 'topic']]
-const resources = (field: string): Path => [[field, 'resource']]
-const partitions = (outer = 'topics', inner = 'partitions'): Path => [...topics(outer), [inner, 'partition']]
+const groups = (field: string): ListPath => [[field, 'group']]
+const topics = (field = 'topics'): ListPath => [[field, 'topic']]
+const resources = (field: string): ListPath => [[field, 'resource']]
+const partitions = (outer = 'topics', inner = 'partitions'): ListPath => [...topics(outer), [inner, 'partition']]
 
-const NOTHING: Layout = { request: [], response: [] }
-const PLAIN: Layout = { request: partitions(), response: partitions() }
+const NOTHING: ApiLayout = { request: [], response: [] }
+const PLAIN: ApiLayout = { request: partitions(), response: partitions() }
 const INDEXES = partitions('topics', 'partitionIndexes')
-const ALTERED: Layout = { request: resources('resources'), response: resources('responses') }
-const DESCRIBED: Layout = { request: topics(), response: partitions(), outerErrors: 'topic', failed: { leaderId: -1 } }
-const GROUP_IDS: Layout = { request: groups('groupIds'), response: groups('groups') }
-const OF_GROUPS: Path = [...groups('groups'), ...partitions()]
+const ALTERED: ApiLayout = { request: resources('resources'), response: resources('responses') }
+const DESCRIBED: ApiLayout = {
+  request: topics(),
+  response: partitions(),
+  outerErrors: 'topic',
+  failed: { leaderId: -1 },
+}
+const GROUP_IDS: ApiLayout = { request: groups('groupIds'), response: groups('groups') }
+const OF_GROUPS: ListPath = [...groups('groups'), ...partitions()]
 const SESSION_ERRORS: readonly number[] = [
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -46,7 +51,7 @@ const TOPIC_ERRORS: readonly number[] = [
 ]
 const isTopicError = (code: number): boolean => TOPIC_ERRORS.includes(code)
 
-const LAYOUTS: Readonly<Record<string, Layout | ((version: number) => Layout)>> = {
+const LAYOUTS: Readonly<Record<string, ApiLayout | ((version: number) => ApiLayout)>> = {
   Produce: {
     request: partitions('topicData', 'partitionData'),
     response: partitions('responses', 'partitionResponses'),
@@ -114,12 +119,12 @@ const LAYOUTS: Readonly<Record<string, Layout | ((version: number) => Layout)>> 
   DeleteShareGroupOffsets: { request: topics(), response: topics('responses') },
 }
 
-export function layoutOf({ name }: Api, version: number): Layout {
+export function layoutOf({ name }: Api, version: number): ApiLayout {
   const layout = LAYOUTS[name] ?? NOTHING
   return typeof layout === 'function' ? layout(version) : layout
 }
 
-export function hasLevel(path: Path, wanted: Level): boolean {
+export function hasLevel(path: ListPath, wanted: ListLevel): boolean {
   return path.some(([, level]) => level === wanted)
 }
 

@@ -1,15 +1,15 @@
 import { errorName } from '#protocol/errors.js'
 import { type FieldSpec, type Fields, inRange } from '#protocol/schema.js'
 import { brokerOptionOf, findOption } from '../../config/options.js'
-import { type Body, type ClientRequest, requestBodyOf, responseBodyOf } from './client-request.js'
-import { type Item, itemsOf, type TopicNames, visitItems } from './items.js'
+import { type ApiBody, type ClientRequest, readRequestBody, readResponseBody } from './client-request.js'
+import { type ApiItem, listItems, type TopicNames, visitItems } from './items.js'
 import { layoutOf } from './layouts.js'
 
-export type Side = 'request' | 'response'
+export type MessageSide = 'request' | 'response'
 
 /** A request or a response as plain data, without records and credentials. */
 export interface MessageSummary {
-  readonly message: Body | null
+  readonly message: ApiBody | null
   readonly topics: readonly string[]
   readonly groups: readonly string[]
   readonly errors: readonly string[]
@@ -26,14 +26,19 @@ const LENGTH_END = 12
 const COUNT_AT = 57
 const HEADER_BYTES = 61
 
-export function summarize(request: ClientRequest, side: Side, frame: Buffer, nameOf: TopicNames): MessageSummary {
+export function summarize(
+  request: ClientRequest,
+  side: MessageSide,
+  frame: Buffer,
+  nameOf: TopicNames,
+): MessageSummary {
   const { api, version } = request
   // Record nothing of a SASL request, because even its size reveals the length of the password.
   if (api.name === 'SaslAuthenticate' && side === 'request') return NO_MESSAGE
-  const body = (side === 'request' ? requestBodyOf : responseBodyOf)(request, frame)
+  const body = (side === 'request' ? readRequestBody : readResponseBody)(request, frame)
   if (body === null) return NO_MESSAGE
   const layout = layoutOf(api, version)
-  const items: Item[] = side === 'request' ? itemsOf(body, layout, nameOf) : []
+  const items: ApiItem[] = side === 'request' ? listItems(body, layout, nameOf) : []
   if (side === 'response') visitItems(body, layout.response, {}, nameOf, ({ topic }) => items.push({ topic }))
   const errors = new Set<string>()
   const message = plainStruct(body, api[side].fields, { version, errors, nameOf })
@@ -48,8 +53,8 @@ interface Walk {
 }
 
 /** Copies the fields that exist in this version, and adds topic names where the version has only topic ids. */
-function plainStruct(struct: Body, fields: Fields, walk: Walk): Body {
-  const plain: Body = {}
+function plainStruct(struct: ApiBody, fields: Fields, walk: Walk): ApiBody {
+  const plain: ApiBody = {}
   for (const [name, { spec }] of Object.entries(fields)) {
     const value = struct[name]
     if (inRange(spec.versions, walk.version)) plain[name] = plainValue(value, spec, walk)
@@ -65,7 +70,7 @@ function plainValue(value: unknown, spec: FieldSpec, walk: Walk): unknown {
   if (value === null) return null
   switch (spec.kind) {
     case 'struct':
-      return plainStruct(value as Body, spec.fields!, walk)
+      return plainStruct(value as ApiBody, spec.fields!, walk)
     case 'array':
       return (value as unknown[]).map(element => plainValue(element, spec.element!, walk))
     case 'bytes':

@@ -3,7 +3,7 @@ import type { Logger, Timer } from '../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../server/connection.js'
 import { shortClientId } from '../../server/current-request.js'
 import { OPENING_APIS } from './client-apis.js'
-import { clientRequestOf } from './client-request.js'
+import { readClientRequest } from './client-request.js'
 import { ClientTimeline, type Completion, type TimelineClock } from './client-timeline.js'
 import type { TopicNames } from './items.js'
 import type { TimelineSnapshot } from './timeline-types.js'
@@ -88,7 +88,7 @@ export class Timelines {
 
   #onRequest(timeline: ClientTimeline, connection: ServerConnection, frame: Buffer): void {
     if (connection.listenerKind !== 'broker' || connection.login?.expectsBareMessage) return
-    const request = clientRequestOf(this.#parts.nodeId, frame)
+    const request = readClientRequest(this.#parts.nodeId, frame)
     if (request === null || (connection.gate !== null && !OPENING_APIS.has(request.api.name))) return
     const { clientAddress: host, clientPort } = connection
     const complete = timeline.add(request, frame, `${host.includes(':') ? `[${host}]` : host}:${clientPort}`)

@@ -1,15 +1,15 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { ClientRequest } from './client-request.js'
 import { matchesHeader, passes, type RequestFilter } from './client-request.js'
-import { type MessageSummary, NO_MESSAGE, type Side, summarize, WITH_CREDENTIALS } from './message-summary.js'
+import { type MessageSide, type MessageSummary, NO_MESSAGE, summarize, WITH_CREDENTIALS } from './message-summary.js'
 import { TracedTopicNames } from './topic-names.js'
 import { traceText } from './trace-text.js'
 import type { Trace, TracedRebalance, TracedRequest } from './trace-types.js'
 
 export const ENTRIES_MAX = 10_000
 /** The limits in characters for all entries together, and for one message as JSON. */
-export const SIZE_MAX = 8 * 1048576
-const MESSAGE_SIZE_MAX = 262144
+export const SIZE_MAX = 8 * 1024 * 1024
+const MESSAGE_SIZE_MAX = 256 * 1024
 /** Most traces are never read. So a frame up to this size is only copied, and decoded on demand. */
 const COPIED_BYTES_MAX = 2048
 
@@ -118,7 +118,7 @@ export class TraceLog {
     }
   }
 
-  #store(header: ClientRequest, side: Side, frame: Buffer): Stored {
+  #store(header: ClientRequest, side: MessageSide, frame: Buffer): Stored {
     if (frame.length <= COPIED_BYTES_MAX && !WITH_CREDENTIALS.test(header.api.name)) {
       return { isFrame: true, text: frame.toString('latin1') }
     }
@@ -129,7 +129,7 @@ export class TraceLog {
     return { isFrame: false, text }
   }
 
-  #load(header: ClientRequest, side: Side, stored: Stored | null): MessageSummary {
+  #load(header: ClientRequest, side: MessageSide, stored: Stored | null): MessageSummary {
     if (stored === null) return NO_MESSAGE
     if (!stored.isFrame) return JSON.parse(stored.text)
     return summarize(header, side, Buffer.from(stored.text, 'latin1'), this.topicNames.nameOf)

@@ -11,7 +11,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { protobufFormat } from '#src/serde/formats/protobuf/format.js'
-import { inputOf, RecordCodec } from '#src/serde/record-codec.js'
+import { RecordCodec, toInput } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
 import { compatDirectory } from '../broker.js'
@@ -112,7 +112,7 @@ async function editPayloads(url: string, topic: string, file: string): Promise<v
       const content = codec.content(record, 'value')!
       assert.deepEqual([content.format, content.text], [type, text], content.problem)
       const encoded = async (json: string) =>
-        Buffer.from(await codec.encode({ ...inputOf(content), text: json }, 'value'))
+        Buffer.from(await codec.encode({ ...toInput(content), text: json }, 'value'))
       // Python's JSON has spaces and escapes, which an export keeps beside the readable form.
       if (type !== 'JSON' || topic !== 'python') assert.deepEqual(await encoded(text), record.value)
       payloads[type]![index] = (await encoded(text.replace('"amount":100.5', '"amount":99.7'))).toString('hex')

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { duration, position } from '#src/cli/flag-values.js'
 import { withoutUnit } from '#src/config/units.js'
 import { parseDuration } from '#src/runtime/duration.js'
-import { durationOfText } from '#src/serde/filter/times.js'
+import { readDuration } from '#src/serde/filter/times.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('durations are milliseconds, or amounts with units', () => {
@@ -23,7 +23,7 @@ test('options, flags and filters take the same units', () => {
   for (const [text, ms] of Object.entries(lengths)) {
     assert.equal(duration(text), ms)
     assert.deepEqual(withoutUnit('segment.ms', text), { ok: true, text: String(ms) })
-    assert.equal(durationOfText(text)?.nanos, BigInt(ms) * 1_000_000n)
+    assert.equal(readDuration(text)?.nanos, BigInt(ms) * 1_000_000n)
     assert.ok('timeMs' in position(text))
   }
 })

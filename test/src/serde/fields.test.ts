@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { fieldText, parseFieldPath, pathsOf } from '#src/serde/fields.js'
+import { fieldText, listFieldPaths, parseFieldPath } from '#src/serde/fields.js'
 import { compileFilter } from '#src/serde/filter/filter.js'
 import { codecWith, recordOf } from './filter/samples.js'
 
@@ -45,7 +45,7 @@ test('a field is JSON with all of its digits, or null if the record does not hav
 
 test('the paths of a record are valid as columns and in filters', async () => {
   const codec = codecWith()
-  const paths = pathsOf(record, codec)
+  const paths = listFieldPaths(record, codec)
   assert.equal(
     paths.join(' '),
     'value.id value.customerId value["a b"]["in"] value.items value.none headers["trace-id"] headers.via',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
-import { type CodecOptions, inputOf, RecordCodec } from '#src/serde/record-codec.js'
+import { type CodecOptions, RecordCodec, toInput } from '#src/serde/record-codec.js'
 import type { RegistryAccess, RegistryResponse } from '#src/serde/registry/registry-calls.js'
 import { callRegistry } from '#src/serde/registry/registry-calls.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
@@ -48,7 +48,7 @@ test('eight bytes are a number, unless a subject of the topic has their schema',
     const codec = codecOf(topic, options)
     const content = await keyOf(codec, AMBIGUOUS)
     assert.deepEqual([content.text, codec.problem], [text, undefined], topic)
-    assert.equal(Buffer.from(await codec.encode(inputOf(content), 'key')).toString('hex'), AMBIGUOUS)
+    assert.equal(Buffer.from(await codec.encode(toInput(content), 'key')).toString('hex'), AMBIGUOUS)
   }
 })
 
@@ -139,7 +139,7 @@ test('a schema from a file reads and writes payloads with and without a schema i
     for (const hex of [bare, framed]) {
       const content = await keyOf(codec, hex)
       assert.equal(content.text, '{"id":42}')
-      assert.equal(Buffer.from(await codec.encode(inputOf(content), 'key')).toString('hex'), hex)
+      assert.equal(Buffer.from(await codec.encode(toInput(content), 'key')).toString('hex'), hex)
     }
     assert.match((await keyOf(codec, 'ffff')).problem!, /Invalid/)
   }

@@ -5,7 +5,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { Broker } from '#src/broker/create-broker.js'
 import type { SchemaRecord } from '#src/serde/registry/stored/records.js'
 import { RegistryState } from '#src/services/registry/state/registry-state.js'
-import type { Decision } from '#src/services/registry/store/log.js'
+import type { WritePlan } from '#src/services/registry/store/log.js'
 import { type RegistryBroker, SchemasTopic } from '#src/services/registry/store/schemas-topic.js'
 import { TopicLog } from '#src/services/registry/store/topic-log.js'
 import type { EmbeddedNode } from '#src/testing/embedded-node.js'
@@ -18,14 +18,14 @@ export function schemaRecord(subject: string, id: number, schema = `"${subject}"
 }
 
 /** Takes the next id and version. It is not idempotent, so a write that is applied twice shows. */
-export function add(subject: string, schema?: string): (state: RegistryState) => Decision<number> {
+export function add(subject: string, schema?: string): (state: RegistryState) => WritePlan<number> {
   return state => {
     const id = state.idMax('.') + 1
     return { records: [schemaRecord(subject, id, schema, state.versionsOf(subject).length + 1)], result: id }
   }
 }
 
-export function remove(subject: string): () => Decision<null> {
+export function remove(subject: string): () => WritePlan<null> {
   return () => ({ records: [{ type: 'SCHEMA', subject, version: 1, value: null }], result: null })
 }
 

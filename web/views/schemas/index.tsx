@@ -1,5 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Level, SubjectList, SubjectRow, SubjectVersion } from '#src/serde/registry/types.js'
+import type { SubjectLevel, SubjectList, SubjectRow, SubjectVersion } from '#src/serde/registry/types.js'
 import {
   Badge,
   Button,
@@ -69,7 +69,7 @@ function Subjects() {
     url('/api/schemas', { search, deleted, offset: (page - 1) * PAGE_SIZE, limit: PAGE_SIZE }),
     { keepsPrevious: true },
   )
-  const level = useData<Level>('/api/schemas/level').data
+  const level = useData<SubjectLevel>('/api/schemas/level').data
   const [isRegistering, setRegistering] = useState(false)
   const actions = (
     <>

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Level } from '#src/serde/registry/types.js'
+import type { SubjectLevel } from '#src/serde/registry/types.js'
 import { api, Button, Dialog, notify, Select, url } from '../../ui/index.js'
 
 const INHERITED = 'Use the default'
@@ -15,7 +15,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
 }
 
 /** `subject`: null for the default of all subjects. */
-export function LevelButton({ subject, current }: { subject: string | null; current: Level }) {
+export function LevelButton({ subject, current }: { subject: string | null; current: SubjectLevel }) {
   const [level, setLevel] = useState<string | null>(null)
   const initial = current.isInherited ? INHERITED : current.level
   const save = async () => {

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { NewVersion, Registered, Verdict, Version } from '#src/serde/registry/types.js'
+import type { NewVersion, Registered, SchemaVerdict, Version } from '#src/serde/registry/types.js'
 import {
   ApiError,
   api,
@@ -33,7 +33,7 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
     ),
     normalize: false,
   }))
-  const [checked, setChecked] = useState<{ draft?: unknown; verdict?: Verdict; error?: unknown }>({})
+  const [checked, setChecked] = useState<{ draft?: unknown; verdict?: SchemaVerdict; error?: unknown }>({})
   const bound = <Name extends keyof typeof draft>(name: Name) => ({
     value: draft[name],
     onChange: (value: (typeof draft)[Name]) => setDraft(old => ({ ...old, [name]: value })),
@@ -41,7 +41,7 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
   const { subject, references, ...rest } = draft
   const body: NewVersion = { ...rest, references: references.map(one => ({ ...one, version: Number(one.version) })) }
   const check = async () => {
-    const verdict = await api<Verdict>('POST', url('/api/subject/check', { subject }), body)
+    const verdict = await api<SchemaVerdict>('POST', url('/api/subject/check', { subject }), body)
     setChecked({ draft, verdict })
     return verdict.isCompatible
   }
@@ -97,7 +97,7 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
   )
 }
 
-function VerdictView({ isCompatible, reasons }: Verdict) {
+function VerdictView({ isCompatible, reasons }: SchemaVerdict) {
   if (isCompatible) return <Notice tone="good" title="Compatible" />
   return (
     <Notice tone="bad" title="Not compatible">

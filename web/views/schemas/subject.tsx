@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { Subject, SubjectVersion, Usage, Version } from '#src/serde/registry/types.js'
+import type { SubjectDetail, SubjectVersion, Usage, Version } from '#src/serde/registry/types.js'
 import {
   Badge,
   Button,
@@ -39,7 +39,7 @@ function useVersion(subject: string, version: string | null | undefined): Resour
 
 export function SubjectView({ subject }: { subject: string }) {
   const params = useParams()
-  const resource = useData<Subject>(url('/api/subject', { subject }))
+  const resource = useData<SubjectDetail>(url('/api/subject', { subject }))
   const { data } = resource
   const latest = data?.versions.findLast(({ isDeleted }) => !isDeleted)
   const chosen = params.get('version') ?? (latest ?? data?.versions.at(-1))?.version.toString()
@@ -89,7 +89,7 @@ export function SubjectView({ subject }: { subject: string }) {
   )
 }
 
-function VersionView({ shown, versions }: { shown: Version; versions: Subject['versions'] }) {
+function VersionView({ shown, versions }: { shown: Version; versions: SubjectDetail['versions'] }) {
   const { subject, version, type, id } = shown
   const compare = useParams().get('compare')
   const other = useVersion(subject, compare)

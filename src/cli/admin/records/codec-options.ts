@@ -5,7 +5,7 @@ import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
 import { registeredId } from '../../../serde/registry/register.js'
 import { nullFor } from '../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
-import { versionsOf } from '../../../serde/registry/subjects.js'
+import { listVersions } from '../../../serde/registry/subjects.js'
 import { readSchemaFile, type SchemaFile } from '../../../serde/schema-files.js'
 import type { Decoding, Part } from '../../../serde/types.js'
 import type { Session } from '../session.js'
@@ -61,7 +61,7 @@ export async function writingCodecOf(session: Session, flags: CodecFlags, topic:
     if (registry === null || file === undefined) continue
     const subject = `${topic}-${part}`
     const schemaId = await registeredId(registry, subject, file)
-    if (schemaId === undefined && (await versionsOf(registry, subject, false).catch(nullFor(404)))?.length) {
+    if (schemaId === undefined && (await listVersions(registry, subject, false).catch(nullFor(404)))?.length) {
       const path = flags[`${part}Schema`]
       throw new Failure(
         `${path} is no version of the subject ${subject}. Register it with \`ottla schemas register ${subject} ` +

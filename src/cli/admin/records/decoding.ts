@@ -1,7 +1,7 @@
 /** The codecs of the topics that `consume` reads, and what it does when their registry fails. */
 import { Deadline, Retry } from '../../../base/retry.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
-import { ID_HEADERS, schemaIdOf } from '../../../serde/framing.js'
+import { ID_HEADERS, readSchemaId } from '../../../serde/framing.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../serde/types.js'
 import type { Session } from '../session.js'
@@ -85,5 +85,5 @@ export function seemsToHaveSchema({ key, value, headers }: RecordBytes): boolean
 
 /** Eight bytes are more often a long, and registries count their ids from 1 or from 100001. */
 function beginsWithId(bytes: Uint8Array | null): boolean {
-  return bytes !== null && bytes[0] === 0 && bytes[1] === 0 && bytes.length !== 8 && Boolean(schemaIdOf(bytes))
+  return bytes !== null && bytes[0] === 0 && bytes[1] === 0 && bytes.length !== 8 && Boolean(readSchemaId(bytes))
 }

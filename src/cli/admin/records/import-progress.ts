@@ -1,6 +1,6 @@
 import type { NewRecord } from '#protocol/records/build.js'
 import type { Producer } from '../../../kafka-client/producer.js'
-import type { Entry } from '../../../serde/files/entries.js'
+import type { InputEntry } from '../../../serde/files/entries.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { counted } from '../table.js'
 import { type InputPlace, placeText } from './import-options.js'
@@ -26,7 +26,7 @@ export class ImportProgress {
   }
 
   /** Moves to the entry, and returns whether the import includes it. Throws FormatError. */
-  enter(entry: Entry): boolean {
+  enter(entry: InputEntry): boolean {
     const { line, lastLine } = entry
     this.item = line === this.line ? this.item + 1 : 1
     this.line = line
@@ -87,7 +87,7 @@ function lineText({ line, item }: InputPlace): string {
   return `line ${line}${item === 1 ? '' : `, record ${item}`}: `
 }
 
-function isReadable(entry: Entry): boolean {
+function isReadable(entry: InputEntry): boolean {
   try {
     entry.read()
     return true

@@ -4,8 +4,8 @@ import type { CompressionType } from '#protocol/records/compression/compression.
 import { Failure } from '../../../kafka-client/failure.js'
 import { getTopics, partitionOf, type Topic } from '../../../kafka-client/partitions.js'
 import { Producer } from '../../../kafka-client/producer.js'
-import { ENTRY_BYTES_MAX, type Entries, type Entry } from '../../../serde/files/entries.js'
-import { entriesOf, type InputOptions } from '../../../serde/files/input-formats.js'
+import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/files/entries.js'
+import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
 import { RecordEncoder } from '../../../serde/files/record-encoder.js'
 import type { PartInput, RecordInput } from '../../../serde/files/record-input.js'
@@ -146,7 +146,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
   // Someone who types --registry expects a schema. A profile names its registry for all topics.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
-  for await (const entries of options.raw ? rawEntries(input, encoder) : entriesOf(input, run.reading)) {
+  for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {
       try {
         if (!progress.enter(entry)) continue
@@ -189,7 +189,7 @@ function isUnmarked(input: PartInput): boolean {
 
 async function* rawEntries(input: Readable, encoder: RecordEncoder): Entries {
   const bytes = await readAll(input, ENTRY_BYTES_MAX)
-  const read: Entry['read'] = () => ({
+  const read: InputEntry['read'] = () => ({
     key: null,
     value: inputOfBytes(bytes, encoder.isVerbatim('value')),
     headers: [],

@@ -3,7 +3,7 @@ import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import { FormatError, type SchemaType } from '../../../serde/formats/format.js'
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { NO_REGISTRY, nullFor } from '../../../serde/registry/registry-calls.js'
-import { subjectNames, versionsOf } from '../../../serde/registry/subjects.js'
+import { listVersions, subjectNames } from '../../../serde/registry/subjects.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
 import type { Session } from '../session.js'
 
@@ -37,16 +37,16 @@ export async function fileOf(path: string, { type, protoPath }: FileOptions): Pr
 
 /** Rejects if the subject does not exist. */
 export async function existingVersions(registry: RegistryAccess, subject: string): Promise<Versions> {
-  const all = await versionsOf(registry, subject, true).catch(nullFor(404))
+  const all = await listVersions(registry, subject, true).catch(nullFor(404))
   if (all === null || all.length === 0) {
     throw new Failure(`subject '${subject}' does not exist${await similarSubject(registry, subject)}`)
   }
-  return { subject, all, live: (await versionsOf(registry, subject, false).catch(nullFor(404))) ?? [] }
+  return { subject, all, live: (await listVersions(registry, subject, false).catch(nullFor(404))) ?? [] }
 }
 
 /** Whether the subject has no versions. False if the user may not know it. */
 export async function isNewSubject(registry: RegistryAccess, subject: string): Promise<boolean> {
-  const reading = versionsOf(registry, subject, false).catch(nullFor(404))
+  const reading = listVersions(registry, subject, false).catch(nullFor(404))
   return (await reading.then(versions => !versions?.length).catch(nullFor(403))) ?? false
 }
 

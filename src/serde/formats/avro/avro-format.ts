@@ -3,10 +3,10 @@ import { DIFFERENT_TYPE, type Format, type ParsedSchema, type ParseOptions, type
 import { changeTags, tagsAt } from '../inline-tags.js'
 import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
 import { avroIncompatibilities } from './compatibility.js'
-import { decodeAvro, type Selection, selectionOf } from './decode.js'
+import { decodeAvro, type FieldSubset, selectFields } from './decode.js'
 import { encodeAvro } from './encode.js'
 import { avroFieldType } from './field-type.js'
-import { Layout } from './layout.js'
+import { AvroLayout } from './layout.js'
 import { type AvroSchema, parseAvro } from './parse.js'
 import { printAvro } from './print.js'
 import { avroTemplate } from './template.js'
@@ -21,10 +21,10 @@ export const avroFormat: Format = { parse }
 function parse(source: string, options: ParseOptions = {}): ParsedAvro {
   const { root, referenced, defined } = parseAvro(source, options)
   const text = printAvro(root, referenced, 'stored')
-  const layout = new Layout(root)
-  const selections = new WeakMap<ReadonlySet<string>, Selection | undefined>()
+  const layout = new AvroLayout(root)
+  const selections = new WeakMap<ReadonlySet<string>, FieldSubset | undefined>()
   const select = (fields: ReadonlySet<string>) => {
-    if (!selections.has(fields)) selections.set(fields, selectionOf(layout, fields))
+    if (!selections.has(fields)) selections.set(fields, selectFields(layout, fields))
     return selections.get(fields)
   }
   return {

@@ -15,7 +15,7 @@ import { DECIMAL_DIGITS_MAX, readDecimal, twosComplement } from '../readable/dec
 import { durationBytes } from '../readable/times.js'
 import { UUID } from '../values.js'
 import { unscaledOf } from './decimals.js'
-import type { Layout } from './layout.js'
+import type { AvroLayout } from './layout.js'
 import type { DecimalType } from './logical-types.js'
 import { WireReader } from './wire.js'
 
@@ -26,7 +26,7 @@ export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 type Outcome = Buffer | string | undefined
 
 /** Parses Avro's JSON encoding of bytes, and decimals. A union tries these notations first. */
-export function strictBytes({ logical, size }: Layout, value: Json, isDefault: boolean): Outcome {
+export function strictBytes({ logical, size }: AvroLayout, value: Json, isDefault: boolean): Outcome {
   const isLatin1 = typeof value === 'string' && !/[\u0100-\uffff]/.test(value)
   if (logical === undefined) return isLatin1 ? Buffer.from(value, 'latin1') : undefined
   if (logical.name === 'uuid') return isLatin1 && value.length === size ? Buffer.from(value, 'latin1') : undefined
@@ -45,13 +45,13 @@ export function strictBytes({ logical, size }: Layout, value: Json, isDefault: b
 }
 
 /** Parses the convenient notations of bytes: `{"hex": …}`, `{"text": …}`, durations and UUIDs. */
-export function readableBytes({ logical }: Layout, value: Json): Outcome {
+export function readableBytes({ logical }: AvroLayout, value: Json): Outcome {
   if (typeof value !== 'string') return labelledBytes(value, logical === undefined)
   if (logical?.name === 'duration') return durationBytes(value)
   return logical?.name === 'uuid' && UUID.test(value) ? Buffer.from(value.replaceAll('-', ''), 'hex') : undefined
 }
 
-export function expectedBytes({ logical }: Layout): string {
+export function expectedBytes({ logical }: AvroLayout): string {
   switch (logical?.name) {
     case 'decimal':
       return `expected ${described(logical)}, as a number or as {"hex": "..."}`

@@ -1,12 +1,12 @@
 /** Avro's rules of schema resolution, with the error types, paths and texts of Confluent's registry. */
 import { Budget, PairMap, REASONS_MAX } from '../budget.js'
-import type { Roles } from '../format.js'
+import type { SchemaRoles } from '../format.js'
 import {
+  type AvroField,
   type AvroType,
   branchName,
   ELEMENT_KEYS,
   type EnumType,
-  type Field,
   isNamed,
   type NamedType,
   type RecordType,
@@ -19,7 +19,7 @@ interface Reason {
   readonly detail: string
 }
 
-type Words = Roles & { readonly path: string; readonly detail: string }
+type Words = SchemaRoles & { readonly path: string; readonly detail: string }
 
 const DESCRIPTIONS = {
   NAME_MISMATCH: ({ path }: Words) => `The name of the schema has changed (path '${path}')`,
@@ -47,7 +47,7 @@ const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   bytes: ['string'],
 }
 
-export function avroIncompatibilities(reader: AvroType, writer: AvroType, roles: Roles): string[] {
+export function avroIncompatibilities(reader: AvroType, writer: AvroType, roles: SchemaRoles): string[] {
   const budget = new Budget('The comparison of the schemas')
   return new Resolution(budget).reasons(reader, writer, '').map(({ type, path, detail }) => {
     const description = DESCRIPTIONS[type]({ ...roles, path: path || '/', detail })
@@ -94,7 +94,7 @@ class Resolution {
 
   /** The branches whose name or kind suits the writer. An index keeps the time linear for unions of many records. */
   #candidates(union: UnionType, writer: AvroType): AvroType[] {
-    const index = this.#branches.get(union) ?? indexOf(union, this.#budget)
+    const index = this.#branches.get(union) ?? indexBranches(union, this.#budget)
     this.#branches.set(union, index)
     const others = isNamed(writer) ? [writer.name] : (PROMOTIONS[writer.kind] ?? [])
     const found = [branchName(writer), ...others].flatMap(name => index.get(name) ?? [])
@@ -115,7 +115,7 @@ class Resolution {
     } else if (reader.kind === 'enum' && writer.kind === 'enum') {
       reasons.push(...this.#symbols(reader, writer, `${path}/symbols`))
     } else if (reader.kind === 'record' && writer.kind === 'record') {
-      const check = (field: Field, index: number) => this.#field(field, writer, `${path}/fields/${index}`)
+      const check = (field: AvroField, index: number) => this.#field(field, writer, `${path}/fields/${index}`)
       reasons.push(...this.#gather(reader.fields.values(), check))
     }
     reasons.splice(REASONS_MAX)
@@ -131,7 +131,7 @@ class Resolution {
     return [{ type: 'MISSING_ENUM_SYMBOLS', path, detail: this.#budget.text(`[${missing.join(', ')}]`) }]
   }
 
-  #field(field: Field, writer: RecordType, path: string): readonly Reason[] {
+  #field(field: AvroField, writer: RecordType, path: string): readonly Reason[] {
     this.#budget.spend(1 + field.aliases.length)
     const [written, second] = [field.name, ...field.aliases].flatMap(name => writer.fields.get(name) ?? [])
     if (second !== undefined) return [{ type: 'AMBIGUOUS_FIELD', path, detail: field.name }]
@@ -153,7 +153,7 @@ class Resolution {
   }
 }
 
-function indexOf(union: UnionType, budget: Budget): Map<string, AvroType[]> {
+function indexBranches(union: UnionType, budget: Budget): Map<string, AvroType[]> {
   const index = new Map<string, AvroType[]>()
   for (const branch of union.branches) {
     for (const name of isNamed(branch) ? [branch.fullName, branch.name, ...branch.aliases.keys()] : [branch.kind]) {

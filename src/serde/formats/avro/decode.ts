@@ -6,23 +6,26 @@
 import { Budget } from '../budget.js'
 import { shortestFloat } from '../java-numbers.js'
 import { readDecimal } from '../readable/decimals.js'
-import type { Output } from '../readable/outputs.js'
+import type { ValueOutput } from '../readable/outputs.js'
 import { durationText, type TimeType } from '../readable/times.js'
 import { formatUuid, UUID } from '../values.js'
 import { readBigDecimal } from './decimals.js'
-import type { Layout, Member } from './layout.js'
+import type { AvroLayout, AvroMember } from './layout.js'
 import type { EnumType } from './types.js'
 import { WireReader } from './wire.js'
 
 /** The fields of the top-level record that are to be decoded. */
-export interface Selection {
-  readonly members: readonly Member[]
+export interface FieldSubset {
+  readonly members: readonly AvroMember[]
   /** For each field of the record, whether it is one of `members`. */
   readonly isSelected: readonly boolean[]
 }
 
 /** Selects fields by name. Returns undefined if one is missing, so that an error can list all fields. */
-export function selectionOf({ kind, logical, members }: Layout, names: ReadonlySet<string>): Selection | undefined {
+export function selectFields(
+  { kind, logical, members }: AvroLayout,
+  names: ReadonlySet<string>,
+): FieldSubset | undefined {
   if (kind !== 'record' || logical !== undefined) return undefined
   const selected = members.filter(({ name }) => names.has(name))
   if (selected.length < names.size) return undefined
@@ -30,21 +33,26 @@ export function selectionOf({ kind, logical, members }: Layout, names: ReadonlyS
 }
 
 /** Decodes a payload. Fields outside of `selection` are only validated, which is several times as fast. */
-export function decodeAvro<T>(layout: Layout, payload: Uint8Array, output: Output<T>, selection?: Selection): T {
+export function decodeAvro<T>(
+  layout: AvroLayout,
+  payload: Uint8Array,
+  output: ValueOutput<T>,
+  selection?: FieldSubset,
+): T {
   return new AvroDecoder(payload, output).payload(layout, selection)
 }
 
 class AvroDecoder<T> {
   readonly #wire: WireReader
-  readonly #output: Output<T>
+  readonly #output: ValueOutput<T>
   readonly #budget = new Budget('The payload')
 
-  constructor(payload: Uint8Array, output: Output<T>) {
+  constructor(payload: Uint8Array, output: ValueOutput<T>) {
     this.#wire = new WireReader(payload)
     this.#output = output
   }
 
-  payload(layout: Layout, selection: Selection | undefined): T {
+  payload(layout: AvroLayout, selection: FieldSubset | undefined): T {
     const wire = this.#wire
     let result: T
     if (selection !== undefined) result = this.#selected(layout, selection)
@@ -53,7 +61,7 @@ class AvroDecoder<T> {
     return wire.at === wire.bytes.length ? result : wire.fail('more bytes follow the value')
   }
 
-  #selected({ members }: Layout, { isSelected, members: selected }: Selection): T {
+  #selected({ members }: AvroLayout, { isSelected, members: selected }: FieldSubset): T {
     const values = new Array<T>(selected.length)
     for (let index = 0, count = 0; index < members.length; index++) {
       if (isSelected[index]) values[count++] = this.#value(members[index]!.layout)
@@ -63,7 +71,7 @@ class AvroDecoder<T> {
   }
 
   /** Skips a value. It rejects the same invalid bytes as `#value`. */
-  #skip(layout: Layout): unknown {
+  #skip(layout: AvroLayout): unknown {
     const wire = this.#wire
     this.#budget.spend()
     switch (layout.kind) {
@@ -91,7 +99,7 @@ class AvroDecoder<T> {
     }
   }
 
-  #skipMembers({ kind, members }: Layout): void {
+  #skipMembers({ kind, members }: AvroLayout): void {
     if (kind === 'record') {
       for (const { layout } of members) this.#skip(layout)
       return
@@ -106,7 +114,7 @@ class AvroDecoder<T> {
     return symbols[this.#wire.int()] ?? this.#wire.fail(`${fullName} has no such symbol`)
   }
 
-  #branch({ members }: Layout): Member {
+  #branch({ members }: AvroLayout): AvroMember {
     return members[this.#wire.int()] ?? this.#wire.fail('the union has no such branch')
   }
 
@@ -119,7 +127,7 @@ class AvroDecoder<T> {
     return Math.abs(count)
   }
 
-  #value(layout: Layout): T {
+  #value(layout: AvroLayout): T {
     const wire = this.#wire
     const output = this.#output
     this.#budget.spend()
@@ -153,14 +161,14 @@ class AvroDecoder<T> {
     }
   }
 
-  #union(union: Layout): T {
+  #union(union: AvroLayout): T {
     const branch = this.#branch(union)
     if (union.isOptional || branch.layout.kind === 'null') return this.#value(branch.layout)
     this.#budget.text(branch.key)
     return this.#output.record([branch], [this.#budget.nested(() => this.#value(branch.layout))])
   }
 
-  #record({ members, logical }: Layout): T {
+  #record({ members, logical }: AvroLayout): T {
     const wire = this.#wire
     if (logical !== undefined) {
       const start = wire.at
@@ -179,7 +187,7 @@ class AvroDecoder<T> {
     return this.#output.record(members, values)
   }
 
-  #collection({ kind, members }: Layout): T {
+  #collection({ kind, members }: AvroLayout): T {
     const wire = this.#wire
     const element = members[0]!.layout
     const items: T[] = []
@@ -192,7 +200,7 @@ class AvroDecoder<T> {
     return entries === undefined ? this.#output.array(items) : this.#output.map(entries)
   }
 
-  #string({ logical }: Layout): T {
+  #string({ logical }: AvroLayout): T {
     const text = this.#wire.string()
     if (typeof text !== 'string') return this.#bytes(text, false)
     this.#budget.text(text)
@@ -200,7 +208,7 @@ class AvroDecoder<T> {
     return UUID.test(text) ? this.#output.word(text) : this.#output.invalidUuid(text)
   }
 
-  #binary({ logical }: Layout, size: number): T {
+  #binary({ logical }: AvroLayout, size: number): T {
     const wire = this.#wire
     const start = wire.skip(size)
     switch (logical?.name) {

@@ -4,7 +4,7 @@ import { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
 import { doubleText, shortestFloat } from '../java-numbers.js'
 import { excerpt, type Json, JsonNumber, sortedKeys } from '../json-text.js'
-import { type AvroType, branchName, type Field, type NamedType } from './types.js'
+import { type AvroField, type AvroType, branchName, type NamedType } from './types.js'
 
 export function checkDefaults(types: Iterable<NamedType>): void {
   const budget = new Budget('A default value')
@@ -40,7 +40,7 @@ function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean
       return value instanceof Map && all(value.values(), item => suits(item, type.element, budget), budget)
     case 'record': {
       if (!(value instanceof Map)) return false
-      const member = (field: Field) => (value.has(field.name) ? value.get(field.name) : field.default)
+      const member = (field: AvroField) => (value.has(field.name) ? value.get(field.name) : field.default)
       return all(type.fields.values(), field => suits(member(field), field.type, budget), budget)
     }
     default:

@@ -6,12 +6,12 @@
 import { Budget } from '../budget.js'
 import { floatProblem, keepsDigits, labelledBytes, NON_FINITE, numberOf, unicodeProblem } from '../exact-values.js'
 import { FormatError } from '../format.js'
-import { excerpt, type Json, JsonNumber, type JsonObject, parseJson, textOf } from '../json-text.js'
+import { excerpt, type Json, type JsonMap, JsonNumber, parseJson, textOf } from '../json-text.js'
 import { decimalAsWritten, twosComplement } from '../readable/decimals.js'
 import { expectedTime, type Long, type TimeType, timeCount } from '../readable/times.js'
 import { UUID } from '../values.js'
 import { EXPECTED_UUID, expectedBytes, readableBytes, strictBytes } from './binary-input.js'
-import type { Layout, Member } from './layout.js'
+import type { AvroLayout, AvroMember } from './layout.js'
 import { type EnumType, isNamed, type RecordType } from './types.js'
 import { WireWriter } from './wire.js'
 
@@ -37,7 +37,7 @@ const NOT_NULL = expected('null')
 /** Encoding is synchronous, so all payloads can share one buffer. */
 const wire = new WireWriter()
 
-export function encodeAvro(layout: Layout, json: string): Uint8Array {
+export function encodeAvro(layout: AvroLayout, json: string): Uint8Array {
   const value = parseJson(json, { uniqueKeys: true })
   try {
     const mismatch = new AvroEncoder().payload(layout, value)
@@ -49,7 +49,7 @@ export function encodeAvro(layout: Layout, json: string): Uint8Array {
 }
 
 /** The payload of a field's default, or undefined if that does not suit the type. */
-export function encodeDefault(layout: Layout, value: Json, budget: Budget): Uint8Array | undefined {
+export function encodeDefault(layout: AvroLayout, value: Json, budget: Budget): Uint8Array | undefined {
   try {
     return new AvroEncoder(budget, true).payload(layout, value) === undefined ? wire.take(0) : undefined
   } finally {
@@ -72,12 +72,12 @@ class AvroEncoder {
     this.#isInDefault = isDefault
   }
 
-  payload(layout: Layout, value: Json): Mismatch | undefined {
+  payload(layout: AvroLayout, value: Json): Mismatch | undefined {
     // Confluent's serializers write a value of the schema "bytes" without its length.
     return layout.kind === 'bytes' ? this.#binary(layout, value, false) : this.#value(layout, value)
   }
 
-  #value(layout: Layout, value: Json): Mismatch | undefined {
+  #value(layout: AvroLayout, value: Json): Mismatch | undefined {
     this.#budget.spend()
     if (typeof value === 'string') this.#budget.text(value)
     switch (layout.kind) {
@@ -112,7 +112,7 @@ class AvroEncoder {
     }
   }
 
-  #record({ type, members }: Layout, value: JsonObject): Mismatch | undefined {
+  #record({ type, members }: AvroLayout, value: JsonMap): Mismatch | undefined {
     const { fields, fullName } = type as RecordType
     this.#budget.spend(value.size)
     for (const name of value.keys()) {
@@ -127,7 +127,7 @@ class AvroEncoder {
     return undefined
   }
 
-  #default(layout: Layout, value: Json | undefined): Mismatch | undefined {
+  #default(layout: AvroLayout, value: Json | undefined): Mismatch | undefined {
     if (value === undefined) return expected('a value, because the field has no default')
     const wasInDefault = this.#isInDefault
     this.#isInDefault = true
@@ -136,7 +136,7 @@ class AvroEncoder {
     return mismatch
   }
 
-  #block({ members }: Layout, items: Json[] | JsonObject): Mismatch | undefined {
+  #block({ members }: AvroLayout, items: Json[] | JsonMap): Mismatch | undefined {
     const count = Array.isArray(items) ? items.length : items.size
     if (count > 0) wire.int(count)
     for (const [key, item] of items.entries()) {
@@ -147,13 +147,13 @@ class AvroEncoder {
     return wire.int(0)
   }
 
-  #union(layout: Layout, value: Json): Mismatch | undefined {
+  #union(layout: AvroLayout, value: Json): Mismatch | undefined {
     const { members } = layout
     this.#budget.spend(members.length / 4 + (numberLengthOf(value) * members.length) / 32)
     const start = wire.at
     const wasStrict = this.#isStrict
     let best: Mismatch | undefined
-    for (const { index, content, isStrict, wrapper } of attemptsOf(layout, value, wasStrict, this.#isInDefault)) {
+    for (const { index, content, isStrict, wrapper } of listAttempts(layout, value, wasStrict, this.#isInDefault)) {
       wire.at = start
       wire.int(index)
       this.#isStrict = isStrict
@@ -162,17 +162,17 @@ class AvroEncoder {
       if (found === undefined) return undefined
       // Ignore the error of a strict attempt. The lenient attempt for the same branch gives a better one.
       if (isStrict !== wasStrict) continue
-      best = moreTelling(best, wrapper === undefined ? found : inside(wrapper, found))
+      best = betterMismatch(best, wrapper === undefined ? found : inside(wrapper, found))
     }
     return best ?? expected(this.#budget.text(`one of [${members.map(({ name }) => name).join(', ')}]`))
   }
 
-  #integer({ kind, logical }: Layout, value: Json): Mismatch | undefined {
+  #integer({ kind, logical }: AvroLayout, value: Json): Mismatch | undefined {
     const time = logical as TimeType | undefined
     const text = typeof value === 'string' && !this.#isStrict ? value : undefined
     let count: Long | string | undefined
-    if (value instanceof JsonNumber) count = wholeNumberOf(value.text)
-    else if (text !== undefined) count = time === undefined ? wholeNumberOf(text) : timeCount(time, text)
+    if (value instanceof JsonNumber) count = parseInteger(value.text)
+    else if (text !== undefined) count = time === undefined ? parseInteger(text) : timeCount(time, text)
     if (typeof count === 'string') return unfit(count)
     if (count !== undefined && fits(count, kind === 'int' ? 32 : 64)) return wire.long(count)
     const limit = kind === 'int' ? 2n ** 31n : 2n ** 63n
@@ -203,7 +203,7 @@ class AvroEncoder {
     return { path: '', problem, isUnfit: typeof value === 'string' }
   }
 
-  #string({ logical }: Layout, value: Json): Mismatch | undefined {
+  #string({ logical }: AvroLayout, value: Json): Mismatch | undefined {
     if (typeof value === 'string') {
       if (logical === undefined || this.#isInDefault || UUID.test(value)) return writeText(value)
       return unfit(`${EXPECTED_UUID}, or {"text": ${excerpt(value)}} to write this text anyway`)
@@ -214,7 +214,7 @@ class AvroEncoder {
     return typeof bytes === 'string' ? unfit(bytes) : wire.bytes(bytes)
   }
 
-  #binary(layout: Layout, value: Json, withLength: boolean): Mismatch | undefined {
+  #binary(layout: AvroLayout, value: Json, withLength: boolean): Mismatch | undefined {
     this.#spendOnLabelled(value)
     if (layout.logical !== undefined) this.#budget.spend(numberLengthOf(value))
     let bytes = strictBytes(layout, value, this.#isInDefault)
@@ -260,7 +260,7 @@ function bigDecimal(value: Json): Buffer | string | undefined {
 }
 
 /** Parses an integer of plain digits. 1.23457E+18 may be a rounded id, and 1.000 may mean a thousand. */
-function wholeNumberOf(text: string): Long | undefined {
+function parseInteger(text: string): Long | undefined {
   if (!/^[+-]?\d{1,30}$/.test(text)) return undefined
   return text.length < 16 ? Number(text) : BigInt(text)
 }
@@ -278,7 +278,12 @@ function numberLengthOf(value: Json): number {
  * Lists the ways to read a value as a branch of a union. The form that decode.ts writes comes first, so that a decoded
  * value is encoded with the same branch again. A default in a schema has no wrapper.
  */
-function attemptsOf({ members, isOptional }: Layout, value: Json, isStrict: boolean, isDefault: boolean): Attempt[] {
+function listAttempts(
+  { members, isOptional }: AvroLayout,
+  value: Json,
+  isStrict: boolean,
+  isDefault: boolean,
+): Attempt[] {
   const wrapped = wrappedAttempt(members, value, isStrict)
   const plain: Attempt[] = members.map((_, index) => ({ index, content: value, isStrict }))
   if (isOptional) return wrapped === undefined ? plain : [...plain, wrapped]
@@ -299,7 +304,7 @@ function attemptsOf({ members, isOptional }: Layout, value: Json, isStrict: bool
   return isDefault ? [...unwrapped, wrapped] : [wrapped, ...unwrapped]
 }
 
-function wrappedAttempt(members: readonly Member[], value: Json, isStrict: boolean): Attempt | undefined {
+function wrappedAttempt(members: readonly AvroMember[], value: Json, isStrict: boolean): Attempt | undefined {
   if (!(value instanceof Map) || value.size !== 1) return undefined
   const [wrapper, content] = value.entries().next().value!
   let index = members.findIndex(({ name }) => name === wrapper)
@@ -308,7 +313,7 @@ function wrappedAttempt(members: readonly Member[], value: Json, isStrict: boole
 }
 
 /** Chooses the more helpful mismatch, which is the deeper one. Equally plausible mismatches are combined. */
-function moreTelling(best: Mismatch | undefined, next: Mismatch): Mismatch | undefined {
+function betterMismatch(best: Mismatch | undefined, next: Mismatch): Mismatch | undefined {
   if (next.path.length > (best?.path.length ?? 0)) return next
   if (!next.isUnfit) return best
   if (best === undefined) return next

@@ -1,5 +1,5 @@
 import type { FieldType } from '../format.js'
-import type { Layout } from './layout.js'
+import type { AvroLayout } from './layout.js'
 
 /** The kind of field for each logical or Avro type. Types that are not listed have the kind 'symbol'. */
 const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
@@ -21,10 +21,10 @@ const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   'variable-decimal': 'decimal',
 }
 
-export function avroFieldType(root: Layout, path: readonly string[]): FieldType | undefined {
-  let layout: Layout | undefined = root
+export function avroFieldType(root: AvroLayout, path: readonly string[]): FieldType | undefined {
+  let layout: AvroLayout | undefined = root
   for (const name of path) {
-    const { kind, members }: Layout = withoutNull(layout)
+    const { kind, members }: AvroLayout = withoutNull(layout)
     layout = (kind === 'map' ? members[0] : members.find(member => member.name === name))?.layout
     if (layout === undefined) return undefined
   }
@@ -34,6 +34,6 @@ export function avroFieldType(root: Layout, path: readonly string[]): FieldType 
   return { kind: KINDS[name] ?? 'symbol', isNullable }
 }
 
-function withoutNull(layout: Layout): Layout {
+function withoutNull(layout: AvroLayout): AvroLayout {
   return (layout.isOptional && layout.members.find(({ name }) => name !== 'null')?.layout) || layout
 }

@@ -1,20 +1,20 @@
-import { type LogicalType, logicalTypeOf } from './logical-types.js'
+import { findLogicalType, type LogicalType } from './logical-types.js'
 import { type AvroType, branchName, isOptional } from './types.js'
 
 /** A field of a record, a branch of a union, or the element of a collection. */
-export interface Member {
+export interface AvroMember {
   /** The name of the field or the branch. It is empty for an element. */
   readonly name: string
   /** The name as a key of JSON, with the colon. */
   readonly key: string
-  readonly layout: Layout
+  readonly layout: AvroLayout
 }
 
 /**
  * The facts about a type that encoding and decoding need, computed once instead of for each value. All layouts have the
  * same properties, which keeps the code that walks them fast.
  */
-export class Layout {
+export class AvroLayout {
   readonly type: AvroType
   readonly kind: AvroType['kind']
   readonly logical: LogicalType | undefined
@@ -23,24 +23,24 @@ export class Layout {
   /** Whether this is a union with at most one branch other than null. Its values need no wrapper. */
   readonly isOptional: boolean
   /** The layouts of the schema so far. Each named type has only one. */
-  readonly #known: Map<AvroType, Layout>
-  #members: readonly Member[] | undefined
+  readonly #known: Map<AvroType, AvroLayout>
+  #members: readonly AvroMember[] | undefined
 
-  constructor(type: AvroType, known = new Map<AvroType, Layout>()) {
+  constructor(type: AvroType, known = new Map<AvroType, AvroLayout>()) {
     this.type = type
     this.kind = type.kind
-    this.logical = logicalTypeOf(type)
+    this.logical = findLogicalType(type)
     this.size = type.kind === 'fixed' ? type.size : undefined
     this.isOptional = type.kind === 'union' && isOptional(type)
     this.#known = known.set(type, this)
   }
 
   /** Members are made on first use, because types can be recursive. */
-  get members(): readonly Member[] {
+  get members(): readonly AvroMember[] {
     this.#members ??= membersOf(this.type).map(({ name, type }) => ({
       name,
       key: `${JSON.stringify(name)}:`,
-      layout: this.#known.get(type) ?? new Layout(type, this.#known),
+      layout: this.#known.get(type) ?? new AvroLayout(type, this.#known),
     }))
     return this.#members
   }

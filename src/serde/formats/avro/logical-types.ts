@@ -44,7 +44,7 @@ const TIME_TYPES: Readonly<Record<string, TimeType>> = {
 }
 
 /** Returns the logical type of a type. As Avro requires, an unknown or unsuitable one is ignored. */
-export function logicalTypeOf(type: AvroType): LogicalType | undefined {
+export function findLogicalType(type: AvroType): LogicalType | undefined {
   if (type.kind === 'union') return undefined
   const name = textOf(type.properties, 'logicalType')
   const connectName = textOf(type.properties, 'connect.name')

@@ -5,15 +5,15 @@
 import { Budget } from '../budget.js'
 import { FormatError, type ParseOptions } from '../format.js'
 import { doubleText } from '../java-numbers.js'
-import { excerpt, type Json, JsonNumber, type JsonObject, memberOf, parseJson, textOf } from '../json-text.js'
+import { excerpt, type Json, type JsonMap, JsonNumber, memberOf, parseJson, textOf } from '../json-text.js'
 import { checkDefaults } from './defaults.js'
 import { printAvro } from './print.js'
 import {
+  type AvroField,
   type AvroType,
   branchName,
   ELEMENT_KEYS,
   type EnumType,
-  type Field,
   type Name,
   type NamedType,
   PRIMITIVES,
@@ -69,7 +69,7 @@ class Parser {
 
   #type(json: Json, namespace: string): AvroType {
     this.#budget.spend(TYPE_STEPS)
-    if (Array.isArray(json)) return unionOf(json.map(branch => this.#type(branch, namespace)))
+    if (Array.isArray(json)) return buildUnion(json.map(branch => this.#type(branch, namespace)))
     if (typeof json === 'string') return this.#find(json, namespace) ?? fail('Undefined name', json)
     if (!(json instanceof Map)) fail('Schema not yet supported', json)
     const kind = textOf(json, 'type') ?? fail('No type', json)
@@ -78,9 +78,9 @@ class Parser {
       case 'error':
         return this.#record(json, namespace)
       case 'enum':
-        return this.#define({ ...this.#header(json, namespace, [...TYPE_KEYS, 'default']), kind, ...symbolsOf(json) })
+        return this.#define({ ...this.#header(json, namespace, [...TYPE_KEYS, 'default']), kind, ...readSymbols(json) })
       case 'fixed':
-        return this.#define({ ...this.#header(json, namespace), kind, size: sizeOf(json) })
+        return this.#define({ ...this.#header(json, namespace), kind, size: readSize(json) })
       case 'array':
       case 'map': {
         const element =
@@ -106,11 +106,11 @@ class Parser {
     return type
   }
 
-  #header(json: JsonObject, outer: string, reserved = TYPE_KEYS) {
+  #header(json: JsonMap, outer: string, reserved = TYPE_KEYS) {
     const name = this.#name(textOf(json, 'name') ?? fail('No name in schema', json), textOf(json, 'namespace') ?? outer)
     if (PRIMITIVES.some(kind => kind === name.fullName))
       fail(`Schemas may not be named after primitives: ${name.fullName}`)
-    const aliases = aliasesOf(json).map(alias => this.#name(alias, name.namespace))
+    const aliases = readAliases(json).map(alias => this.#name(alias, name.namespace))
     return {
       ...name,
       doc: textOf(json, 'doc'),
@@ -127,7 +127,7 @@ class Parser {
     return { name, namespace, fullName: this.#budget.text(namespace === '' ? name : `${namespace}.${name}`) }
   }
 
-  #record(json: JsonObject, outer: string): NamedType {
+  #record(json: JsonMap, outer: string): NamedType {
     const fields: RecordType['fields'] = new Map()
     const record = this.#define({
       ...this.#header(json, outer),
@@ -145,7 +145,7 @@ class Parser {
     return record
   }
 
-  #field(json: Json, namespace: string): Field {
+  #field(json: Json, namespace: string): AvroField {
     const name = checkName(textOf(json, 'name') ?? fail('No field name', json))
     const declared = memberOf(json, 'type') ?? fail('No field type', json)
     const type = typeof declared === 'string' ? this.#find(declared, namespace) : this.#type(declared, namespace)
@@ -161,8 +161,8 @@ class Parser {
       type,
       order,
       doc: textOf(json, 'doc'),
-      default: defaultOf(json, type),
-      aliases: aliasesOf(json),
+      default: readDefault(json, type),
+      aliases: readAliases(json),
       properties: propertiesOf(json, FIELD_KEYS),
     }
   }
@@ -172,7 +172,7 @@ function fail(message: string, json?: Json): never {
   throw new FormatError(json === undefined ? message : `${message}: ${excerpt(json)}`)
 }
 
-function failDuplicate(field: Field, fields: RecordType['fields'], record: Name): never {
+function failDuplicate(field: AvroField, fields: RecordType['fields'], record: Name): never {
   const [first, second] = [...fields.values(), field].flatMap(({ name, type }, position) =>
     name === field.name ? `${name} type:${type.kind.toUpperCase()} pos:${position}` : [],
   )
@@ -193,7 +193,7 @@ function primitiveOf(name: string, json: Json): AvroType | undefined {
   return kind && { kind, properties: propertiesOf(json, TYPE_KEYS) }
 }
 
-function unionOf(branches: readonly AvroType[]): AvroType {
+function buildUnion(branches: readonly AvroType[]): AvroType {
   const names = new Set<string>()
   for (const branch of branches) {
     if (branch.kind === 'union')
@@ -207,18 +207,18 @@ function unionOf(branches: readonly AvroType[]): AvroType {
   return { kind: 'union', branches }
 }
 
-function propertiesOf(json: Json, reserved: readonly string[]): JsonObject {
+function propertiesOf(json: Json, reserved: readonly string[]): JsonMap {
   return new Map(json instanceof Map ? [...json].filter(([key]) => !reserved.includes(key)) : [])
 }
 
-function aliasesOf(json: Json): string[] {
+function readAliases(json: Json): string[] {
   const aliases = memberOf(json, 'aliases')
   if (aliases === undefined) return []
   if (!Array.isArray(aliases)) fail('aliases not an array', json)
   return [...new Set(aliases)].map(alias => (typeof alias === 'string' ? alias : fail('alias not a string', alias)))
 }
 
-function symbolsOf(json: JsonObject): Pick<EnumType, 'symbols' | 'indexes' | 'default'> {
+function readSymbols(json: JsonMap): Pick<EnumType, 'symbols' | 'indexes' | 'default'> {
   const declared = json.get('symbols')
   if (!Array.isArray(declared)) fail('Enum has no symbols', json)
   const symbols = declared.map(symbol => checkName(symbol))
@@ -232,13 +232,13 @@ function symbolsOf(json: JsonObject): Pick<EnumType, 'symbols' | 'indexes' | 'de
   return { symbols, indexes, default: fallback }
 }
 
-function sizeOf(json: JsonObject): number {
+function readSize(json: JsonMap): number {
   const size = json.get('size')
   return size instanceof JsonNumber && size.fits(32) && size.value >= 0 ? size.value : fail('Invalid or no size', json)
 }
 
 /** Reads the default of a field. For float and double it may be a string, because JSON has no NaN. */
-function defaultOf(field: Json, type: AvroType): Json | undefined {
+function readDefault(field: Json, type: AvroType): Json | undefined {
   const value = memberOf(field, 'default')
   if (typeof value !== 'string' || (type.kind !== 'float' && type.kind !== 'double')) return value
   const isNumber = /^[+-]?(NaN|Infinity|(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?[dDfF]?)$/.test(value.trim())

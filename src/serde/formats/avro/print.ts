@@ -1,13 +1,13 @@
 /** The text of an Avro schema, byte for byte as Confluent stores it. A named type is defined where it is first used. */
 import { Budget } from '../budget.js'
 import { spellAsDouble } from '../java-numbers.js'
-import { type Json, JsonNumber, type JsonObject, printJson, sortedKeys, textOf } from '../json-text.js'
+import { type Json, type JsonMap, JsonNumber, printJson, sortedKeys, textOf } from '../json-text.js'
 import { normalizedDefault } from './defaults.js'
 import {
+  type AvroField,
   type AvroType,
   decimalType,
   ELEMENT_KEYS,
-  type Field,
   isNamed,
   type Name,
   type NamedType,
@@ -81,7 +81,7 @@ class Printer {
     }
   }
 
-  #field(field: Field, namespace: string): Json {
+  #field(field: AvroField, namespace: string): Json {
     const attributes = {
       name: field.name,
       type: this.#budget.nested(() => this.type(field.type, namespace)),
@@ -96,7 +96,7 @@ class Printer {
     return objectOf(attributes, this.#sorted(field.properties))
   }
 
-  #properties(type: Exclude<AvroType, UnionType>): JsonObject {
+  #properties(type: Exclude<AvroType, UnionType>): JsonMap {
     const properties = this.#sorted(type.properties)
     if (this.#style !== 'normalized') return properties
     return new Map([...logicalKeys(type).map(key => [key, properties.get(key)!] as const), ...properties])
@@ -127,8 +127,8 @@ function relativeName({ name, namespace, fullName }: Name, outer: string): strin
   return namespace === outer && !KINDS.has(name) ? name : fullName
 }
 
-function objectOf(attributes: Record<string, Json | undefined>, properties: JsonObject): JsonObject {
-  const object: JsonObject = new Map()
+function objectOf(attributes: Record<string, Json | undefined>, properties: JsonMap): JsonMap {
+  const object: JsonMap = new Map()
   for (const [key, value] of [...Object.entries(attributes), ...properties]) {
     if (value !== undefined) object.set(key, value)
   }

@@ -7,7 +7,7 @@ import { TIME_EXAMPLES } from '../readable/times.js'
 import { UUID_EXAMPLE } from './binary-input.js'
 import { decodeAvro } from './decode.js'
 import { encodeDefault } from './encode.js'
-import type { Layout, Member } from './layout.js'
+import type { AvroLayout, AvroMember } from './layout.js'
 import type { EnumType, RecordType } from './types.js'
 
 /** After this many values, optional ones are null and collections are empty. */
@@ -22,7 +22,7 @@ const SIMPLE_EXAMPLES = {
   string: '""',
 }
 
-export function avroTemplate(layout: Layout): string {
+export function avroTemplate(layout: AvroLayout): string {
   const example = new Examples().of(layout)
   if (example === undefined) throw new FormatError('The schema has no value that can be written')
   return example
@@ -31,11 +31,11 @@ export function avroTemplate(layout: Layout): string {
 class Examples {
   readonly #budget = new Budget('The template')
   /** The records that enclose the current value. They are not expanded again, so that recursive types end. */
-  readonly #open = new Set<Layout>()
+  readonly #open = new Set<AvroLayout>()
   #count = 0
 
   /** Returns an example as JSON, or undefined if none exists, as for a record that would contain itself. */
-  of(layout: Layout): string | undefined {
+  of(layout: AvroLayout): string | undefined {
     this.#budget.spend()
     const isDetailed = ++this.#count <= DETAILED_VALUES_MAX
     const logical = logicalExample(layout)
@@ -64,7 +64,7 @@ class Examples {
     }
   }
 
-  #record(record: Layout): string | undefined {
+  #record(record: AvroLayout): string | undefined {
     const values: string[] = []
     this.#open.add(record)
     for (const member of record.members) {
@@ -78,7 +78,7 @@ class Examples {
   }
 
   /** Returns the default of a field as its example, unless the default is null or empty. */
-  #default({ fields }: RecordType, { name, layout }: Member): string | undefined {
+  #default({ fields }: RecordType, { name, layout }: AvroMember): string | undefined {
     const value = fields.get(name)!.default
     if (value === undefined || value === null) return undefined
     const payload = encodeDefault(layout, value, this.#budget)
@@ -86,7 +86,7 @@ class Examples {
     return text === undefined || ['[]', '{}', '{"hex":""}', '{"text":""}'].includes(text) ? undefined : text
   }
 
-  #union({ members, isOptional }: Layout, isDetailed: boolean): string | undefined {
+  #union({ members, isOptional }: AvroLayout, isDetailed: boolean): string | undefined {
     this.#budget.spend(members.length / 4)
     const hasNull = members.some(({ layout }) => layout.kind === 'null')
     if (hasNull && !isDetailed) return 'null'
@@ -98,7 +98,7 @@ class Examples {
   }
 }
 
-function logicalExample({ logical }: Layout): string | undefined {
+function logicalExample({ logical }: AvroLayout): string | undefined {
   switch (logical?.name) {
     case undefined:
     case 'opaque':

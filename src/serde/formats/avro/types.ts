@@ -1,11 +1,11 @@
 /** A parsed Avro schema: a graph in which each named type exists once. */
-import { type Json, JsonNumber, type JsonObject, textOf } from '../json-text.js'
+import { type Json, type JsonMap, JsonNumber, textOf } from '../json-text.js'
 
 export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 
 interface Annotated {
   /** The attributes that Avro's grammar does not define, `logicalType` included. */
-  readonly properties: JsonObject
+  readonly properties: JsonMap
 }
 
 export interface Name {
@@ -21,7 +21,7 @@ interface Named extends Name, Annotated {
   readonly aliases: ReadonlyMap<string, Name>
 }
 
-export interface Field extends Annotated {
+export interface AvroField extends Annotated {
   readonly name: string
   readonly type: AvroType
   readonly doc: string | undefined
@@ -33,7 +33,7 @@ export interface Field extends Annotated {
 export interface RecordType extends Named {
   readonly kind: 'record'
   readonly isError: boolean
-  readonly fields: Map<string, Field>
+  readonly fields: Map<string, AvroField>
 }
 
 export interface EnumType extends Named {

@@ -10,8 +10,8 @@ import type { Long } from '../readable/times.js'
 /** A payload up to this size is converted to text once, and its short ASCII strings are slices of that text. */
 const SLICED_BYTES_MAX = 1024
 /** Strings up to this length are handled by loops in JavaScript, and longer ones by Buffer's native code. */
-const SHORT_STRING_MAX = 64
-const CAPACITY = 4096
+const SHORT_STRING_BYTES_MAX = 64
+const CAPACITY_BYTES = 4096
 const CONVERSION = new DataView(new ArrayBuffer(8))
 
 export class WireReader {
@@ -78,7 +78,7 @@ export class WireReader {
   string(): string | Buffer {
     const start = this.skip(this.int())
     const { bytes, at: end } = this
-    if (bytes.length <= SLICED_BYTES_MAX && end - start <= SHORT_STRING_MAX) {
+    if (bytes.length <= SLICED_BYTES_MAX && end - start <= SHORT_STRING_BYTES_MAX) {
       let bits = 0
       for (let at = start; at < end; at++) bits |= bytes[at]!
       if (bits < 0x80) {
@@ -115,7 +115,7 @@ export class WireReader {
 export class WireWriter {
   /** The offset of the next byte. Set it back to discard bytes. */
   at = 0
-  #bytes = Buffer.allocUnsafeSlow(CAPACITY)
+  #bytes = Buffer.allocUnsafeSlow(CAPACITY_BYTES)
 
   int(value: number): undefined {
     this.#varint((value << 1) ^ (value >> 31), 0)
@@ -150,7 +150,7 @@ export class WireWriter {
   /** Fast path for writing a short ASCII string. For other strings, it writes nothing and returns false. */
   ascii(text: string): boolean {
     const { length } = text
-    if (length > SHORT_STRING_MAX) return false
+    if (length > SHORT_STRING_BYTES_MAX) return false
     const start = this.at
     this.int(length)
     this.#reserve(length)
@@ -195,7 +195,7 @@ export class WireWriter {
   /** Prepares for the next payload, and releases the memory that a large one needed. */
   clear(): void {
     this.at = 0
-    if (this.#bytes.length > CAPACITY) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY)
+    if (this.#bytes.length > CAPACITY_BYTES) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_BYTES)
   }
 
   #varint(low: number, high: number): void {

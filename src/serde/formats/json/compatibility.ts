@@ -1,17 +1,17 @@
 /** Compares two JSON schemas by Confluent's rules: does the reader accept all values that the writer allows? */
 import { Budget, PairMap, REASONS_MAX } from '../budget.js'
-import type { Roles } from '../format.js'
+import type { SchemaRoles } from '../format.js'
 import { arrayReasons, type Comparer, objectReasons } from './container-rules.js'
 import type { SchemaDocument } from './document.js'
 import { Patterns } from './patterns.js'
-import { describe, type Reason, type Reasons, reason } from './reasons.js'
-import { type Shape, Shapes } from './shapes.js'
+import { describe, type JsonReason, type Reasons, reason } from './reasons.js'
+import { type SchemaShape, Shapes } from './shapes.js'
 import { withinTimeLimit } from './time-limit.js'
 import { stricterValues } from './value-rules.js'
 
 const SUBJECT = 'The comparison of the schemas'
 
-export function jsonIncompatibilities(reader: SchemaDocument, writer: SchemaDocument, roles: Roles): string[] {
+export function jsonIncompatibilities(reader: SchemaDocument, writer: SchemaDocument, roles: SchemaRoles): string[] {
   const budget = new Budget(SUBJECT)
   const compare = () => new Comparison(budget).reasons(new Shapes(reader, budget).root, new Shapes(writer, budget).root)
   const reasons =
@@ -22,9 +22,9 @@ export function jsonIncompatibilities(reader: SchemaDocument, writer: SchemaDocu
 class Comparison implements Comparer {
   readonly patterns: Patterns
   readonly #budget: Budget
-  readonly #results = new PairMap<Shape, { reasons: Reasons; wasUsed: boolean }>()
+  readonly #results = new PairMap<SchemaShape, { reasons: Reasons; wasUsed: boolean }>()
   /** The pairs that were found compatible, in that order. */
-  readonly #accepted: [Shape, Shape][] = []
+  readonly #accepted: [SchemaShape, SchemaShape][] = []
 
   constructor(budget: Budget) {
     this.#budget = budget
@@ -35,7 +35,7 @@ class Comparison implements Comparer {
    * While a pair is being compared, recursive uses assume that it is compatible. If it is not, the pairs that were
    * accepted in the meantime may depend on that assumption and are forgotten.
    */
-  reasons(declaredReader: Shape, declaredWriter: Shape): Reasons {
+  reasons(declaredReader: SchemaShape, declaredWriter: SchemaShape): Reasons {
     const reader = declaredReader.resolved()
     const writer = declaredWriter.resolved()
     const known = this.#results.get(reader, writer)
@@ -54,17 +54,17 @@ class Comparison implements Comparer {
     return result.reasons
   }
 
-  #reads(reader: Shape, writer: Shape): boolean {
+  #reads(reader: SchemaShape, writer: SchemaShape): boolean {
     return this.reasons(reader, writer).length === 0
   }
 
-  #compare(reader: Shape, writer: Shape): Reasons {
+  #compare(reader: SchemaShape, writer: SchemaShape): Reasons {
     if (reader.kind === 'empty' || writer.kind === 'false') return []
     if (reader.isCombined && writer.isCombined) return this.#combinations(reader, writer)
     if (reader.kind !== writer.kind) return this.#oneMemberSuffices(reader, writer) ? [] : reason('TYPE_CHANGED')
     if (reader.kind === 'not')
       return this.#reads(writer.child('not')!, reader.child('not')!) ? [] : reason('NOT_TYPE_EXTENDED', '/not')
-    const reasons: Reason[] = []
+    const reasons: JsonReason[] = []
     if (reader.kind === 'object' || reader.kind === 'array') {
       for (const found of (reader.kind === 'object' ? objectReasons : arrayReasons)(this, reader, writer)) {
         if (reasons.push(...found) >= REASONS_MAX) break
@@ -74,7 +74,7 @@ class Comparison implements Comparer {
   }
 
   /** Compares a combination (allOf, anyOf, oneOf) with a plain schema, where one compatible member is enough. */
-  #oneMemberSuffices(reader: Shape, writer: Shape): boolean {
+  #oneMemberSuffices(reader: SchemaShape, writer: SchemaShape): boolean {
     if (reader.isCombined && (reader.kind !== 'allOf' || isSingle(reader))) {
       return reader.alternatives().some(member => this.#reads(member, writer))
     }
@@ -84,7 +84,7 @@ class Comparison implements Comparer {
     return false
   }
 
-  #combinations(reader: Shape, writer: Shape): Reasons {
+  #combinations(reader: SchemaShape, writer: SchemaShape): Reasons {
     // With a single member, allOf, anyOf and oneOf mean the same.
     const [readAs, writtenAs] = [isSingle(reader) ? 'allOf' : reader.kind, isSingle(writer) ? 'oneOf' : writer.kind]
     const isComparable =
@@ -107,16 +107,20 @@ class Comparison implements Comparer {
   }
 
   /** Whether each member of `fewer` can have its own member of `more`: a bipartite matching by augmenting paths. */
-  #pairsAll(fewer: Shape, more: Shape, suits: (member: Shape, partner: Shape) => boolean): boolean {
+  #pairsAll(
+    fewer: SchemaShape,
+    more: SchemaShape,
+    suits: (member: SchemaShape, partner: SchemaShape) => boolean,
+  ): boolean {
     this.#budget.spend(more.members.size)
     const free = new Set(more.members.values())
-    const holders = new Map<Shape, Shape>()
-    const assign = (member: Shape, partner: Shape) => {
+    const holders = new Map<SchemaShape, SchemaShape>()
+    const assign = (member: SchemaShape, partner: SchemaShape) => {
       free.delete(partner)
       holders.set(partner, member)
       return true
     }
-    const place = (member: Shape, tried: Set<Shape>): boolean => {
+    const place = (member: SchemaShape, tried: Set<SchemaShape>): boolean => {
       for (const partner of free) if (suits(member, partner)) return assign(member, partner)
       for (const [partner, holder] of holders) {
         if (!suits(member, partner) || tried.has(partner)) continue
@@ -125,7 +129,7 @@ class Comparison implements Comparer {
       return false
     }
     // Unchanged members come first, so that a usual change takes linear time.
-    const changed: Shape[] = []
+    const changed: SchemaShape[] = []
     for (const [text, member] of fewer.members) {
       const twin = more.members.get(text)
       if (twin !== undefined && suits(member, twin)) assign(member, twin)
@@ -135,6 +139,6 @@ class Comparison implements Comparer {
   }
 }
 
-function isSingle(combination: Shape): boolean {
+function isSingle(combination: SchemaShape): boolean {
   return combination.alternatives().length === 1
 }

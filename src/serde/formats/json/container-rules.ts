@@ -5,18 +5,18 @@
 import { type Json, memberOf } from '../json-text.js'
 import type { Patterns } from './patterns.js'
 import { type Reasons, reason, under } from './reasons.js'
-import type { Shape } from './shapes.js'
+import type { SchemaShape } from './shapes.js'
 import { includesAll } from './value-rules.js'
 
 export interface Comparer {
   readonly patterns: Patterns
-  reasons(reader: Shape, writer: Shape): Reasons
+  reasons(reader: SchemaShape, writer: SchemaShape): Reasons
 }
 
-type Content = 'open' | 'closed' | Shape
+type Content = 'open' | 'closed' | SchemaShape
 
 /** Yields the reasons member by member, so that the caller can stop early. */
-export function* objectReasons(comparer: Comparer, reader: Shape, writer: Shape): Generator<Reasons> {
+export function* objectReasons(comparer: Comparer, reader: SchemaShape, writer: SchemaShape): Generator<Reasons> {
   const read = reader.entries('properties')
   const written = writer.entries('properties')
   const needed = new Set(
@@ -46,7 +46,7 @@ export function* objectReasons(comparer: Comparer, reader: Shape, writer: Shape)
   yield under(`/${keyword}`, undeclared(comparer, 'PROPERTIES', contentOf(reader, keyword), contentOf(writer, keyword)))
 }
 
-export function* arrayReasons(comparer: Comparer, reader: Shape, writer: Shape): Generator<Reasons> {
+export function* arrayReasons(comparer: Comparer, reader: SchemaShape, writer: SchemaShape): Generator<Reasons> {
   const read = itemsOf(reader)
   const written = itemsOf(writer)
   if (read.all) yield under('/items', written.all ? comparer.reasons(read.all, written.all) : reason('SCHEMA_ADDED'))
@@ -60,7 +60,7 @@ export function* arrayReasons(comparer: Comparer, reader: Shape, writer: Shape):
   yield under('/additionalItems', undeclared(comparer, 'ITEMS', read.rest, written.rest))
 }
 
-function itemsOf(array: Shape): { all: Shape | undefined; tuple: Shape[]; rest: Content } {
+function itemsOf(array: SchemaShape): { all: SchemaShape | undefined; tuple: SchemaShape[]; rest: Content } {
   const tuple = array.list(array.isModern ? 'prefixItems' : 'items').map(item => array.shapes.of(item))
   if (!array.isModern) return { all: array.child('items'), tuple, rest: contentOf(array, 'additionalItems') }
   const rest = contentOf(array, 'items')
@@ -69,14 +69,14 @@ function itemsOf(array: Shape): { all: Shape | undefined; tuple: Shape[]; rest: 
     : { all: rest, tuple, rest: 'open' }
 }
 
-function contentOf(container: Shape, keyword: string): Content {
+function contentOf(container: SchemaShape, keyword: string): Content {
   const schema = container.keywords.get(keyword) ?? true
   if (typeof schema === 'boolean') return schema ? 'open' : 'closed'
   return container.shapes.of(schema)
 }
 
 /** Returns the content model for an undeclared property. For Confluent, `patternProperties` rules out 'open'. */
-function contentFor(name: string, object: Shape, patterns: Patterns): Content {
+function contentFor(name: string, object: SchemaShape, patterns: Patterns): Content {
   const byPattern = object.entries('patternProperties')
   for (const [pattern, schema] of byPattern) if (patterns.test(pattern, name)) return object.shapes.of(schema)
   const content = contentOf(object, 'additionalProperties')
@@ -84,14 +84,14 @@ function contentFor(name: string, object: Shape, patterns: Patterns): Content {
 }
 
 /** Checks a member that only the reader declares. */
-function added(comparer: Comparer, member: string, reader: Shape, writer: Content): Reasons {
+function added(comparer: Comparer, member: string, reader: SchemaShape, writer: Content): Reasons {
   if (writer === 'closed') return []
   if (writer === 'open') return reader.kind === 'empty' ? [] : reason(`${member}_ADDED_TO_OPEN_CONTENT_MODEL`)
   return notCovered(`${member}_ADDED`, comparer.reasons(reader, writer))
 }
 
 /** Checks a member that only the writer declares. */
-function removed(comparer: Comparer, member: string, reader: Content, writer: Shape): Reasons {
+function removed(comparer: Comparer, member: string, reader: Content, writer: SchemaShape): Reasons {
   if (reader === 'open') return []
   if (reader === 'closed') return writer.kind === 'false' ? [] : reason(`${member}_REMOVED_FROM_CLOSED_CONTENT_MODEL`)
   return notCovered(`${member}_REMOVED`, comparer.reasons(reader, writer))
@@ -108,7 +108,7 @@ function undeclared(comparer: Comparer, members: string, reader: Content, writer
   return writer === 'open' ? reason(`ADDITIONAL_${members}_NARROWED`) : comparer.reasons(reader, writer)
 }
 
-function* dependencyReasons(comparer: Comparer, reader: Shape, writer: Shape): Generator<Reasons> {
+function* dependencyReasons(comparer: Comparer, reader: SchemaShape, writer: SchemaShape): Generator<Reasons> {
   const read = dependenciesOf(reader)
   const written = dependenciesOf(writer)
   for (const [name, names] of read.names) {
@@ -123,9 +123,9 @@ function* dependencyReasons(comparer: Comparer, reader: Shape, writer: Shape): G
   }
 }
 
-function dependenciesOf(object: Shape) {
+function dependenciesOf(object: SchemaShape) {
   const names = new Map<string, Json[]>()
-  const schemas = new Map<string, Shape>()
+  const schemas = new Map<string, SchemaShape>()
   for (const keyword of ['dependencies', 'dependentRequired', 'dependentSchemas']) {
     for (const [name, value] of object.entries(keyword)) {
       if (!Array.isArray(value)) schemas.set(name, object.shapes.of(value))

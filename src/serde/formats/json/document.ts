@@ -2,8 +2,8 @@
 import { unescape as percentDecoded } from 'node:querystring'
 import { Budget } from '../budget.js'
 import { FormatError, type ResolvedReference } from '../format.js'
-import { excerpt, type Json, type JsonObject, memberOf, parseJson, textOf } from '../json-text.js'
-import { type Draft, draftOf, FORMS, KEYWORDS, mapSchemas } from './keywords.js'
+import { excerpt, type Json, type JsonMap, memberOf, parseJson, textOf } from '../json-text.js'
+import { draftOf, FORMS, type JsonDraft, KEYWORDS, mapSchemas } from './keywords.js'
 import { checkPattern } from './patterns.js'
 
 export const SCHEMA_SYNTAX = { trailingText: true }
@@ -14,7 +14,7 @@ const META_SCHEMA = /^https?:\/\/json-schema\.org\//
 
 interface Scope {
   readonly base: string
-  readonly draft: Draft
+  readonly draft: JsonDraft
   /** The schema that `#` stands for. The base does not identify it, because files may have the same `$id`. */
   readonly resource: Json
   readonly file: Json
@@ -51,7 +51,7 @@ export class SchemaDocument {
     return this.#hasPatternProperties
   }
 
-  draftAt(schema: JsonObject): Draft {
+  draftAt(schema: JsonMap): JsonDraft {
     return this.#scopes.get(schema)!.draft
   }
 
@@ -61,7 +61,7 @@ export class SchemaDocument {
   }
 
   /** The keywords of `schema` that its draft defines. Up to draft 7, `$ref` disables the keywords next to it. */
-  keywords(schema: JsonObject) {
+  keywords(schema: JsonMap) {
     const draft = this.draftAt(schema)
     const id = idKeyword(draft)
     const onlyRefers = draft <= 7 && schema.has('$ref')
@@ -76,7 +76,7 @@ export class SchemaDocument {
     })
   }
 
-  #add(file: Json, base: string, draft: Draft): void {
+  #add(file: Json, base: string, draft: JsonDraft): void {
     this.#register(base, file)
     this.#index(file, { base, draft, resource: file, file })
   }
@@ -121,7 +121,7 @@ export class SchemaDocument {
       if (name === 'pattern') this.#checkPattern(value as string, at)
       if (name === 'patternProperties') {
         this.#hasPatternProperties = true
-        for (const pattern of (value as JsonObject).keys()) this.#checkPattern(pattern, at)
+        for (const pattern of (value as JsonMap).keys()) this.#checkPattern(pattern, at)
       }
       mapSchemas(form, value, (inner, innerPath) => this.#use(inner, at + innerPath))
     }
@@ -173,6 +173,6 @@ export class SchemaDocument {
   }
 }
 
-function idKeyword(draft: Draft): string {
+function idKeyword(draft: JsonDraft): string {
   return draft === 4 ? 'id' : '$id'
 }

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { DIFFERENT_TYPE, type Format, FormatError, type ParsedSchema, type ParseOptions } from '../format.js'
 import { spellAsDecimal } from '../java-numbers.js'
 import { memberOf, parseJson, printJson, sortedKeys, textOf } from '../json-text.js'
-import { valueOfJsonText } from '../json-values.js'
+import { parseJsonValue } from '../json-values.js'
 import { jsonIncompatibilities } from './compatibility.js'
 import { SCHEMA_SYNTAX, SchemaDocument } from './document.js'
 import { jsonFieldType } from './field-type.js'
@@ -44,7 +44,7 @@ function parse(source: string, { references = [], lenient = false }: ParseOption
     // Serializers do not validate by default, so a payload that breaks its schema is still shown.
     decode: payload => ({ json: printJson(parseJson(payloadText(payload))) }),
     read(payload, fields) {
-      const value = valueOfJsonText(payloadText(payload), fields)
+      const value = parseJsonValue(payloadText(payload), fields)
       if (value === undefined) throw new FormatError('Invalid JSON payload')
       return value
     },

@@ -2,9 +2,9 @@
 import { type Json, JsonNumber, textOf } from '../json-text.js'
 
 /** Confluent reads 2019-09 as 2020-12. */
-export type Draft = 4 | 6 | 7 | 2020
+export type JsonDraft = 4 | 6 | 7 | 2020
 
-export type Form = keyof typeof FORMS
+export type KeywordForm = keyof typeof FORMS
 
 const isSchema = (value: Json) => value instanceof Map || typeof value === 'boolean'
 const isStrings = (value: Json) => Array.isArray(value) && value.every(item => typeof item === 'string')
@@ -34,12 +34,12 @@ export const FORMS = {
 }
 
 export interface Keyword {
-  readonly form: Form
+  readonly form: KeywordForm
   /** The type of values that the keyword restricts. Keywords of the group `meta` restrict nothing. */
   readonly group: 'any' | 'meta' | 'conditional' | 'string' | 'number' | 'array' | 'object'
 }
 
-type Row = readonly [names: string, group: Keyword['group'], form: Form, first?: Draft, last?: Draft]
+type Row = readonly [names: string, group: Keyword['group'], form: KeywordForm, first?: JsonDraft, last?: JsonDraft]
 
 const ROWS: readonly Row[] = [
   ['title description $ref', 'meta', 'a string'],
@@ -83,14 +83,14 @@ const ROWS: readonly Row[] = [
   ['dependentSchemas', 'object', 'an object with schemas', 2020],
 ]
 
-function keywordsOf(draft: Draft): ReadonlyMap<string, Keyword> {
+function keywordsOf(draft: JsonDraft): ReadonlyMap<string, Keyword> {
   const rows = ROWS.filter(([, , , first = 4, last = 2020]) => first <= draft && draft <= last)
   return new Map(rows.flatMap(([names, group, form]) => names.split(' ').map(name => [name, { group, form }])))
 }
 
 export const KEYWORDS = { 4: keywordsOf(4), 6: keywordsOf(6), 7: keywordsOf(7), 2020: keywordsOf(2020) }
 
-const DRAFTS = new Map<string | undefined, Draft>([
+const DRAFTS = new Map<string | undefined, JsonDraft>([
   ['', 4],
   ['draft-04/', 4],
   ['draft-06/', 6],
@@ -100,12 +100,12 @@ const DRAFTS = new Map<string | undefined, Draft>([
 ])
 
 /** The draft that `$schema` names. */
-export function draftOf(root: Json): Draft | undefined {
+export function draftOf(root: Json): JsonDraft | undefined {
   return DRAFTS.get(/^https?:\/\/json-schema\.org\/(.{0,20})schema#?$/.exec(textOf(root, '$schema') ?? '')?.[1])
 }
 
 /** The value of a keyword, with each schema in it replaced. `path` is empty or starts with a slash. */
-export function mapSchemas(form: Form, value: Json, replace: (schema: Json, path: string) => Json): Json {
+export function mapSchemas(form: KeywordForm, value: Json, replace: (schema: Json, path: string) => Json): Json {
   if (!form.includes('schema')) return value
   if (Array.isArray(value)) return value.map((item, index) => replace(item, `/${index}`))
   if (!(value instanceof Map) || !form.startsWith('an object')) return replace(value, '')

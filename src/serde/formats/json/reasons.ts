@@ -1,13 +1,13 @@
 /** Confluent's error types and texts for incompatible JSON schemas. */
-import type { Roles } from '../format.js'
+import type { SchemaRoles } from '../format.js'
 
-export interface Reason {
+export interface JsonReason {
   readonly type: string
   /** The path, starting at the compared pair of schemas. It is empty, or has a slash before each step. */
   readonly path: string
 }
 
-export type Reasons = readonly Reason[]
+export type Reasons = readonly JsonReason[]
 
 export function reason(type: string, path = ''): Reasons {
   return [{ type, path }]
@@ -56,7 +56,7 @@ const DESCRIPTIONS: readonly (readonly [RegExp, string])[] = [
 ]
 
 /** Formats a reason as Confluent does, including the mismatched quotes around the description. */
-export function describe({ type, path }: Reason, roles: Roles): string {
+export function describe({ type, path }: JsonReason, roles: SchemaRoles): string {
   const [, template] = DESCRIPTIONS.find(([pattern]) => pattern.test(type))!
   const text = template
     .replace('READER', roles.reader)

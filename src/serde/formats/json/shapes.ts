@@ -5,31 +5,31 @@
  *   { type: ['string', 'null'], maxLength: 3, enum: […] }   →   allOf(enum, anyOf(string with maxLength, null))
  */
 import type { Budget } from '../budget.js'
-import { type Json, type JsonObject, printJson, sortedKeys } from '../json-text.js'
+import { type Json, type JsonMap, printJson, sortedKeys } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 
 type Combiner = 'allOf' | 'anyOf' | 'oneOf'
 type JsonType = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
-export type Kind = Combiner | JsonType | 'empty' | 'false' | 'enum' | 'const' | 'not' | 'conditional' | 'reference'
+export type ShapeKind = Combiner | JsonType | 'empty' | 'false' | 'enum' | 'const' | 'not' | 'conditional' | 'reference'
 
-export class Shape {
-  readonly kind: Kind
+export class SchemaShape {
+  readonly kind: ShapeKind
   /** The schema that this shape is, or is a part of. */
   readonly source: Json
   /** The keywords of `source` that its draft defines. */
-  readonly keywords: JsonObject
+  readonly keywords: JsonMap
   readonly shapes: Shapes
   /** The name in `type` that this shape stands for. */
   readonly type: string | undefined
   /** The members of an implied combination, such as the anyOf that a list of types stands for. */
-  readonly parts: readonly Shape[] | undefined
-  #members: ReadonlyMap<string, Shape> | undefined
+  readonly parts: readonly SchemaShape[] | undefined
+  #members: ReadonlyMap<string, SchemaShape> | undefined
 
   constructor(
-    kind: Kind,
-    origin: Pick<Shape, 'source' | 'keywords' | 'shapes'>,
+    kind: ShapeKind,
+    origin: Pick<SchemaShape, 'source' | 'keywords' | 'shapes'>,
     type?: string,
-    parts?: readonly Shape[],
+    parts?: readonly SchemaShape[],
   ) {
     this.kind = kind
     this.source = origin.source
@@ -48,10 +48,10 @@ export class Shape {
   }
 
   /** The distinct members of a combination, keyed by their canonical text. */
-  get members(): ReadonlyMap<string, Shape> {
+  get members(): ReadonlyMap<string, SchemaShape> {
     if (this.#members === undefined) {
       const { budget } = this.shapes
-      const shapeText = (shape: Shape) => {
+      const shapeText = (shape: SchemaShape) => {
         const text = this.parts ? '' : printJson(sortedKeys(shape.#content()))
         budget.spend(1 + text.length / 16)
         return `${shape.type ?? shape.kind} ${shape.parts?.length} ${text}`
@@ -74,13 +74,13 @@ export class Shape {
   }
 
   /** All members of a combination. */
-  alternatives(): readonly Shape[] {
+  alternatives(): readonly SchemaShape[] {
     const members = this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
     // From draft 2019-09 on, Confluent flattens a member that is an implied allOf.
     return this.isModern ? members.flatMap(member => (member.kind === 'allOf' && member.parts) || member) : members
   }
 
-  child(keyword: string): Shape | undefined {
+  child(keyword: string): SchemaShape | undefined {
     const schema = this.keywords.get(keyword)
     return schema === undefined || Array.isArray(schema) ? undefined : this.shapes.of(schema)
   }
@@ -92,7 +92,7 @@ export class Shape {
     return value
   }
 
-  entries(keyword: string): JsonObject {
+  entries(keyword: string): JsonMap {
     const value = this.keywords.get(keyword)
     if (!(value instanceof Map)) return new Map()
     this.shapes.budget.spend(value.size)
@@ -100,10 +100,10 @@ export class Shape {
   }
 
   /** Follows `$ref` to its target. A cycle of references resolves to a schema that allows everything. */
-  resolved(): Shape {
+  resolved(): SchemaShape {
     if (this.kind !== 'reference') return this
-    const seen = new Set<Shape>()
-    let shape: Shape = this
+    const seen = new Set<SchemaShape>()
+    let shape: SchemaShape = this
     while (shape.kind === 'reference') {
       this.shapes.budget.spend()
       const target = seen.has(shape) ? undefined : this.shapes.document.target(shape.source)
@@ -118,39 +118,39 @@ export class Shape {
 export class Shapes {
   readonly document: SchemaDocument
   readonly budget: Budget
-  readonly #made = new Map<Json, Shape>()
+  readonly #made = new Map<Json, SchemaShape>()
 
   constructor(document: SchemaDocument, budget: Budget) {
     this.document = document
     this.budget = budget
   }
 
-  get root(): Shape {
+  get root(): SchemaShape {
     return this.of(this.document.root)
   }
 
-  of(source: Json): Shape {
+  of(source: Json): SchemaShape {
     if (!this.#made.has(source)) this.#made.set(source, this.#make(source))
     return this.#made.get(source)!
   }
 
-  #make(source: Json): Shape {
+  #make(source: Json): SchemaShape {
     const present = source instanceof Map ? this.document.keywords(source) : []
     this.budget.spend(2 + present.length)
     const origin = { source, shapes: this, keywords: new Map(present.map(({ name, value }) => [name, value])) }
     const type = origin.keywords.get('type')
     const names = [...new Set(Array.isArray(type) ? type : [type])].filter(name => typeof name === 'string')
-    const typed = names.map(name => new Shape(name === 'integer' ? 'number' : (name as Kind), origin, name))
-    const kinds = new Set<Kind>()
+    const typed = names.map(name => new SchemaShape(name === 'integer' ? 'number' : (name as ShapeKind), origin, name))
+    const kinds = new Set<ShapeKind>()
     for (const { name, group } of present) {
       if (name === '$ref') kinds.add('reference')
-      else if (name !== 'type' && group !== 'meta') kinds.add(group === 'any' ? (name as Kind) : group)
+      else if (name !== 'type' && group !== 'meta') kinds.add(group === 'any' ? (name as ShapeKind) : group)
     }
     for (const shape of typed) kinds.delete(shape.kind)
     const parts = [...kinds]
-      .map(kind => new Shape(kind, origin))
-      .concat(Array.isArray(type) ? new Shape('anyOf', origin, undefined, typed) : typed)
-    if (parts.length > 1) return new Shape('allOf', origin, undefined, parts)
-    return parts[0] ?? new Shape(source === false ? 'false' : 'empty', origin)
+      .map(kind => new SchemaShape(kind, origin))
+      .concat(Array.isArray(type) ? new SchemaShape('anyOf', origin, undefined, typed) : typed)
+    if (parts.length > 1) return new SchemaShape('allOf', origin, undefined, parts)
+    return parts[0] ?? new SchemaShape(source === false ? 'false' : 'empty', origin)
   }
 }

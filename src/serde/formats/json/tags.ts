@@ -4,19 +4,19 @@ import type { TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'
 import { type Json, memberOf, printJson, textOf } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
-import { type Shape, Shapes } from './shapes.js'
+import { type SchemaShape, Shapes } from './shapes.js'
 
 /** A step from a schema to one inside it. */
 interface Step {
   readonly path: string
-  readonly shape: Shape
+  readonly shape: SchemaShape
   readonly isField?: boolean
 }
 
 export function jsonTags(document: SchemaDocument): TagChange[] {
   const budget = new Budget('The list of tags')
   const found: TagChange[] = []
-  const visit = (shape: Shape, prefix: string, isField: boolean) => {
+  const visit = (shape: SchemaShape, prefix: string, isField: boolean) => {
     if (shape.kind === 'object' && !isField) found.push(...tagsAt('sr_record', `${prefix}object`, shape.source, budget))
     for (const step of stepsFrom(shape)) {
       if (step.isField) found.push(...tagsAt('sr_field', prefix + step.path, step.shape.source, budget))
@@ -33,8 +33,8 @@ export function jsonTags(document: SchemaDocument): TagChange[] {
 export function changeJsonTags(document: SchemaDocument, changes: readonly TagChange[]): void {
   const budget = new Budget('The change of tags')
   const { root } = new Shapes(document, budget)
-  const steps = new Map<Shape, ReadonlyMap<string, Shape>>()
-  const find = (shape: Shape, path: string, isRecord: boolean): Json | undefined => {
+  const steps = new Map<SchemaShape, ReadonlyMap<string, SchemaShape>>()
+  const find = (shape: SchemaShape, path: string, isRecord: boolean): Json | undefined => {
     if (path === 'object' && isRecord) return shape.source
     // A path may leave out the combinations that are only implied.
     if (!steps.has(shape)) {
@@ -55,11 +55,11 @@ export function changeJsonTags(document: SchemaDocument, changes: readonly TagCh
     changeTags(find(root, change.entityPath, change.entityType === 'sr_record'), change, budget)
 }
 
-function withParts(shape: Shape): Shape[] {
+function withParts(shape: SchemaShape): SchemaShape[] {
   return [...(shape.parts?.flatMap(withParts) ?? []), shape]
 }
 
-function stepsFrom(shape: Shape): Step[] {
+function stepsFrom(shape: SchemaShape): Step[] {
   const child = (keyword: string, path: string) => {
     const inner = shape.child(keyword)
     return inner ? [{ path, shape: inner }] : []
@@ -86,14 +86,14 @@ function stepsFrom(shape: Shape): Step[] {
 }
 
 /** Sorts the members of a combination as Confluent does. The indexes in tag paths refer to this order. */
-function inPathOrder(members: readonly Shape[]): Shape[] {
+function inPathOrder(members: readonly SchemaShape[]): SchemaShape[] {
   const keyed = members.map(shape => ({ shape, key: sortKey(shape) }))
   return keyed
     .sort((left, right) => Number(left.key > right.key) - Number(left.key < right.key))
     .map(({ shape }) => shape)
 }
 
-function sortKey(shape: Shape): string {
+function sortKey(shape: SchemaShape): string {
   const { source } = shape
   const { budget } = shape.shapes
   const counted = (names: readonly Json[]) => [String(names.length).padStart(9), ...names.map(String).sort()]

@@ -3,7 +3,7 @@
  * be invalid for a complex schema, so it is validated, and simpler examples are tried.
  */
 import { Budget } from '../budget.js'
-import { type Json, JsonNumber, type JsonObject, memberOf, printJson } from '../json-text.js'
+import { type Json, type JsonMap, JsonNumber, memberOf, printJson } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 import { patternExample } from './pattern-example.js'
 
@@ -159,9 +159,9 @@ class Examples {
   }
 
   #object(rules: Rules, isDetailed: boolean): Json | undefined {
-    const lists = rules.all('properties') as JsonObject[]
+    const lists = rules.all('properties') as JsonMap[]
     const required = new Set(rules.all('required').flat() as string[])
-    const object: JsonObject = new Map()
+    const object: JsonMap = new Map()
     const sizeMin = Math.max(0, ...rules.numbers('minProperties'))
     this.#budget.spend(sizeMin)
     const names = new Set([...lists.flatMap(list => [...list.keys()]), ...required])

@@ -7,7 +7,7 @@ import { now } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
-import { type Json, JsonNumber, type JsonObject, printJson } from '../json-text.js'
+import { type Json, type JsonMap, JsonNumber, printJson } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 import { mapSchemas } from './keywords.js'
 import { Patterns } from './patterns.js'
@@ -37,15 +37,15 @@ const validators = new WeakMap<SchemaDocument, Validator>()
 
 /** Throws FormatError if the value violates the schema. `length` is the length of the value's JSON text. */
 export function validate(document: SchemaDocument, value: Json, length: number): void {
-  const errors = errorsOf(document, value, length)
+  const errors = findErrors(document, value, length)
   if (errors !== undefined) throw new FormatError(messageOf(causeIn(errors)))
 }
 
 export function isValid(document: SchemaDocument, value: Json): boolean {
-  return errorsOf(document, value, Infinity) === undefined
+  return findErrors(document, value, Infinity) === undefined
 }
 
-function errorsOf(document: SchemaDocument, value: Json, length: number): ErrorObject[] | undefined {
+function findErrors(document: SchemaDocument, value: Json, length: number): ErrorObject[] | undefined {
   const data = plain(value)
   // Take the validator out of the cache while it runs, because a timeout could leave it in a broken state.
   let validator = validators.get(document)
@@ -169,7 +169,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
   }
   const convert = (schema: Json): Json => {
     if (!(schema instanceof Map)) return schema !== false
-    const converted: JsonObject = new Map()
+    const converted: JsonMap = new Map()
     for (const { name, value, group, form } of document.keywords(schema)) {
       if (name === 'enum' && (value as Json[]).length === 0) return false
       if (group === 'meta' || (name === 'pattern' && !patterns.canRun(value as string))) continue
@@ -179,7 +179,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
     if (target !== undefined) converted.set('$ref', refer(target))
     return modernized(converted)
   }
-  const definitions: JsonObject = new Map()
+  const definitions: JsonMap = new Map()
   const root = new Map<string, Json>([
     ['$ref', refer(document.root)],
     ['$defs', definitions],
@@ -193,7 +193,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
 }
 
 /** Rewrites the tuples of drafts 4 to 7 and the exclusive limits of draft 4. */
-function modernized(schema: JsonObject): JsonObject {
+function modernized(schema: JsonMap): JsonMap {
   const items = schema.get('items')
   if (Array.isArray(items)) schema.set('prefixItems', items).set('items', schema.get('additionalItems') ?? true)
   for (const [exclusive, limit] of Object.entries({ exclusiveMinimum: 'minimum', exclusiveMaximum: 'maximum' })) {

@@ -1,12 +1,12 @@
 /** Finds the limits on values that the reader's schema makes stricter. These keywords contain no schemas. */
-import { decimalOf } from '../java-numbers.js'
+import { toDecimal } from '../java-numbers.js'
 import { type Json, JsonNumber, printJson, sortedKeys } from '../json-text.js'
 import { type Reasons, reason } from './reasons.js'
-import type { Kind, Shape } from './shapes.js'
+import type { SchemaShape, ShapeKind } from './shapes.js'
 
-type Rule = (reader: Shape, writer: Shape) => Reasons
+type Rule = (reader: SchemaShape, writer: SchemaShape) => Reasons
 
-const RULES: Partial<Record<Kind, readonly Rule[]>> = {
+const RULES: Partial<Record<ShapeKind, readonly Rule[]>> = {
   string: [bound('maxLength'), bound('minLength'), pattern],
   number: [...['maximum', 'minimum', 'exclusiveMaximum', 'exclusiveMinimum'].map(bound), multiple, integer],
   array: [bound('maxItems'), bound('minItems'), unique],
@@ -17,7 +17,7 @@ const RULES: Partial<Record<Kind, readonly Rule[]>> = {
 const SCALE_DIFFERENCE_MAX = 1000
 
 /** Lists the limits that are stricter in the reader. Both shapes must have the same kind. */
-export function stricterValues(reader: Shape, writer: Shape): Reasons {
+export function stricterValues(reader: SchemaShape, writer: SchemaShape): Reasons {
   if (reader.kind === 'enum') return enumeration(reader, writer)
   if (reader.kind === 'const') return constant(reader, writer)
   return RULES[reader.kind]?.flatMap(rule => rule(reader, writer)) ?? []
@@ -35,12 +35,12 @@ function bound(keyword: string): Rule {
   }
 }
 
-function pattern(reader: Shape, writer: Shape): Reasons {
+function pattern(reader: SchemaShape, writer: SchemaShape): Reasons {
   if (!reader.keywords.has('pattern') || reader.keywords.get('pattern') === writer.keywords.get('pattern')) return []
   return reason(writer.keywords.has('pattern') ? 'PATTERN_CHANGED' : 'PATTERN_ADDED', '/pattern')
 }
 
-function multiple(reader: Shape, writer: Shape): Reasons {
+function multiple(reader: SchemaShape, writer: SchemaShape): Reasons {
   const read = reader.keywords.get('multipleOf')
   const written = writer.keywords.get('multipleOf')
   if (!(read instanceof JsonNumber)) return []
@@ -52,8 +52,8 @@ function multiple(reader: Shape, writer: Shape): Reasons {
 
 /** Tests for a multiple with exact arithmetic, so that 19.99 is a multiple of 0.01. */
 export function isMultiple(number: JsonNumber, factor: JsonNumber): boolean {
-  const dividend = decimalOf(number)
-  const divisor = decimalOf(factor)
+  const dividend = toDecimal(number)
+  const divisor = toDecimal(factor)
   const shift = divisor.scale - dividend.scale
   if (Math.abs(shift) > SCALE_DIFFERENCE_MAX) return false
   const power = 10n ** BigInt(Math.abs(shift))
@@ -62,29 +62,29 @@ export function isMultiple(number: JsonNumber, factor: JsonNumber): boolean {
   )
 }
 
-function integer(reader: Shape, writer: Shape): Reasons {
+function integer(reader: SchemaShape, writer: SchemaShape): Reasons {
   return reader.type === 'integer' && writer.type !== 'integer' ? reason('TYPE_NARROWED') : []
 }
 
-function unique(reader: Shape, writer: Shape): Reasons {
+function unique(reader: SchemaShape, writer: SchemaShape): Reasons {
   return reader.keywords.get('uniqueItems') && !writer.keywords.get('uniqueItems')
     ? reason('UNIQUE_ITEMS_ADDED', '/uniqueItems')
     : []
 }
 
-function enumeration(reader: Shape, writer: Shape): Reasons {
-  const read = reader.list('enum').map(value => keyOf(value, reader))
-  const written = writer.list('enum').map(value => keyOf(value, writer))
+function enumeration(reader: SchemaShape, writer: SchemaShape): Reasons {
+  const read = reader.list('enum').map(value => canonicalText(value, reader))
+  const written = writer.list('enum').map(value => canonicalText(value, writer))
   if (includesAll(read, written)) return []
   return reason(includesAll(written, read) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED', '/enum')
 }
 
-function constant(reader: Shape, writer: Shape): Reasons {
-  const [read, written] = [reader, writer].map(shape => keyOf(shape.keywords.get('const') as Json, shape))
+function constant(reader: SchemaShape, writer: SchemaShape): Reasons {
+  const [read, written] = [reader, writer].map(shape => canonicalText(shape.keywords.get('const') as Json, shape))
   return read === written ? [] : reason('ENUM_ARRAY_CHANGED', '/const')
 }
 
-function keyOf(value: Json, owner: Shape): string {
+function canonicalText(value: Json, owner: SchemaShape): string {
   const text = printJson(sortedKeys(value))
   owner.shapes.budget.spend(text.length / 8)
   return text

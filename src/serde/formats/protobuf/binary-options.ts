@@ -6,20 +6,20 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { groupBy } from '../../../base/lists.js'
 import { shortestFloat } from '../java-numbers.js'
 import { budget, checkNesting, TOKENS_MAX } from './limits.js'
-import { bytesOf, floatOf, floatText, integerOf } from './literals.js'
-import type { Extension, NamedType, Scope, Symbols } from './symbols.js'
+import { bytesOf, floatText, parseDouble, parseInteger } from './literals.js'
+import type { NameScope, ProtoExtension, ProtoType, Symbols } from './symbols.js'
 import {
   type Aggregate,
   allFields,
   type Enum,
   entryMessage,
-  type Field,
+  type FieldNode,
   isLiteral,
   type Literal,
   listOf,
-  type Option,
+  type OptionNode,
+  type OptionValue,
   SCALARS,
-  type Value,
   wholeValue,
 } from './syntax-tree.js'
 import { type WireField, wireFields, wireTypeOf } from './wire.js'
@@ -28,9 +28,9 @@ import { type WireField, wireFields, wireTypeOf } from './wire.js'
 interface Member {
   /** The name in an option value. The name of an extension is in square brackets. */
   readonly key: string
-  readonly field: Field
+  readonly field: FieldNode
   /** The message or enum type of the member. Undefined for scalars. */
-  readonly type: NamedType | undefined
+  readonly type: ProtoType | undefined
   /** The position of the member in the order of the text. */
   readonly rank: number
 }
@@ -41,17 +41,17 @@ type BigIntType = 'int64' | 'uint64' | 'sint64' | 'fixed64' | 'sfixed64'
 
 export class BinaryOptions {
   readonly #symbols: Symbols
-  readonly #members = new Map<NamedType, Map<string | number, Member>>()
+  readonly #members = new Map<ProtoType, Map<string | number, Member>>()
   readonly #constants = new Map<Enum, Map<string | number, Enum['values'][number]>>()
   readonly #spend = budget(TOKENS_MAX, 'The schema', 'option values')
-  #extensions: Map<NamedType | undefined, Extension[]> | undefined
+  #extensions: Map<ProtoType | undefined, ProtoExtension[]> | undefined
 
   constructor(symbols: Symbols) {
     this.#symbols = symbols
   }
 
   /** Decodes the options in a message of the type `typeName`, such as `google.protobuf.FieldOptions`. */
-  decode(typeName: string, bytes: Uint8Array): Option[] {
+  decode(typeName: string, bytes: Uint8Array): OptionNode[] {
     const values = this.#readMessage(this.#symbols.type(typeName, this.#symbols.root), bytes, 0)
     return [...values].flatMap(([key, items]) => {
       const custom = key.startsWith('[')
@@ -61,7 +61,7 @@ export class BinaryOptions {
     })
   }
 
-  encode(typeName: string, options: readonly Option[], scope: Scope): Uint8Array {
+  encode(typeName: string, options: readonly OptionNode[], scope: NameScope): Uint8Array {
     const entries = options.map(
       option => [option.custom ? `[${option.name}]` : option.name, wholeValue(option)] as const,
     )
@@ -76,12 +76,12 @@ export class BinaryOptions {
    * The members of a message, by key and by number. In the text, fields come first, then Confluent's extensions, then
    * the other extensions by number.
    */
-  #membersOf(owner: NamedType): Map<string | number, Member> {
+  #membersOf(owner: ProtoType): Map<string | number, Member> {
     const known = this.#members.get(owner)
     if (known !== undefined) return known
     const symbols = this.#symbols
     const members = new Map<string | number, Member>()
-    const add = (key: string, field: Field, scope: Scope) => {
+    const add = (key: string, field: FieldNode, scope: NameScope) => {
       let type = SCALARS.has(field.type) ? undefined : symbols.findType(field.type, scope)
       if (type === undefined && !SCALARS.has(field.type)) return
       if (field.mapKey !== undefined) type = { scope, file: owner.file, message: entryMessage(field) }
@@ -93,7 +93,7 @@ export class BinaryOptions {
       add(field.group?.name ?? field.name, field, owner.scope)
     }
     this.#extensions ??= groupBy(symbols.extensions(), ({ target, scope }) => symbols.findType(target, scope))
-    const order = ({ name, field }: Extension) => (name.startsWith('confluent.') ? 0 : field.number)
+    const order = ({ name, field }: ProtoExtension) => (name.startsWith('confluent.') ? 0 : field.number)
     const extensions = this.#extensions.get(owner)?.sort((left, right) => order(left) - order(right)) ?? []
     for (const { name, field, scope } of extensions) add(`[${name}]`, field, scope)
     this.#members.set(owner, members)
@@ -108,7 +108,7 @@ export class BinaryOptions {
     return this.#constants.get(node)!.get(nameOrNumber)
   }
 
-  #readMessage(type: NamedType, bytes: Uint8Array, depth: number): Aggregate {
+  #readMessage(type: ProtoType, bytes: Uint8Array, depth: number): Aggregate {
     checkNesting(depth)
     const members = this.#membersOf(type)
     const found = groupBy(wireFields(bytes), ({ number }) => {
@@ -127,7 +127,7 @@ export class BinaryOptions {
     return result
   }
 
-  #readValues(member: Member, parts: readonly WireField[], depth: number): Value[] {
+  #readValues(member: Member, parts: readonly WireField[], depth: number): OptionValue[] {
     const { type } = member
     const chunks = parts.map(({ data }) => data)
     if (type?.message !== undefined) {
@@ -157,9 +157,9 @@ export class BinaryOptions {
 
   #writeMessage(
     writer: BinaryWriter,
-    type: NamedType,
-    entries: Iterable<readonly [string, Value]>,
-    scope: Scope,
+    type: ProtoType,
+    entries: Iterable<readonly [string, OptionValue]>,
+    scope: NameScope,
   ): void {
     const members = this.#membersOf(type)
     const found = groupBy(entries, ([key]) =>
@@ -193,11 +193,11 @@ export class BinaryOptions {
     else if (name === 'bytes') tagged().bytes(bytesOf(text))
     else if (name === 'bool') tagged().bool(/^(true|t|1)$/i.test(text))
     else if (name === 'float' || name === 'double') {
-      const value = floatOf(text)
+      const value = parseDouble(text)
       if (value !== undefined) tagged()[name](name === 'float' ? Math.fround(value) : value)
     } else {
       const constant = type?.enum === undefined ? undefined : this.#constant(type.enum, text)
-      const value = constant === undefined ? integerOf(text) : BigInt(constant.number)
+      const value = constant === undefined ? parseInteger(text) : BigInt(constant.number)
       const bits = Number(name.slice(-2))
       const truncate = /^(uint|fixed)/.test(name) ? BigInt.asUintN : BigInt.asIntN
       if (value === undefined || truncate(bits, value) !== value) return
@@ -212,7 +212,7 @@ function isRepeated({ field }: Member): boolean {
 }
 
 /** Confluent stores the two parameters of a decimal with the value before the key. */
-function inStoredOrder(parameter: Value): Value {
+function inStoredOrder(parameter: OptionValue): OptionValue {
   if (!(parameter instanceof Map)) return parameter
   const key = parameter.get('key')
   const isOfDecimal = key !== undefined && isLiteral(key) && ['precision', 'scale'].includes(key.text)

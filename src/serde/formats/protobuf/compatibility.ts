@@ -1,9 +1,9 @@
 /** Finds the changes between two schemas that Confluent's registry refuses, and reports them in its words. */
 import { REASONS_MAX } from '../budget.js'
-import type { Roles } from '../format.js'
+import type { SchemaRoles } from '../format.js'
 import { budget, TOKENS_MAX } from './limits.js'
-import { enter, type NamedType, type Scope, type Symbols } from './symbols.js'
-import type { Container, Field } from './syntax-tree.js'
+import { enter, type NameScope, type ProtoType, type Symbols } from './symbols.js'
+import type { Container, FieldNode } from './syntax-tree.js'
 
 const DESCRIPTIONS = {
   PACKAGE_CHANGED: 'The package at PATH in READER does not match the package in WRITER',
@@ -34,8 +34,8 @@ const ENCODINGS = new Map(
 )
 
 type Shape =
-  | { readonly kind: 'scalar'; readonly encoding: string; readonly label?: Field['label'] }
-  | { readonly kind: 'message'; readonly name: string; readonly type: NamedType | undefined }
+  | { readonly kind: 'scalar'; readonly encoding: string; readonly label?: FieldNode['label'] }
+  | { readonly kind: 'message'; readonly name: string; readonly type: ProtoType | undefined }
   | { readonly kind: 'map'; readonly key: Shape; readonly value: Shape }
 
 interface Finding {
@@ -52,7 +52,7 @@ interface Check {
   findings: Finding[]
 }
 
-export function incompatibilities(reader: Symbols, writer: Symbols, roles: Roles): string[] {
+export function incompatibilities(reader: Symbols, writer: Symbols, roles: SchemaRoles): string[] {
   return new Comparison(reader, writer)
     .run()
     .slice(0, REASONS_MAX)
@@ -105,7 +105,7 @@ class Comparison {
     yield* this.#declared(read, this.#reader.scopeOf(read), written, this.#writer.scopeOf(written))
   }
 
-  *#declared(read: Container, readScope: Scope, written: Container, writtenScope: Scope): Iterable<Finding> {
+  *#declared(read: Container, readScope: NameScope, written: Container, writtenScope: NameScope): Iterable<Finding> {
     this.#spend(read.messages.length + written.messages.length)
     const kept = new Set(read.messages.map(({ name }) => name))
     for (const name of new Set(written.messages.map(message => message.name))) {
@@ -115,11 +115,11 @@ class Comparison {
     }
   }
 
-  *#messages(readType: NamedType, writtenType: NamedType): Iterable<Finding> {
+  *#messages(readType: ProtoType, writtenType: ProtoType): Iterable<Finding> {
     const [read, written] = [readType.message, writtenType.message]
     if (read === undefined || written === undefined) return
     const base = pathOf(writtenType)
-    const compare = (now: Field, before: Field, path: string) =>
+    const compare = (now: FieldNode, before: FieldNode, path: string) =>
       this.#shapes(
         fieldShape(this.#reader, now, readType.scope),
         fieldShape(this.#writer, before, writtenType.scope),
@@ -153,7 +153,7 @@ class Comparison {
   }
 
   /** Indexes fields by ascending number. Groups are left out, because Confluent does not compare them. */
-  #byNumber(fields: readonly Field[]): Map<number, Field> {
+  #byNumber(fields: readonly FieldNode[]): Map<number, FieldNode> {
     this.#spend(fields.length + 1)
     const sorted = fields.filter(({ group }) => group === undefined).sort((left, right) => left.number - right.number)
     return new Map(sorted.map(field => [field.number, field]))
@@ -181,12 +181,12 @@ class Comparison {
 }
 
 /** The name without the package, as in `Outer/Inner`. */
-function pathOf({ scope, file }: NamedType): string {
+function pathOf({ scope, file }: ProtoType): string {
   return scope.fullName.slice(file.package === '' ? 1 : file.package.length + 2).replaceAll('.', '/')
 }
 
-function fieldShape(symbols: Symbols, field: Field, scope: Scope): Shape {
-  const shapeOf = (name: string, from: Scope): Shape => {
+function fieldShape(symbols: Symbols, field: FieldNode, scope: NameScope): Shape {
+  const shapeOf = (name: string, from: NameScope): Shape => {
     const type = ENCODINGS.has(name) ? undefined : symbols.findType(name, from)
     const encoding = type?.enum === undefined ? ENCODINGS.get(name) : 'varint'
     return encoding === undefined ? { kind: 'message', name, type } : { kind: 'scalar', encoding }

@@ -2,8 +2,8 @@
 import { protoCamelCase, protoSnakeCase } from '@bufbuild/protobuf/reflect'
 import { FormatError } from '../format.js'
 import { type Json, JsonNumber } from '../json-text.js'
-import type { Form } from './forms.js'
-import { type Message, type MessageType, messageWith } from './message-types.js'
+import type { JsonForm } from './forms.js'
+import { type MessageData, type MessageType, messageWith } from './message-types.js'
 import { readMessage } from './read-message.js'
 import { writeMessage } from './write-message.js'
 
@@ -12,7 +12,7 @@ const TYPE_URL = '@type'
 const HAS_OWN_JSON =
   /^google\.protobuf\.(Any|Timestamp|Duration|FieldMask|Struct|(List|Double|Float|U?Int\d\d|Bool|String|Bytes)?Value)$/
 
-function wrapper(shape: string, example: string): Form {
+function wrapper(shape: string, example: string): JsonForm {
   return {
     shape,
     kind: 'wrapper',
@@ -27,7 +27,7 @@ function wrapper(shape: string, example: string): Form {
   }
 }
 
-function collection(shape: string, example: string): Form {
+function collection(shape: string, example: string): JsonForm {
   return {
     shape,
     kind: 'structure',
@@ -37,7 +37,7 @@ function collection(shape: string, example: string): Form {
   }
 }
 
-const value: Form = {
+const value: JsonForm = {
   shape: 'int32| double| string| bool| Struct| ListValue|',
   kind: undefined,
   example: '""',
@@ -60,7 +60,7 @@ const value: Form = {
 }
 
 /** The JSON form of Any. If its content cannot be decoded, the raw `typeUrl` and `value` are shown. */
-const any: Form = {
+const any: JsonForm = {
   shape: 'string bytes',
   kind: 'structure',
   example: '{}',
@@ -102,7 +102,7 @@ const any: Form = {
   },
 }
 
-const fieldMask: Form = {
+const fieldMask: JsonForm = {
   shape: 'string[]',
   kind: 'symbol',
   takesAnyText: true,
@@ -144,7 +144,7 @@ function typeAt(url: string, { all }: MessageType): MessageType | undefined {
 }
 
 /** Throws if a Struct, Value or ListValue has unknown fields, which its JSON cannot represent. */
-function known(message: Message): Message {
+function known(message: MessageData): MessageData {
   if (message.unknown !== undefined) throw new FormatError(`A ${message.type.name} has unknown fields`)
   return message
 }

@@ -1,10 +1,10 @@
 /** The forms of decimals and amounts of money. They are JSON numbers with all their digits. */
 import { numberOf, scaledInteger } from '../exact-values.js'
-import { decimalOf } from '../java-numbers.js'
+import { toDecimal } from '../java-numbers.js'
 import { type Json, JsonNumber } from '../json-text.js'
 import { decimalAsWritten, decimalText, readDecimal, twosComplement } from '../readable/decimals.js'
 import { ExactDecimal } from '../values.js'
-import type { Form } from './forms.js'
+import type { JsonForm } from './forms.js'
 import type { MessageInput } from './message-input.js'
 import { messageWith } from './message-types.js'
 
@@ -15,7 +15,7 @@ const EXPECTED = 'expected a number such as 12.50'
  * The JSON form of Confluent's Decimal. It is a plain number if the precision equals the number of digits, as
  * Confluent's serializers write it. Otherwise it is `{"value": 12.50, "precision": 10}`.
  */
-const confluentDecimal: Form = {
+const confluentDecimal: JsonForm = {
   shape: 'bytes uint32 int32',
   kind: 'decimal',
   example: '0.00',
@@ -46,7 +46,7 @@ const confluentDecimal: Form = {
   },
 }
 
-const googleDecimal: Form = {
+const googleDecimal: JsonForm = {
   shape: 'string',
   kind: 'decimal',
   example: '0.00',
@@ -54,7 +54,7 @@ const googleDecimal: Form = {
     const [text = ''] = values as [string?]
     const number = unknown ? undefined : numberOf(text)
     if (number === undefined) return undefined
-    const { unscaled, scale } = decimalOf(number)
+    const { unscaled, scale } = toDecimal(number)
     const decimal = new ExactDecimal(unscaled, scale)
     // Text that is not in canonical form, such as "+1.5" or "1e-9", stays a string in JSON.
     return !isJson || (!/e/i.test(text) && decimalText(decimal) === text)
@@ -69,7 +69,7 @@ const googleDecimal: Form = {
 }
 
 /** Shows Money as `{"currencyCode": "EUR", "amount": 12.50}` instead of `units` and `nanos`. */
-const money: Form = {
+const money: JsonForm = {
   shape: 'string int64 int32',
   kind: 'structure',
   example: '{"currencyCode":"EUR","amount":0.00}',

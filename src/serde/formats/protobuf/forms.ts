@@ -9,11 +9,11 @@ import type { Json } from '../json-text.js'
 import { CONTAINER_FORMS } from './container-forms.js'
 import { DECIMAL_FORMS } from './decimal-forms.js'
 import type { MessageInput } from './message-input.js'
-import type { Message, MessageField, MessageType } from './message-types.js'
+import type { MessageData, MessageField, MessageType } from './message-types.js'
 import type { Display } from './show-message.js'
 import { TIME_FORMS } from './time-forms.js'
 
-export interface Form {
+export interface JsonForm {
   /** The expected field types, in order. The form is not used for a different message with the same name. */
   readonly shape: string
   /** The kind of JSON that the form accepts: undefined for any, and 'wrapper' for the kind of its only field. */
@@ -23,15 +23,15 @@ export interface Form {
   /** Whether strings are taken literally, even if they look like a JSON object or array. */
   readonly takesAnyText?: boolean
   /** Converts a message to the short form. Returns undefined if it must be shown with its fields instead. */
-  show<T>(message: Message, display: Display<T>): T | undefined
+  show<T>(message: MessageData, display: Display<T>): T | undefined
   /** Parses the short form. Returns undefined if `json` should be read as an object of fields instead. */
-  parse(json: Json, type: MessageType, input: MessageInput): Message | undefined
+  parse(json: Json, type: MessageType, input: MessageInput): MessageData | undefined
 }
 
 const FORMS = new Map(Object.entries({ ...CONTAINER_FORMS, ...DECIMAL_FORMS, ...TIME_FORMS }))
-const checked = new WeakMap<MessageType, Form | undefined>()
+const checked = new WeakMap<MessageType, JsonForm | undefined>()
 
-export function formOf(type: MessageType): Form | undefined {
+export function formOf(type: MessageType): JsonForm | undefined {
   const form = FORMS.get(type.name)
   if (form === undefined) return undefined
   if (!checked.has(type)) checked.set(type, type.fields.map(shapeOf).join(' ') === form.shape ? form : undefined)

@@ -8,17 +8,17 @@ import { unescapeText } from './literals.js'
 import {
   type Enum,
   type Extend,
-  type Field,
-  type Message,
-  type Option,
+  type FieldNode,
+  type MessageNode,
+  type OptionNode,
   type ProtoFile,
-  type Range,
+  type RangeNode,
   type Service,
   standardOption,
 } from './syntax-tree.js'
 
 /** Decodes a message such as `google.protobuf.FieldOptions`. */
-export type DecodeOptions = (typeName: string, bytes: Uint8Array) => Option[]
+export type DecodeOptions = (typeName: string, bytes: Uint8Array) => OptionNode[]
 
 /** Builds the syntax tree. Without `decode`, its only options are `map_entry`, `default` and `json_name`. */
 export function fromDescriptor(descriptor: wkt.FileDescriptorProto, decode?: DecodeOptions): ProtoFile {
@@ -50,20 +50,20 @@ class TreeBuilder {
     }
   }
 
-  #options<Type extends DescMessage>(type: Type, options: MessageShape<Type> | undefined): Option[] {
+  #options<Type extends DescMessage>(type: Type, options: MessageShape<Type> | undefined): OptionNode[] {
     if (options === undefined) return []
     if (this.#decode !== undefined) return this.#decode(type.typeName, toBinary(type, options))
     return 'mapEntry' in options && options.mapEntry === true ? [standardOption('map_entry', 'true')] : []
   }
 
-  #message(node: wkt.DescriptorProto, depth: number): Message {
+  #message(node: wkt.DescriptorProto, depth: number): MessageNode {
     checkNesting(depth)
     const nested = new Map(node.nestedType.map(inner => [inner.name, this.#message(inner, depth + 1)]))
     if (nested.size < node.nestedType.length) throw new FormatError(`Two messages in ${word(node.name)} have one name`)
-    const fields: Field[] = []
+    const fields: FieldNode[] = []
     const oneofs = node.oneofDecl.map(({ name, options }) => ({
       name: word(name),
-      fields: [] as Field[],
+      fields: [] as FieldNode[],
       options: this.#options(wkt.OneofOptionsSchema, options),
     }))
     for (const each of node.field) {
@@ -91,7 +91,7 @@ class TreeBuilder {
     }
   }
 
-  #field(node: wkt.FieldDescriptorProto): Field {
+  #field(node: wkt.FieldDescriptorProto): FieldNode {
     const type = word(node.typeName || (ScalarType[node.type]?.toLowerCase() ?? ''))
     const options = this.#options(wkt.FieldOptionsSchema, node.options)
     if (Object.hasOwn(node, 'defaultValue') && this.#file.syntax !== 'proto3') {
@@ -103,7 +103,7 @@ class TreeBuilder {
     return { label: this.#label(node), type, name: word(node.name), number: node.number, options }
   }
 
-  #label({ label, proto3Optional }: wkt.FieldDescriptorProto): Field['label'] {
+  #label({ label, proto3Optional }: wkt.FieldDescriptorProto): FieldNode['label'] {
     if (label === wkt.FieldDescriptorProto_Label.REPEATED) return 'repeated'
     if (this.#file.syntax === 'proto3') return proto3Optional ? 'optional' : undefined
     return label === wkt.FieldDescriptorProto_Label.REQUIRED ? 'required' : 'optional'
@@ -143,7 +143,7 @@ class TreeBuilder {
 }
 
 /** Turns a field and its nested message into a proto2 group, if the message has only plain fields. */
-function asGroup(field: Field, nested: Map<string, Message>): Field {
+function asGroup(field: FieldNode, nested: Map<string, MessageNode>): FieldNode {
   const group = nested.get(field.type.split('.').at(-1)!)
   if (group === undefined) return field
   const { name, fields, ...others } = group
@@ -159,6 +159,6 @@ function word(name: string): string {
   throw new FormatError(`The descriptor has the invalid name ${JSON.stringify(name.slice(0, 100))}`)
 }
 
-function range(start: number, end: number): Range {
+function range(start: number, end: number): RangeNode {
   return start === end ? { start } : { start, end }
 }

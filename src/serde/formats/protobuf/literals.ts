@@ -39,17 +39,17 @@ export function escapeBytes(text: string): string {
 }
 
 /** Parses a decimal, octal or hexadecimal integer. */
-export function integerOf(text: string): bigint | undefined {
+export function parseInteger(text: string): bigint | undefined {
   const match = /^(-?)(?:0([0-7]{1,64})|(0x[\da-f]{1,64}|\d{1,64}))$/i.exec(text)
   if (match === null) return undefined
   const magnitude = BigInt(match[3] ?? `0o${match[2]}`)
   return match[1] === '' ? magnitude : -magnitude
 }
 
-export function floatOf(text: string): number | undefined {
+export function parseDouble(text: string): number | undefined {
   if (/^-?inf(inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity
   if (/^-?nan$/i.test(text)) return Number.NaN
-  const value = Number(integerOf(text) ?? text.replace(/(?<=\d)f$/i, ''))
+  const value = Number(parseInteger(text) ?? text.replace(/(?<=\d)f$/i, ''))
   return Number.isNaN(value) ? undefined : value
 }
 

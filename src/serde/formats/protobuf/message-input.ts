@@ -2,12 +2,12 @@
 import { ScalarType } from '@bufbuild/protobuf'
 import { labelledBytes } from '../exact-values.js'
 import { FormatError } from '../format.js'
-import { excerpt, type Json, type JsonObject, parseJson } from '../json-text.js'
+import { excerpt, type Json, type JsonMap, parseJson } from '../json-text.js'
 import { formOf } from './forms.js'
 import { checkNesting, LISTED_NAMES_MAX, PAYLOAD_NESTING_MAX, type Spend } from './limits.js'
 import {
-  type Item,
-  type Message,
+  type Element,
+  type MessageData,
   type MessageField,
   type MessageType,
   messageWith,
@@ -15,7 +15,7 @@ import {
   UNKNOWN_FIELDS,
 } from './message-types.js'
 import { readMessage } from './read-message.js'
-import { enumNumber, Problem, scalarValue } from './scalar-input.js'
+import { enumNumber, Mismatch, scalarValue } from './scalar-input.js'
 
 const FREE_VALUE = 'google.protobuf.Value'
 
@@ -28,7 +28,7 @@ export class MessageInput {
     this.#spend = spend
   }
 
-  message(type: MessageType, given: Json): Message {
+  message(type: MessageType, given: Json): MessageData {
     checkNesting(++this.#depth, PAYLOAD_NESTING_MAX)
     this.#spend(type.cost)
     const form = formOf(type)
@@ -39,7 +39,7 @@ export class MessageInput {
   }
 
   /** Reads an object with a member for each field, even if the type has a shorter form. */
-  members(type: MessageType, json: Json): Message {
+  members(type: MessageType, json: Json): MessageData {
     if (!(json instanceof Map)) this.fail(`expected an object with the fields of ${type.name}`)
     const message = messageWith(type)
     const seen = new Map<MessageField | string, string>()
@@ -63,7 +63,7 @@ export class MessageInput {
     return message
   }
 
-  field(field: MessageField, owner: MessageType, given: Json): Message['values'][number] {
+  field(field: MessageField, owner: MessageType, given: Json): MessageData['values'][number] {
     if (field.kind === 'single') return this.#item(field, owner, given)
     const json = this.#unquoted(given)
     if (field.kind === 'map') {
@@ -85,8 +85,8 @@ export class MessageInput {
     throw new FormatError(`The value does not match the schema at /${path}: ${problem}`)
   }
 
-  #entries(field: MessageField, owner: MessageType, json: JsonObject): Map<Scalar, Item> {
-    const entries = new Map<Scalar, Item>()
+  #entries(field: MessageField, owner: MessageType, json: JsonMap): Map<Scalar, Element> {
+    const entries = new Map<Scalar, Element>()
     for (const [name, item] of json) {
       this.#path.push(name)
       const key = this.#checked(scalarValue(field.mapKey!, name))
@@ -97,7 +97,7 @@ export class MessageInput {
     return entries
   }
 
-  #item(field: MessageField, owner: MessageType, json: Json): Item {
+  #item(field: MessageField, owner: MessageType, json: Json): Element {
     if (field.kind !== 'single') this.#spend(1)
     if (json === null && !holdsNull(field)) this.fail('expected a value other than null')
     if (field.message !== undefined) return this.message(owner.all.of(field.message), json)
@@ -107,7 +107,7 @@ export class MessageInput {
     return this.#checked(scalarValue(scalar, scalar === ScalarType.BYTES ? this.#unquoted(json) : json))
   }
 
-  #unknown(type: MessageType, json: Json): Message['unknown'] {
+  #unknown(type: MessageType, json: Json): MessageData['unknown'] {
     const bytes = labelledBytes(this.#unquoted(json), false)
     if (typeof bytes !== 'object') this.fail(bytes ?? 'expected {"hex": "..."}')
     const bare = { ...type, fields: [], byNumber: new Map(), cost: 0 }
@@ -134,8 +134,8 @@ export class MessageInput {
     }
   }
 
-  #checked(value: Scalar | Problem): Scalar {
-    return value instanceof Problem ? this.fail(value.text) : value
+  #checked(value: Scalar | Mismatch): Scalar {
+    return value instanceof Mismatch ? this.fail(value.text) : value
   }
 }
 

@@ -27,13 +27,13 @@ const NO_BYTES = Buffer.alloc(0)
 
 /** Integers of 64 bits are bigints, and enums are numbers. A proto2 string that is not UTF-8 stays a Buffer. */
 export type Scalar = boolean | number | bigint | string | Buffer
-export type Item = Scalar | Message
+export type Element = Scalar | MessageData
 
 /** A message in memory: the intermediate form between bytes and JSON. */
-export interface Message {
+export interface MessageData {
   readonly type: MessageType
   /** The values by field index. A field that is not set has undefined. */
-  readonly values: (Item | Item[] | Map<Scalar, Item> | undefined)[]
+  readonly values: (Element | Element[] | Map<Scalar, Element> | undefined)[]
   /** The fields that the schema lacks, each with its tag. */
   unknown: { readonly number: number; readonly bytes: Uint8Array }[] | undefined
 }
@@ -58,7 +58,7 @@ export interface MessageField {
   readonly kind: 'single' | 'list' | 'map'
   /** The type of the value, or of each item. An enum is INT32, and a message has none. */
   readonly scalar: ScalarType | undefined
-  readonly enumType: EnumType | undefined
+  readonly enumType: ProtoEnum | undefined
   readonly message: DescMessage | undefined
   readonly mapKey: ScalarType | undefined
   /** The wire type of a single, unpacked item. */
@@ -73,7 +73,7 @@ export interface MessageField {
   readonly cost: number
 }
 
-export interface EnumType {
+export interface ProtoEnum {
   readonly name: string
   /** The name of each number. If a number has aliases, the first name is used. */
   readonly names: ReadonlyMap<number, string>
@@ -87,7 +87,7 @@ export interface EnumType {
 export class MessageTypes {
   readonly #registry: Registry
   readonly #messages = new Map<DescMessage, MessageType>()
-  readonly #enums = new Map<DescEnum, EnumType>()
+  readonly #enums = new Map<DescEnum, ProtoEnum>()
   readonly #extensions: ReadonlyMap<DescMessage, DescExtension[]>
 
   constructor(registry: Registry) {
@@ -167,7 +167,7 @@ export class MessageTypes {
     }
   }
 
-  #enum(type: DescEnum): EnumType {
+  #enum(type: DescEnum): ProtoEnum {
     if (!this.#enums.has(type)) {
       const { typeName, values } = type
       const longest = values.reduce((length, { name }) => Math.max(length, name.length), 1)
@@ -183,7 +183,7 @@ export class MessageTypes {
   }
 }
 
-export function messageWith(type: MessageType, values: Message['values'] = []): Message {
+export function messageWith(type: MessageType, values: MessageData['values'] = []): MessageData {
   return { type, values, unknown: undefined }
 }
 

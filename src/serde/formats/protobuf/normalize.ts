@@ -5,25 +5,25 @@
 import { groupBy, sortedBy } from '../../../base/lists.js'
 import { FormatError } from '../format.js'
 import { budget, TOKENS_MAX } from './limits.js'
-import { floatOf, floatText, integerOf } from './literals.js'
+import { floatText, parseDouble, parseInteger } from './literals.js'
 import { printValue } from './print.js'
-import { enter, type Scope, type Symbols } from './symbols.js'
+import { enter, type NameScope, type Symbols } from './symbols.js'
 import {
   type Aggregate,
   type Container,
   type Enum,
-  type Field,
+  type FieldNode,
   isLiteral,
   listOf,
-  type Message,
-  type Method,
-  type Option,
+  type MessageNode,
+  type OptionNode,
+  type OptionValue,
   type ProtoFile,
-  type Range,
+  type RangeNode,
   type Reserved,
+  type RpcNode,
   SCALARS,
   type Service,
-  type Value,
   wholeValue,
 } from './syntax-tree.js'
 
@@ -54,7 +54,7 @@ class Normalizer {
     }
   }
 
-  #container(container: Container, scope: Scope): Container {
+  #container(container: Container, scope: NameScope): Container {
     const blocks = container.extends.filter(({ fields }) => fields.length > 0)
     return {
       options: this.#options(container.options, scope),
@@ -69,7 +69,7 @@ class Normalizer {
     }
   }
 
-  #message(message: Message, scope: Scope): Message {
+  #message(message: MessageNode, scope: NameScope): MessageNode {
     const oneofs = message.oneofs
       .filter(({ fields }) => fields.length > 0)
       .map(({ name, fields, options }) => ({
@@ -90,7 +90,7 @@ class Normalizer {
     }
   }
 
-  #fields(fields: readonly Field[], scope: Scope): Field[] {
+  #fields(fields: readonly FieldNode[], scope: NameScope): FieldNode[] {
     return sortedBy(fields, field => field.number).map(field => {
       if (field.group !== undefined) return { ...field, group: this.#message(field.group, enter(scope, field.type)) }
       const options = this.#options(field.options, scope)
@@ -103,17 +103,17 @@ class Normalizer {
   }
 
   /** Resolves the value type of a map. An unknown type stays as it is, because Confluent accepts it. */
-  #mapValue(type: string, scope: Scope): string {
+  #mapValue(type: string, scope: NameScope): string {
     return SCALARS.has(type) ? type : (this.#symbols.findType(type, scope)?.scope.fullName ?? type)
   }
 
-  #fullName(type: string, scope: Scope): string {
+  #fullName(type: string, scope: NameScope): string {
     const found = this.#symbols.type(type, scope)
     if (found.entry !== undefined) throw new FormatError(`The map entry ${type} can only be the type of a field`)
     return found.scope.fullName
   }
 
-  #enum(node: Enum, scope: Scope): Enum {
+  #enum(node: Enum, scope: NameScope): Enum {
     const byName = sortedBy(node.values, value => value.name)
     return {
       name: node.name,
@@ -126,8 +126,8 @@ class Normalizer {
     }
   }
 
-  #service(service: Service, scope: Scope): Service {
-    const parameter = ({ type, stream }: Method['input']) => ({ type: this.#fullName(type, scope), stream })
+  #service(service: Service, scope: NameScope): Service {
+    const parameter = ({ type, stream }: RpcNode['input']) => ({ type: this.#fullName(type, scope), stream })
     const methods = service.methods.map(({ name, input, output, options }) => ({
       name,
       input: parameter(input),
@@ -137,7 +137,7 @@ class Normalizer {
     return { name: service.name, methods, options: this.#options(service.options, scope) }
   }
 
-  #options(options: readonly Option[], scope: Scope): Option[] {
+  #options(options: readonly OptionNode[], scope: NameScope): OptionNode[] {
     if (options.length === 0) return []
     this.#spend(options.length)
     const resolved = options.map(option => {
@@ -155,14 +155,14 @@ class Normalizer {
     return sortedBy(merged, option => option.name)
   }
 
-  #value(value: Value, scope: Scope): Value {
+  #value(value: OptionValue, scope: NameScope): OptionValue {
     this.#spend(isLiteral(value) ? 1 + value.text.length / 64 : 1)
     if (isLiteral(value)) return value.quoted ? value : { text: decimal(value.text), quoted: false }
     if (Array.isArray(value)) {
       const items = value.map(item => this.#value(item, scope))
       return items.length === 1 ? items[0]! : items
     }
-    const entries = [...value].map(([key, item]): [string, Value] => {
+    const entries = [...value].map(([key, item]): [string, OptionValue] => {
       const extension = key.startsWith('[') ? this.#symbols.findExtension(key.slice(1, -1), scope) : undefined
       return [extension === undefined ? key : `[${extension.name}]`, this.#value(item, scope)]
     })
@@ -171,7 +171,7 @@ class Normalizer {
 }
 
 /** Merges option values. Aggregates are joined, with a list for each repeated key. Otherwise the last value wins. */
-export function mergeValues(values: readonly Value[]): Value {
+export function mergeValues(values: readonly OptionValue[]): OptionValue {
   if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
   const merged: Aggregate = new Map()
   const entries = values.flatMap(value => [...value])
@@ -184,11 +184,11 @@ export function mergeValues(values: readonly Value[]): Value {
 
 /** Rewrites a number in decimal notation. Unlike Confluent, it does not round, which would change 0.0001. */
 function decimal(text: string): string {
-  const value = /^(\d|-[\d.])/.test(text) ? (integerOf(text) ?? floatOf(text)) : undefined
+  const value = /^(\d|-[\d.])/.test(text) ? (parseInteger(text) ?? parseDouble(text)) : undefined
   return typeof value === 'number' ? floatText(value) : String(value ?? text)
 }
 
-function shortRange(range: Range): Range {
+function shortRange(range: RangeNode): RangeNode {
   return range.end === range.start ? { start: range.start } : range
 }
 

@@ -1,10 +1,10 @@
 /** Parses options and their values. */
 import { checkNesting } from './limits.js'
 import type { Scanner } from './scanner.js'
-import { type Aggregate, listOf, type Option, type Value } from './syntax-tree.js'
+import { type Aggregate, listOf, type OptionNode, type OptionValue } from './syntax-tree.js'
 
 /** Takes an `option` statement if one comes next. */
-export function acceptOption(scanner: Scanner, options: Option[]): boolean {
+export function acceptOption(scanner: Scanner, options: OptionNode[]): boolean {
   if (!scanner.accept('option')) return false
   options.push(option(scanner))
   scanner.expect(';')
@@ -12,8 +12,8 @@ export function acceptOption(scanner: Scanner, options: Option[]): boolean {
 }
 
 /** The options in square brackets, if there are any, and the semicolon that ends the statement. */
-export function trailingOptions(scanner: Scanner): Option[] {
-  const options: Option[] = []
+export function trailingOptions(scanner: Scanner): OptionNode[] {
+  const options: OptionNode[] = []
   if (scanner.accept('[')) {
     do options.push(option(scanner))
     while (scanner.accept(','))
@@ -23,7 +23,7 @@ export function trailingOptions(scanner: Scanner): Option[] {
   return options
 }
 
-function option(scanner: Scanner): Option {
+function option(scanner: Scanner): OptionNode {
   const custom = scanner.accept('(')
   const name = custom ? wordBefore(scanner, ')') : scanner.word()
   const path: string[] = []
@@ -43,13 +43,13 @@ function wordBefore(scanner: Scanner, close: string): string {
   return word
 }
 
-function value(scanner: Scanner, depth: number): Value {
+function value(scanner: Scanner, depth: number): OptionValue {
   checkNesting(depth)
   if (scanner.atString) return { text: scanner.string(), quoted: true }
   if (scanner.accept('{')) return aggregate(scanner, '}', depth + 1)
   if (scanner.accept('<')) return aggregate(scanner, '>', depth + 1)
   if (!scanner.accept('[')) return { text: scanner.word(), quoted: false }
-  const items: Value[] = []
+  const items: OptionValue[] = []
   while (!scanner.accept(']')) {
     items.push(value(scanner, depth + 1))
     if (scanner.token !== ']') scanner.expect(',')

@@ -11,16 +11,16 @@ import {
   emptyContainer,
   emptyMessage,
   FIELD_NUMBER_MAX,
-  type Field,
+  type FieldNode,
   isMapKey,
-  type Message,
-  type Method,
+  type MessageNode,
   type Oneof,
-  type Option,
+  type OptionNode,
   optionText,
   type ProtoFile,
-  type Range,
+  type RangeNode,
   type Reserved,
+  type RpcNode,
   type Service,
   standardOption,
 } from './syntax-tree.js'
@@ -89,7 +89,7 @@ class Parser {
     return true
   }
 
-  #message(depth: number): Message {
+  #message(depth: number): MessageNode {
     checkNesting(depth)
     const scanner = this.#scanner
     const message = emptyMessage(scanner.word())
@@ -112,7 +112,7 @@ class Parser {
     return oneof
   }
 
-  #label(): Field['label'] {
+  #label(): FieldNode['label'] {
     const scanner = this.#scanner
     const isProto3 = this.#file.syntax === 'proto3'
     if (isProto3 && scanner.token === 'required') {
@@ -126,20 +126,20 @@ class Parser {
   }
 
   /** Parses the body of a group or an `extend`. Confluent's Java client accepts only fields there. */
-  #plainFields(): Field[] {
-    const fields: Field[] = []
+  #plainFields(): FieldNode[] {
+    const fields: FieldNode[] = []
     this.#block(() => fields.push(this.#field(this.#label())))
     return fields
   }
 
-  #fieldOrGroup(label: Field['label']): Field {
+  #fieldOrGroup(label: FieldNode['label']): FieldNode {
     if (!this.#scanner.accept('group')) return this.#field(label)
     const { name, number } = this.#nameAndNumber()
     const group = { ...emptyMessage(name), fields: this.#plainFields() }
     return { label, type: name, name: name.toLowerCase(), number, options: [], group }
   }
 
-  #field(label: Field['label']): Field {
+  #field(label: FieldNode['label']): FieldNode {
     const scanner = this.#scanner
     let type = scanner.typeName()
     let mapKey: string | undefined
@@ -176,7 +176,7 @@ class Parser {
     return items
   }
 
-  #range(): Range {
+  #range(): RangeNode {
     const start = this.#scanner.integer()
     if (!this.#scanner.accept('to')) return { start }
     return { start, end: this.#scanner.accept('max') ? FIELD_NUMBER_MAX : this.#scanner.integer() }
@@ -201,13 +201,13 @@ class Parser {
     return service
   }
 
-  #method(): Method {
+  #method(): RpcNode {
     const scanner = this.#scanner
     scanner.expect('rpc')
     const name = scanner.word()
     const input = this.#parameter()
     scanner.expect('returns')
-    const method: Method = { name, input, output: this.#parameter(), options: [] }
+    const method: RpcNode = { name, input, output: this.#parameter(), options: [] }
     if (scanner.accept(';')) return method
     this.#block(() => {
       if (!acceptOption(scanner, method.options)) throw scanner.expected('an option')
@@ -215,7 +215,7 @@ class Parser {
     return method
   }
 
-  #parameter(): Method['input'] {
+  #parameter(): RpcNode['input'] {
     this.#scanner.expect('(')
     const parameter = { stream: this.#scanner.accept('stream'), type: this.#scanner.typeName() }
     this.#scanner.expect(')')
@@ -224,7 +224,7 @@ class Parser {
 }
 
 /** Moves `default` and `json_name` to the end, and quotes the default by its type, as Confluent stores them. */
-function fieldOptions(written: Option[], type: string): Option[] {
+function fieldOptions(written: OptionNode[], type: string): OptionNode[] {
   let options = written
   for (const name of ['default', 'json_name']) {
     const text = optionText(written, name)

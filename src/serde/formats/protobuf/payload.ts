@@ -16,10 +16,10 @@ import type { Value } from '../values.js'
 import { protobufFieldType } from './field-type.js'
 import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, withFormatErrors } from './limits.js'
 import { MessageInput } from './message-input.js'
-import { type Message, type MessageType, MessageTypes } from './message-types.js'
+import { type MessageData, type MessageType, MessageTypes } from './message-types.js'
 import { MessageReader } from './read-message.js'
 import { Display } from './show-message.js'
-import { enter, type Scope, type Symbols } from './symbols.js'
+import { enter, type NameScope, type Symbols } from './symbols.js'
 import type { Container } from './syntax-tree.js'
 import { messageTemplate } from './template.js'
 import { runtimeTypes } from './to-descriptor.js'
@@ -73,7 +73,7 @@ export class Payloads {
     return protobufFieldType(this.#type(this.#fullName(message)), path)
   }
 
-  #message(payload: Uint8Array, spend: Spend): Message {
+  #message(payload: Uint8Array, spend: Spend): MessageData {
     const reader = new MessageReader(Buffer.from(payload.buffer, payload.byteOffset, payload.length), spend)
     const count = reader.sint32()
     if (count < 0 || count > NESTING_MAX) throw new FormatError(`Invalid number of message indexes: ${count}`)
@@ -98,7 +98,7 @@ export class Payloads {
     )
   }
 
-  #index(container: Container, outer: Scope, path: readonly number[]): void {
+  #index(container: Container, outer: NameScope, path: readonly number[]): void {
     for (const [index, message] of container.messages.entries()) {
       const scope = enter(outer, message.name)
       if (scope.type?.entry !== undefined) continue

@@ -6,15 +6,15 @@ import {
   type Enum,
   type Extend,
   FIELD_NUMBER_MAX,
-  type Field,
+  type FieldNode,
   IMPORT_KINDS,
   isLiteral,
-  type Message,
-  type Method,
-  type Option,
+  type MessageNode,
+  type OptionNode,
+  type OptionValue,
   type ProtoFile,
   type Reserved,
-  type Value,
+  type RpcNode,
 } from './syntax-tree.js'
 
 /** A line, or lines that are indented by one more level. */
@@ -38,7 +38,7 @@ export function printProto(file: ProtoFile): string {
   ])
 }
 
-export function printValue(item: Value): string {
+export function printValue(item: OptionValue): string {
   return render(value('', item, ''))
 }
 
@@ -67,7 +67,7 @@ function types({ messages, enums }: Container): Line[] {
   return [...messages.flatMap(message), ...enums.flatMap(enumeration)]
 }
 
-function message(node: Message): Line[] {
+function message(node: MessageNode): Line[] {
   return block(
     `message ${node.name}`,
     node.reserved.map(reserved),
@@ -95,17 +95,17 @@ function extend(node: Extend): Line[] {
   return block(`extend ${node.target}`, fields(node.fields))
 }
 
-function method({ name, input, output, options }: Method): Line[] {
-  const parameter = ({ stream, type }: Method['input']) => `(${stream ? 'stream ' : ''}${type})`
+function method({ name, input, output, options }: RpcNode): Line[] {
+  const parameter = ({ stream, type }: RpcNode['input']) => `(${stream ? 'stream ' : ''}${type})`
   const head = `rpc ${name} ${parameter(input)} returns ${parameter(output)}`
   return options.length === 0 ? [`${head};`] : [`${head} {`, optionStatements(options), '};']
 }
 
-function declaration({ label, number }: Field, typeAndName: string): string {
+function declaration({ label, number }: FieldNode, typeAndName: string): string {
   return `${label === undefined ? '' : `${label} `}${typeAndName} = ${number}`
 }
 
-function fields(all: readonly Field[]): Line[] {
+function fields(all: readonly FieldNode[]): Line[] {
   return all.flatMap(field => {
     if (field.group !== undefined) return []
     const type = field.mapKey === undefined ? field.type : `map<${field.mapKey}, ${field.type}>`
@@ -114,12 +114,12 @@ function fields(all: readonly Field[]): Line[] {
   })
 }
 
-function withEscapedDefault(option: Option): Option {
+function withEscapedDefault(option: OptionNode): OptionNode {
   if (option.custom || option.name !== 'default' || !isLiteral(option.value)) return option
   return { ...option, value: { text: `"${escapeBytes(option.value.text)}"`, quoted: false } }
 }
 
-function groups(all: readonly Field[]): Line[] {
+function groups(all: readonly FieldNode[]): Line[] {
   return all.flatMap(field =>
     field.group === undefined ? [] : block(declaration(field, `group ${field.group.name}`), fields(field.group.fields)),
   )
@@ -137,11 +137,11 @@ function rangeList(items: Reserved): string {
   return texts.join(', ')
 }
 
-function optionStatements(options: readonly Option[]): Line[] {
+function optionStatements(options: readonly OptionNode[]): Line[] {
   return options.flatMap(entry => option('option ', entry, ';'))
 }
 
-function statement(head: string, options: readonly Option[]): Line[] {
+function statement(head: string, options: readonly OptionNode[]): Line[] {
   return options.length === 0 ? [`${head};`] : brackets(`${head} `, options, ';', option)
 }
 
@@ -158,12 +158,12 @@ function brackets<T>(before: string, items: readonly T[], after: string, layout:
   return [`${before}[`, withCommas(items, layout), `]${after}`]
 }
 
-function option(before: string, entry: Option, after: string): Line[] {
+function option(before: string, entry: OptionNode, after: string): Line[] {
   const head = `${before}${[entry.custom ? `(${entry.name})` : entry.name, ...entry.path].join('.')} = `
   return Array.isArray(entry.value) ? brackets(head, entry.value, after, value) : value(head, entry.value, after)
 }
 
-function value(before: string, item: Value, after: string): Line[] {
+function value(before: string, item: OptionValue, after: string): Line[] {
   if (isLiteral(item)) return [`${before}${item.quoted ? `"${escapeText(item.text)}"` : item.text}${after}`]
   if (Array.isArray(item)) return [`${before}[`, withCommas(item, value), `]${after}`]
   return [`${before}{`, withCommas([...item], (_, [key, inner], comma) => value(`${key}: `, inner, comma)), `}${after}`]

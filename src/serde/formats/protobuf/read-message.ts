@@ -5,8 +5,8 @@ import { WireType } from '@bufbuild/protobuf/wire'
 import { FormatError } from '../format.js'
 import { checkNesting, PAYLOAD_NESTING_MAX, type Spend } from './limits.js'
 import {
-  type Item,
-  type Message,
+  type Element,
+  type MessageData,
   type MessageField,
   type MessageType,
   messageWith,
@@ -18,7 +18,7 @@ import { wireTypeOf } from './wire.js'
 /** This many bytes of a `bytes` field or an unknown field count as one value. */
 const BYTES_PER_VALUE = 8
 
-export function readMessage(type: MessageType, bytes: Buffer, spend: Spend, depth = 1): Message {
+export function readMessage(type: MessageType, bytes: Buffer, spend: Spend, depth = 1): MessageData {
   return new MessageReader(bytes, spend).message(type, depth)
 }
 
@@ -43,17 +43,17 @@ export class MessageReader {
   }
 
   /** Reads the remaining bytes. */
-  message(type: MessageType, depth: number): Message {
+  message(type: MessageType, depth: number): MessageData {
     return this.#fields(this.#create(type), depth, 0)
   }
 
-  #create(type: MessageType): Message {
+  #create(type: MessageType): MessageData {
     this.#spend(type.cost)
     return messageWith(type, new Array(type.fields.length))
   }
 
   /** Reads fields into `message`, up to the end tag of the field number `group`, or up to `#end` if that is 0. */
-  #fields(message: Message, depth: number, group: number): Message {
+  #fields(message: MessageData, depth: number, group: number): MessageData {
     checkNesting(depth, PAYLOAD_NESTING_MAX)
     while (group !== 0 || this.#at < this.#end) {
       const start = this.#at
@@ -73,7 +73,7 @@ export class MessageReader {
     return message
   }
 
-  #field({ type, values }: Message, field: MessageField, wireType: WireType, depth: number): void {
+  #field({ type, values }: MessageData, field: MessageField, wireType: WireType, depth: number): void {
     const { index, kind, scalar, oneof } = field
     if (kind === 'single') {
       expectWireType(type, field, wireType, field.wireType)
@@ -83,14 +83,14 @@ export class MessageReader {
         this.#spend(type.fields.length / 64)
         for (const other of type.fields) if (other.oneof === oneof) values[other.index] = undefined
       }
-      values[index] = this.#item(type, field, values[index] as Item | undefined, depth)
+      values[index] = this.#item(type, field, values[index] as Element | undefined, depth)
     } else if (kind === 'map') {
       expectWireType(type, field, wireType, WireType.LengthDelimited)
       values[index] ??= new Map()
-      this.#entry(type, field, values[index] as Map<Scalar, Item>, depth)
+      this.#entry(type, field, values[index] as Map<Scalar, Element>, depth)
     } else {
       values[index] ??= []
-      const items = values[index] as Item[]
+      const items = values[index] as Element[]
       if (wireType === WireType.LengthDelimited && wireType !== field.wireType && scalar !== undefined) {
         const outer = this.#enter()
         while (this.#at < this.#end) {
@@ -106,10 +106,10 @@ export class MessageReader {
     }
   }
 
-  #entry(type: MessageType, field: MessageField, entries: Map<Scalar, Item>, depth: number): void {
+  #entry(type: MessageType, field: MessageField, entries: Map<Scalar, Element>, depth: number): void {
     const outer = this.#enter()
     let key = zeroOf(field.mapKey!)
-    let item: Item | undefined
+    let item: Element | undefined
     this.#spend(field.cost)
     while (this.#at < this.#end) {
       this.#spend(1)
@@ -124,10 +124,10 @@ export class MessageReader {
   }
 
   /** Reads one value of a field. If a message field occurs twice, it is merged into the `earlier` value. */
-  #item(type: MessageType, field: MessageField, earlier: Item | undefined, depth: number): Item {
+  #item(type: MessageType, field: MessageField, earlier: Element | undefined, depth: number): Element {
     if (field.scalar === ScalarType.STRING) return this.#text(type, field, field.isUtf8)
     if (field.scalar !== undefined) return this.#scalar(field.scalar)
-    const message = (earlier as Message | undefined) ?? this.#create(type.all.of(field.message!))
+    const message = (earlier as MessageData | undefined) ?? this.#create(type.all.of(field.message!))
     if (field.wireType === WireType.StartGroup) return this.#fields(message, depth + 1, field.number)
     const outer = this.#enter()
     this.#fields(message, depth + 1, 0)

@@ -4,7 +4,7 @@ import { ScalarType } from '@bufbuild/protobuf'
 import { floatProblem, labelledBytes, NON_FINITE, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'
 import type { Json } from '../json-text.js'
 import { LISTED_NAMES_MAX } from './limits.js'
-import type { EnumType, Scalar } from './message-types.js'
+import type { ProtoEnum, Scalar } from './message-types.js'
 import { SCALARS } from './syntax-tree.js'
 
 type IntegerType = readonly [bits: 32 | 64, isSigned: boolean]
@@ -17,7 +17,7 @@ const INTEGERS = new Map<ScalarType, IntegerType>(
 const INTEGER_DIGITS_MAX = 20
 
 /** Why a value does not fit its type. */
-export class Problem {
+export class Mismatch {
   readonly text: string
 
   constructor(text: string) {
@@ -25,20 +25,20 @@ export class Problem {
   }
 }
 
-export function scalarValue(scalar: ScalarType, json: Json): Scalar | Problem {
+export function scalarValue(scalar: ScalarType, json: Json): Scalar | Mismatch {
   switch (scalar) {
     case ScalarType.STRING: {
       const problem = typeof json === 'string' ? unicodeProblem(json) : 'expected a string'
-      return problem === undefined ? (json as string) : new Problem(problem)
+      return problem === undefined ? (json as string) : new Mismatch(problem)
     }
     case ScalarType.BYTES: {
       const bytes = typeof json === 'string' ? base64Bytes(json) : labelledBytes(json, true)
       if (typeof bytes === 'object') return bytes
-      return new Problem(bytes ?? 'expected {"text": "..."}, {"hex": "..."} or Base64')
+      return new Mismatch(bytes ?? 'expected {"text": "..."}, {"hex": "..."} or Base64')
     }
     case ScalarType.BOOL:
       if (typeof json === 'string' && /^(true|false)$/i.test(json)) return json.length === 'true'.length
-      return typeof json === 'boolean' ? json : new Problem('expected true or false')
+      return typeof json === 'boolean' ? json : new Mismatch('expected true or false')
     case ScalarType.FLOAT:
       return floatValue(json, 'float')
     case ScalarType.DOUBLE:
@@ -49,30 +49,30 @@ export function scalarValue(scalar: ScalarType, json: Json): Scalar | Problem {
 }
 
 /** Parses an enum name or number. Unknown numbers are accepted, because a newer schema may define them. */
-export function enumNumber({ numbers }: EnumType, json: Json): Scalar | Problem {
+export function enumNumber({ numbers }: ProtoEnum, json: Json): Scalar | Mismatch {
   if (json === null) return 0
   const number = (typeof json === 'string' ? numbers.get(json) : undefined) ?? scalarValue(ScalarType.INT32, json)
-  if (!(number instanceof Problem)) return number
+  if (!(number instanceof Mismatch)) return number
   const names = [...numbers.keys()].slice(0, LISTED_NAMES_MAX)
-  return new Problem(`expected one of ${names.join(', ')}${numbers.size > names.length ? ', ...' : ''}`)
+  return new Mismatch(`expected one of ${names.join(', ')}${numbers.size > names.length ? ', ...' : ''}`)
 }
 
-function integerValue(json: Json, [bits, isSigned]: IntegerType): Scalar | Problem {
+function integerValue(json: Json, [bits, isSigned]: IntegerType): Scalar | Mismatch {
   const number = numberOf(json)
   const isShort = number !== undefined && number.text.length <= INTEGER_DIGITS_MAX && number.isInteger
   const value = isShort ? BigInt(number.text) : number && scaledInteger(number, 0, INTEGER_DIGITS_MAX)
   if (value === undefined || (isSigned ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value)) !== value) {
-    return new Problem(`expected ${isSigned ? 'a signed' : 'an unsigned'} integer of ${bits} bits`)
+    return new Mismatch(`expected ${isSigned ? 'a signed' : 'an unsigned'} integer of ${bits} bits`)
   }
   return bits === 64 ? value : Number(value)
 }
 
-function floatValue(json: Json, kind: 'float' | 'double'): number | Problem {
+function floatValue(json: Json, kind: 'float' | 'double'): number | Mismatch {
   if (NON_FINITE.includes(json)) return Number(json)
   const number = numberOf(json)
-  if (number === undefined) return new Problem('expected a number')
+  if (number === undefined) return new Mismatch('expected a number')
   const problem = floatProblem(number, kind)
-  if (problem !== undefined) return new Problem(problem)
+  if (problem !== undefined) return new Mismatch(problem)
   return kind === 'float' ? Math.fround(number.value) : number.value
 }
 

@@ -2,26 +2,33 @@
 import { ScalarType } from '@bufbuild/protobuf'
 import { FormatError } from '../format.js'
 import { shortestFloat } from '../java-numbers.js'
-import { JSON_OUTPUT, type Output } from '../readable/outputs.js'
+import { JSON_OUTPUT, type ValueOutput } from '../readable/outputs.js'
 import { formOf } from './forms.js'
 import type { Spend } from './limits.js'
-import { type Item, type Message, type MessageField, type Scalar, UNKNOWN_FIELDS, zeroOf } from './message-types.js'
+import {
+  type Element,
+  type MessageData,
+  type MessageField,
+  type Scalar,
+  UNKNOWN_FIELDS,
+  zeroOf,
+} from './message-types.js'
 
 export class Display<T> {
-  readonly output: Output<T>
+  readonly output: ValueOutput<T>
   /** Whether the output is JSON, which must encode to the same bytes again. Typed values need not. */
   readonly isJson: boolean
   readonly spend: Spend
   /** The number of messages around the current value. */
   depth = 0
 
-  constructor(output: Output<T>, spend: Spend) {
+  constructor(output: ValueOutput<T>, spend: Spend) {
     this.output = output
     this.isJson = Object.is(output, JSON_OUTPUT)
     this.spend = spend
   }
 
-  message(message: Message): T {
+  message(message: MessageData): T {
     this.depth++
     const shown = formOf(message.type)?.show(message, this)
     const result = shown === undefined ? this.output.map(this.members(message, new Map())) : shown
@@ -30,7 +37,7 @@ export class Display<T> {
   }
 
   /** Adds the fields of a message to `members`. */
-  members({ type, values, unknown }: Message, members: Map<string, T>): Map<string, T> {
+  members({ type, values, unknown }: MessageData, members: Map<string, T>): Map<string, T> {
     for (const field of type.fields) {
       const value = values[field.index]
       if (value !== undefined || field.isImplicit) members.set(field.jsonName, this.field(field, value))
@@ -45,15 +52,16 @@ export class Display<T> {
     return members.set(UNKNOWN_FIELDS, this.output.bytes(Buffer.concat(unknown.map(({ bytes }) => bytes)), false))
   }
 
-  field(field: MessageField, value: Message['values'][number]): T {
-    if (field.kind === 'single') return this.#item(field, (value as Item | undefined) ?? zeroOf(field.scalar!))
-    if (field.kind === 'list') return this.output.array(((value ?? []) as Item[]).map(item => this.#item(field, item)))
+  field(field: MessageField, value: MessageData['values'][number]): T {
+    if (field.kind === 'single') return this.#item(field, (value as Element | undefined) ?? zeroOf(field.scalar!))
+    if (field.kind === 'list')
+      return this.output.array(((value ?? []) as Element[]).map(item => this.#item(field, item)))
     const entries = new Map<string, T>()
-    for (const [key, item] of (value ?? []) as Map<Scalar, Item>) entries.set(String(key), this.#item(field, item))
+    for (const [key, item] of (value ?? []) as Map<Scalar, Element>) entries.set(String(key), this.#item(field, item))
     return this.output.map(entries)
   }
 
-  #item(field: MessageField, item: Item): T {
+  #item(field: MessageField, item: Element): T {
     const { output } = this
     switch (typeof item) {
       case 'string':

@@ -7,9 +7,9 @@ import {
   allFields,
   type Container,
   type Enum,
-  type Field,
+  type FieldNode,
   isMapKey,
-  type Message,
+  type MessageNode,
   optionText,
   type ProtoFile,
 } from './syntax-tree.js'
@@ -18,38 +18,38 @@ import {
 const NAME_PARTS_MAX = NESTING_MAX + 16
 
 /** A node in the tree of names: a package, a type or an extension. */
-export interface Scope {
+export interface NameScope {
   /** The full name with a leading dot, or the empty string for the root. */
   readonly fullName: string
-  readonly parent: Scope | undefined
+  readonly parent: NameScope | undefined
   readonly depth: number
-  children?: Map<string, Scope>
-  type?: NamedType
-  extension?: Extension
+  children?: Map<string, NameScope>
+  type?: ProtoType
+  extension?: ProtoExtension
 }
 
-export interface NamedType {
-  readonly scope: Scope
+export interface ProtoType {
+  readonly scope: NameScope
   readonly file: ProtoFile
-  readonly message?: Message
+  readonly message?: MessageNode
   readonly enum?: Enum
   /** The key and value types, if this message has the option `map_entry`. Descriptors express maps that way. */
   readonly entry?: { readonly key: string; readonly value: string } | undefined
 }
 
-export interface Extension {
+export interface ProtoExtension {
   /** The full name, without a leading dot. */
   readonly name: string
   readonly target: string
-  readonly field: Field
+  readonly field: FieldNode
   /** The scope in which the extension is declared. */
-  readonly scope: Scope
+  readonly scope: NameScope
 }
 
 export type Files = ReadonlyMap<string, ProtoFile>
 
 /** Returns the scope with this name inside `parent`, and creates it if necessary. */
-export function enter(parent: Scope, name: string): Scope {
+export function enter(parent: NameScope, name: string): NameScope {
   let scope = parent
   for (const part of name === '' ? [] : name.split('.')) {
     scope.children ??= new Map()
@@ -68,10 +68,10 @@ export function enter(parent: Scope, name: string): Scope {
 }
 
 export class Symbols {
-  readonly root: Scope = { fullName: '', parent: undefined, depth: 0 }
+  readonly root: NameScope = { fullName: '', parent: undefined, depth: 0 }
   readonly file: ProtoFile
   readonly references: Files
-  readonly #extensions: Extension[] = []
+  readonly #extensions: ProtoExtension[] = []
   #hasBuiltIns = false
 
   constructor(file: ProtoFile, references: Files) {
@@ -80,7 +80,7 @@ export class Symbols {
     for (const each of [file, ...references.values()]) this.#add(each, each, this.scopeOf(each))
   }
 
-  scopeOf(file: ProtoFile): Scope {
+  scopeOf(file: ProtoFile): NameScope {
     return enter(this.root, file.package)
   }
 
@@ -89,31 +89,31 @@ export class Symbols {
   }
 
   /** Resolves a type name, or throws. As in Confluent's registry, a type needs no `import` to be found. */
-  type(name: string, from: Scope): NamedType {
+  type(name: string, from: NameScope): ProtoType {
     const type = this.findType(name, from)
     if (type === undefined) throw new FormatError(`Could not resolve type: ${name}`)
     return type
   }
 
-  findType(name: string, from: Scope): NamedType | undefined {
+  findType(name: string, from: NameScope): ProtoType | undefined {
     return this.#find('type', name, from)
   }
 
-  findExtension(name: string, from: Scope): Extension | undefined {
+  findExtension(name: string, from: NameScope): ProtoExtension | undefined {
     return this.#find('extension', name, from)
   }
 
-  extensions(): readonly Extension[] {
+  extensions(): readonly ProtoExtension[] {
     this.#addBuiltIns()
     return this.#extensions
   }
 
-  #find<Kind extends 'type' | 'extension'>(kind: Kind, name: string, from: Scope): Scope[Kind] | undefined {
+  #find<Kind extends 'type' | 'extension'>(kind: Kind, name: string, from: NameScope): NameScope[Kind] | undefined {
     const isAbsolute = name.startsWith('.')
     const parts = name.slice(isAbsolute ? 1 : 0).split('.')
-    for (let outer: Scope | undefined = isAbsolute ? this.root : from; outer !== undefined; outer = outer.parent) {
+    for (let outer: NameScope | undefined = isAbsolute ? this.root : from; outer !== undefined; outer = outer.parent) {
       if (outer.depth + parts.length > NAME_PARTS_MAX) continue
-      let scope: Scope | undefined = outer
+      let scope: NameScope | undefined = outer
       for (let index = 0; scope !== undefined && index < parts.length; index++)
         scope = scope.children?.get(parts[index]!)
       if (scope?.[kind] !== undefined) return scope[kind]
@@ -130,7 +130,7 @@ export class Symbols {
   }
 
   /** Registers the declarations of a file or message. If a name is declared twice, the first one wins. */
-  #add(file: ProtoFile, container: Container, outer: Scope): void {
+  #add(file: ProtoFile, container: Container, outer: NameScope): void {
     for (const message of container.messages) this.#addMessage(file, message, outer)
     for (const node of container.enums) {
       const scope = enter(outer, node.name)
@@ -146,7 +146,7 @@ export class Symbols {
     }
   }
 
-  #addMessage(file: ProtoFile, message: Message, outer: Scope): void {
+  #addMessage(file: ProtoFile, message: MessageNode, outer: NameScope): void {
     const scope = enter(outer, message.name)
     scope.type ??= { scope, file, message, entry: entryOf(message) }
     this.#add(file, message, scope)
@@ -154,7 +154,7 @@ export class Symbols {
   }
 }
 
-function entryOf(message: Message): NamedType['entry'] {
+function entryOf(message: MessageNode): ProtoType['entry'] {
   if (optionText(message.options, 'map_entry') !== 'true') return undefined
   const [key, value] = ['key', 'value'].map(name => message.fields.find(field => field.name === name)?.type)
   if (key === undefined || value === undefined || !isMapKey(key)) {

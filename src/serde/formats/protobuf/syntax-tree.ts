@@ -19,84 +19,84 @@ export interface Import {
 
 /** The declarations that both a file and a message can contain. */
 export interface Container {
-  options: Option[]
-  messages: Message[]
+  options: OptionNode[]
+  messages: MessageNode[]
   enums: Enum[]
   extends: Extend[]
 }
 
-export interface Message extends Container {
+export interface MessageNode extends Container {
   name: string
   /** The fields that are not part of a oneof. */
-  fields: Field[]
+  fields: FieldNode[]
   oneofs: Oneof[]
   reserved: Reserved[]
-  extensionRanges: { ranges: Range[]; options: Option[] }[]
+  extensionRanges: { ranges: RangeNode[]; options: OptionNode[] }[]
 }
 
-export interface Field {
+export interface FieldNode {
   label: 'optional' | 'required' | 'repeated' | undefined
   /** For a map, the type of its values. */
   type: string
   name: string
   number: number
   /** Includes `default` and `json_name`. */
-  options: Option[]
+  options: OptionNode[]
   mapKey?: string
-  group?: Message
+  group?: MessageNode
 }
 
 export interface Oneof {
   name: string
-  fields: Field[]
-  options: Option[]
+  fields: FieldNode[]
+  options: OptionNode[]
 }
 
 export interface Extend {
   target: string
-  fields: Field[]
+  fields: FieldNode[]
 }
 
 /** A range of numbers with an inclusive end. A single number has no `end`. */
-export interface Range {
+export interface RangeNode {
   start: number
   end?: number
 }
 
 /** The numbers and names of one `reserved` statement. */
-export type Reserved = (Range | string)[]
+export type Reserved = (RangeNode | string)[]
 
 export interface Enum {
   name: string
-  values: { name: string; number: number; options: Option[] }[]
+  values: { name: string; number: number; options: OptionNode[] }[]
   reserved: Reserved[]
-  options: Option[]
+  options: OptionNode[]
 }
 
 export interface Service {
   name: string
-  methods: Method[]
-  options: Option[]
+  methods: RpcNode[]
+  options: OptionNode[]
 }
 
-export interface Method {
+export interface RpcNode {
   name: string
   input: { type: string; stream: boolean }
   output: { type: string; stream: boolean }
-  options: Option[]
+  options: OptionNode[]
 }
 
 /** An option. For example, `(a.b).c.(d) = 1` is custom, with the name `a.b` and the path `c`, `(d)`. */
-export interface Option {
+export interface OptionNode {
   name: string
   custom: boolean
   path: readonly string[]
-  value: Value
+  value: OptionValue
 }
 
-export type Value = Literal | Value[] | Aggregate
+export type OptionValue = Literal | OptionValue[] | Aggregate
 /** An option value in braces, by field name. The name of an extension is in square brackets. */
-export type Aggregate = Map<string, Value>
+export type Aggregate = Map<string, OptionValue>
 
 /** A string, or else a number or an identifier as it was written. */
 export interface Literal {
@@ -116,42 +116,42 @@ export function emptyContainer(): Container {
   return { options: [], messages: [], enums: [], extends: [] }
 }
 
-export function emptyMessage(name: string): Message {
+export function emptyMessage(name: string): MessageNode {
   return { name, fields: [], oneofs: [], reserved: [], extensionRanges: [], ...emptyContainer() }
 }
 
-export function allFields(message: Message): Field[] {
+export function allFields(message: MessageNode): FieldNode[] {
   return [...message.fields, ...message.oneofs.flatMap(oneof => oneof.fields)]
 }
 
-export function isLiteral(value: Value): value is Literal {
+export function isLiteral(value: OptionValue): value is Literal {
   return 'text' in value
 }
 
-export function listOf(value: Value | undefined): Value[] {
+export function listOf(value: OptionValue | undefined): OptionValue[] {
   if (value === undefined) return []
   return Array.isArray(value) ? value : [value]
 }
 
-export function standardOption(name: string, text: string, quoted = false): Option {
+export function standardOption(name: string, text: string, quoted = false): OptionNode {
   return { name, custom: false, path: [], value: { text, quoted } }
 }
 
-export function optionText(options: readonly Option[], name: string): string | undefined {
+export function optionText(options: readonly OptionNode[], name: string): string | undefined {
   const value = options.findLast(option => !option.custom && option.name === name)?.value
   return value !== undefined && isLiteral(value) ? value.text : undefined
 }
 
 /** Turns `(a).b.c = 1` into the value of `(a) = { b: { c: 1 } }`. */
-export function wholeValue(option: Option): Value {
-  return option.path.reduceRight<Value>(
+export function wholeValue(option: OptionNode): OptionValue {
+  return option.path.reduceRight<OptionValue>(
     (value, part) => new Map([[part.startsWith('(') ? `[${part.slice(1, -1)}]` : part, value]]),
     option.value,
   )
 }
 
 /** The message that stands for one entry of a map field, named as protoc names it. */
-export function entryMessage({ name, type, mapKey }: Field): Message {
+export function entryMessage({ name, type, mapKey }: FieldNode): MessageNode {
   return {
     ...emptyMessage(`${name.replace(/(?:_+|^)(.?)/g, (_, first: string) => first.toUpperCase())}Entry`),
     options: [standardOption('map_entry', 'true')],

@@ -7,11 +7,11 @@ import { mergeValues } from './normalize.js'
 import {
   type Aggregate,
   allFields,
-  type Field,
+  type FieldNode,
   isLiteral,
   listOf,
-  type Message,
-  type Option,
+  type MessageNode,
+  type OptionNode,
   type ProtoFile,
   wholeValue,
 } from './syntax-tree.js'
@@ -32,8 +32,8 @@ export function withTags(original: ProtoFile, changes: readonly TagChange[]): Pr
   return file
 }
 
-export function inlineTags(messages: readonly Message[], prefix = ''): TagChange[] {
-  const tagged = (node: Message | Field, entityType: TagChange['entityType'], entityPath: string) => {
+export function inlineTags(messages: readonly MessageNode[], prefix = ''): TagChange[] {
+  const tagged = (node: MessageNode | FieldNode, entityType: TagChange['entityType'], entityPath: string) => {
     const add = [...metaOf(node).tags]
     return add.length === 0 ? [] : [{ entityType, entityPath, add, remove: [] }]
   }
@@ -48,9 +48,9 @@ export function inlineTags(messages: readonly Message[], prefix = ''): TagChange
   })
 }
 
-function metaOf(node: Message | Field) {
+function metaOf(node: MessageNode | FieldNode) {
   const name = 'number' in node ? 'confluent.field_meta' : 'confluent.message_meta'
-  const isMeta = (option: Option) => option.custom && option.name.replace(/^\./, '') === name
+  const isMeta = (option: OptionNode) => option.custom && option.name.replace(/^\./, '') === name
   const value = mergeValues(node.options.filter(isMeta).map(wholeValue))
   const meta: Aggregate = value instanceof Map ? value : new Map()
   const tags = new Set(listOf(meta.get('tags')).flatMap(tag => (isLiteral(tag) ? [tag.text] : [])))
@@ -58,7 +58,7 @@ function metaOf(node: Message | Field) {
 }
 
 /** Finds the message or field to change. A path omits the package, and may include the oneof of a field. */
-function find(file: ProtoFile, { entityPath, entityType }: TagChange, spend: Spend): Message | Field {
+function find(file: ProtoFile, { entityPath, entityType }: TagChange, spend: Spend): MessageNode | FieldNode {
   const named = <T extends { name: string }>(nodes: readonly T[], name: string) => {
     spend(nodes.length)
     return nodes.find(node => node.name === name)
@@ -67,8 +67,8 @@ function find(file: ProtoFile, { entityPath, entityType }: TagChange, spend: Spe
     new FormatError(`No matching ${kind} with name '${name}' found in the schema`)
   const path = entityPath.replace(/^\./, '').split('.')
   const fieldName = entityType === 'sr_field' ? path.pop() : undefined
-  let message: Message | undefined
-  let fields: Field[] = []
+  let message: MessageNode | undefined
+  let fields: FieldNode[] = []
   for (const [index, name] of path.entries()) {
     const inner = named((message ?? file).messages, name)
     if (inner === undefined && (fieldName === undefined || index < path.length - 1)) throw missing('Message', name)

@@ -2,7 +2,7 @@
 
 import type { Json } from '../json-text.js'
 import { expectedTime, TIME_EXAMPLES, type TimeType, timeCount, timeText } from '../readable/times.js'
-import type { Form } from './forms.js'
+import type { JsonForm } from './forms.js'
 import type { MessageInput } from './message-input.js'
 import { messageWith } from './message-types.js'
 
@@ -16,7 +16,7 @@ const SECONDS_MIN = -62_135_596_800n
 const SECONDS_MAX = 253_402_300_799n
 const DURATION_SECONDS_MAX = 315_576_000_000n
 
-const timestamp: Form = {
+const timestamp: JsonForm = {
   shape: 'int64 int32',
   kind: 'symbol',
   example: `"${TIME_EXAMPLES.timestamp}"`,
@@ -35,7 +35,7 @@ const timestamp: Form = {
   },
 }
 
-const duration: Form = {
+const duration: JsonForm = {
   shape: 'int64 int32',
   kind: 'symbol',
   example: '"1.500s"',
@@ -58,7 +58,7 @@ const duration: Form = {
 }
 
 /** A date without a year or a day, such as a birthday, is shown with its fields. */
-const date: Form = {
+const date: JsonForm = {
   shape: 'int32 int32 int32',
   kind: 'symbol',
   example: `"${TIME_EXAMPLES.date}"`,
@@ -76,7 +76,7 @@ const date: Form = {
   },
 }
 
-const timeOfDay: Form = {
+const timeOfDay: JsonForm = {
   shape: 'int32 int32 int32 int32',
   kind: 'symbol',
   example: `"${TIME_EXAMPLES.time}"`,

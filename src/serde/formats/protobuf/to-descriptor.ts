@@ -16,17 +16,17 @@ import { type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/pro
 import { FormatError } from '../format.js'
 import { BinaryOptions } from './binary-options.js'
 import { checkNesting } from './limits.js'
-import { escapeBytes, integerOf } from './literals.js'
-import { enter, type NamedType, type Scope, type Symbols } from './symbols.js'
+import { escapeBytes, parseInteger } from './literals.js'
+import { enter, type NameScope, type ProtoType, type Symbols } from './symbols.js'
 import {
   allFields,
   type Container,
   type Enum,
   entryMessage,
   FIELD_NUMBER_MAX,
-  type Field,
-  type Message,
-  type Option,
+  type FieldNode,
+  type MessageNode,
+  type OptionNode,
   optionText,
   type ProtoFile,
   type Reserved,
@@ -76,19 +76,23 @@ export class DescriptorBuilder {
     return { descriptor, used: this.#used }
   }
 
-  #options<Type extends DescMessage>(type: Type, options: Option[], scope: Scope): { options?: MessageShape<Type> } {
+  #options<Type extends DescMessage>(
+    type: Type,
+    options: OptionNode[],
+    scope: NameScope,
+  ): { options?: MessageShape<Type> } {
     if (options.length === 0) return {}
     const bytes = this.#binaryOptions.encode(type.typeName, options, scope)
     return bytes.length === 0 ? {} : { options: fromBinary(type, bytes) }
   }
 
-  #use(name: string, scope: Scope): NamedType {
+  #use(name: string, scope: NameScope): ProtoType {
     const type = this.#symbols.type(name, scope)
     this.#used.add(type.file)
     return type
   }
 
-  #message(message: Message, outer: Scope): wkt.DescriptorProto {
+  #message(message: MessageNode, outer: NameScope): wkt.DescriptorProto {
     const scope = enter(outer, message.name)
     const fields = allFields(message)
     checkFields(fields, scope)
@@ -132,7 +136,7 @@ export class DescriptorBuilder {
     })
   }
 
-  #field(field: Field, scope: Scope): wkt.FieldDescriptorProto {
+  #field(field: FieldNode, scope: NameScope): wkt.FieldDescriptorProto {
     const { MESSAGE, ENUM, GROUP } = wkt.FieldDescriptorProto_Type
     const { name, number, options } = field
     const result = create(wkt.FieldDescriptorProtoSchema, {
@@ -159,7 +163,7 @@ export class DescriptorBuilder {
     return result
   }
 
-  #extensions(container: Container, scope: Scope): wkt.FieldDescriptorProto[] {
+  #extensions(container: Container, scope: NameScope): wkt.FieldDescriptorProto[] {
     return container.extends.flatMap(({ target, fields }) =>
       fields.map(field =>
         Object.assign(this.#field(field, scope), { extendee: this.#use(target, scope).scope.fullName }),
@@ -167,7 +171,7 @@ export class DescriptorBuilder {
     )
   }
 
-  #enum(node: Enum, scope: Scope): MessageInitShape<typeof wkt.EnumDescriptorProtoSchema> {
+  #enum(node: Enum, scope: NameScope): MessageInitShape<typeof wkt.EnumDescriptorProtoSchema> {
     if (node.values.length === 0) throw new FormatError(`The enum ${node.name} has no values`)
     return {
       name: node.name,
@@ -181,7 +185,7 @@ export class DescriptorBuilder {
     }
   }
 
-  #service(service: Service, scope: Scope): MessageInitShape<typeof wkt.ServiceDescriptorProtoSchema> {
+  #service(service: Service, scope: NameScope): MessageInitShape<typeof wkt.ServiceDescriptorProtoSchema> {
     const method = service.methods.map(({ name, input, output, options }) => ({
       name,
       inputType: this.#use(input.type, scope).scope.fullName,
@@ -196,7 +200,7 @@ export class DescriptorBuilder {
 
 function defaultValue(type: string, text: string): string {
   if (type === 'string') return text
-  return type === 'bytes' ? escapeBytes(text) : String(integerOf(text) ?? text)
+  return type === 'bytes' ? escapeBytes(text) : String(parseInteger(text) ?? text)
 }
 
 /** Converts `reserved` statements. `excess` is 1 in messages, whose ranges end exclusively, and 0 in enums. */
@@ -210,7 +214,7 @@ function reserved(statements: readonly Reserved[], excess: number) {
 }
 
 /** Refuses invalid and duplicate fields. Confluent registers such schemas, but no library can use them. */
-function checkFields(fields: readonly Field[], scope: Scope): void {
+function checkFields(fields: readonly FieldNode[], scope: NameScope): void {
   const taken = new Set<string | number>()
   for (const { name, number } of fields) {
     const invalid = (problem: string) => new FormatError(`The field ${scope.fullName.slice(1)}.${name} ${problem}`)

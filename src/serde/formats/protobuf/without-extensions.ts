@@ -1,12 +1,12 @@
 /** The form for `format=ignore_extensions`: no extensions, and no custom options except for Confluent's. */
-import type { Container, Field, Message, Option, ProtoFile } from './syntax-tree.js'
+import type { Container, FieldNode, MessageNode, OptionNode, ProtoFile } from './syntax-tree.js'
 
 export function withoutExtensions(file: ProtoFile): ProtoFile {
   const services = file.services.map(service => ({ ...plain(service), methods: service.methods.map(plain) }))
   return { ...container(file), services }
 }
 
-function plain<T extends { options: Option[] }>(node: T): T {
+function plain<T extends { options: OptionNode[] }>(node: T): T {
   return { ...node, options: node.options.filter(({ custom, name }) => !custom || name.startsWith('confluent.')) }
 }
 
@@ -15,11 +15,11 @@ function container<T extends Container>(node: T): T {
   return { ...plain(node), messages: node.messages.map(message), enums, extends: [] }
 }
 
-function message(node: Message): Message {
+function message(node: MessageNode): MessageNode {
   const oneofs = node.oneofs.map(oneof => ({ ...plain(oneof), fields: oneof.fields.map(field) }))
   return { ...container(node), fields: node.fields.map(field), oneofs, extensionRanges: [] }
 }
 
-function field(node: Field): Field {
+function field(node: FieldNode): FieldNode {
   return node.group === undefined ? plain(node) : { ...node, group: message(node.group) }
 }

@@ -2,7 +2,7 @@
 
 import { ScalarType } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { type Item, type Message, type MessageField, type Scalar, zeroOf } from './message-types.js'
+import { type Element, type MessageData, type MessageField, type Scalar, zeroOf } from './message-types.js'
 import { SCALARS } from './syntax-tree.js'
 import { wireTypeOf } from './wire.js'
 
@@ -12,7 +12,7 @@ const DOUBLE_NAN = 0x7ff8n << 48n
 /** The writer has a method for each scalar type, with the name of that type. */
 const WRITE_METHODS = new Map([...SCALARS].map(([name, type]) => [type, BinaryWriter.prototype[name as 'int32']]))
 
-export function writeMessage(message: Message): Buffer {
+export function writeMessage(message: MessageData): Buffer {
   const writer = new BinaryWriter()
   writeFields(writer, message)
   const bytes = writer.finish()
@@ -20,24 +20,25 @@ export function writeMessage(message: Message): Buffer {
 }
 
 /** Writes all fields. Unknown fields are merged in by number, as a writer with the newer schema would do. */
-function writeFields(writer: BinaryWriter, { type, values, unknown = [] }: Message): void {
+function writeFields(writer: BinaryWriter, { type, values, unknown = [] }: MessageData): void {
   let next = 0
   for (const field of type.fields) {
     while (next < unknown.length && unknown[next]!.number < field.number) writer.raw(unknown[next++]!.bytes)
     const value = values[field.index]
     if (value === undefined) continue
-    if (field.kind === 'map') writeEntries(writer, field, value as Map<Scalar, Item>)
-    else if (field.kind === 'list') writeItems(writer, field, value as Item[])
-    else if (!field.isImplicit || !isZero(field, value as Item)) writeItem(writer, field, field.number, value as Item)
+    if (field.kind === 'map') writeEntries(writer, field, value as Map<Scalar, Element>)
+    else if (field.kind === 'list') writeItems(writer, field, value as Element[])
+    else if (!field.isImplicit || !isZero(field, value as Element))
+      writeItem(writer, field, field.number, value as Element)
   }
   while (next < unknown.length) writer.raw(unknown[next++]!.bytes)
 }
 
-function isZero({ scalar }: MessageField, item: Item): boolean {
+function isZero({ scalar }: MessageField, item: Element): boolean {
   return item instanceof Uint8Array ? item.length === 0 : scalar !== undefined && Object.is(item, zeroOf(scalar))
 }
 
-function writeEntries(writer: BinaryWriter, field: MessageField, entries: Map<Scalar, Item>): void {
+function writeEntries(writer: BinaryWriter, field: MessageField, entries: Map<Scalar, Element>): void {
   for (const [key, item] of entries) {
     writer.tag(field.number, WireType.LengthDelimited).fork()
     writeScalar(writer.tag(1, wireTypeOf(field.mapKey!)), field.mapKey!, key)
@@ -46,7 +47,7 @@ function writeEntries(writer: BinaryWriter, field: MessageField, entries: Map<Sc
   }
 }
 
-function writeItems(writer: BinaryWriter, field: MessageField, items: readonly Item[]): void {
+function writeItems(writer: BinaryWriter, field: MessageField, items: readonly Element[]): void {
   if (!field.isPacked) for (const item of items) writeItem(writer, field, field.number, item)
   else if (items.length > 0) {
     writer.tag(field.number, WireType.LengthDelimited).fork()
@@ -55,14 +56,14 @@ function writeItems(writer: BinaryWriter, field: MessageField, items: readonly I
   }
 }
 
-function writeItem(writer: BinaryWriter, { scalar, wireType }: MessageField, number: number, item: Item): void {
+function writeItem(writer: BinaryWriter, { scalar, wireType }: MessageField, number: number, item: Element): void {
   writer.tag(number, wireType)
   if (scalar !== undefined) writeScalar(writer, scalar, item as Scalar)
   else if (wireType === WireType.StartGroup) {
-    writeFields(writer, item as Message)
+    writeFields(writer, item as MessageData)
     writer.tag(number, WireType.EndGroup)
   } else {
-    writeFields(writer.fork(), item as Message)
+    writeFields(writer.fork(), item as MessageData)
     writer.join()
   }
 }

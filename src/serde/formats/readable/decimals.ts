@@ -1,5 +1,5 @@
 /** The unscaled value of a decimal is a big-endian integer in two's complement. */
-import { decimalOf, plainDecimal } from '../java-numbers.js'
+import { plainDecimal, toDecimal } from '../java-numbers.js'
 import type { JsonNumber } from '../json-text.js'
 import { ExactDecimal } from '../values.js'
 
@@ -33,7 +33,7 @@ export function decimalText({ unscaled, scale }: ExactDecimal): string {
 
 /** Converts a number to a decimal with the scale of its text. Returns an error message if it is too large. */
 export function decimalAsWritten(number: JsonNumber): ExactDecimal | string {
-  const { unscaled, scale } = decimalOf(number)
+  const { unscaled, scale } = toDecimal(number)
   const fits = (unscaled < 0n ? -unscaled : unscaled) < UNSCALED_LIMIT && Math.abs(scale) <= DECIMAL_DIGITS_MAX
   return fits ? new ExactDecimal(unscaled, scale) : `expected at most ${DECIMAL_DIGITS_MAX} digits`
 }

@@ -10,7 +10,7 @@ interface Member {
   readonly key: string
 }
 
-export interface Output<T> {
+export interface ValueOutput<T> {
   constant(value: boolean | null): T
   integer(value: Long): T
   float(value: number): T
@@ -30,7 +30,7 @@ export interface Output<T> {
 
 const NANOS_PER_UNIT: Readonly<Record<number, bigint>> = { 3: 1_000_000n, 6: 1000n, 9: 1n }
 
-export const JSON_OUTPUT: Output<string> = {
+export const JSON_OUTPUT: ValueOutput<string> = {
   constant: value => `${value}`,
   integer: value => `${value}`,
   float: value => (Object.is(value, -0) ? '-0' : Number.isFinite(value) ? `${value}` : `"${value}"`),
@@ -67,7 +67,7 @@ export const JSON_OUTPUT: Output<string> = {
   },
 }
 
-export const VALUE_OUTPUT: Output<Value> = {
+export const VALUE_OUTPUT: ValueOutput<Value> = {
   constant: value => value,
   integer: value => BigInt(value),
   float: value => value,

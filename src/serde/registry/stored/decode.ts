@@ -4,10 +4,10 @@ import type { SchemaReference } from '../types.js'
 import { USED_ID_PREFIX } from './encode.js'
 import {
   type ConfigValue,
+  type DataRule,
   type Metadata,
   MODES,
   type RegistryRecord,
-  type Rule,
   type RuleSet,
   type SchemaValue,
 } from './records.js'
@@ -37,7 +37,7 @@ export function decodeRecord(
     const fields = parse(key ?? '')
     if (fields.keytype === 'NOOP' && !String(fields.subject).startsWith(USED_ID_PREFIX)) return null
     // Old versions of Karapace write a tombstone as an empty value.
-    return recordOf(fields, value === null || value === '' || value === 'null' ? null : parse(value), timestamp)
+    return readRecord(fields, value === null || value === '' || value === 'null' ? null : parse(value), timestamp)
   } catch (error) {
     return salvage(key ?? '', value ?? '', error instanceof SyntaxError ? 'invalid JSON' : (error as Error).message)
   }
@@ -52,15 +52,21 @@ function salvage(key: string, value: string, reason: string): Unreadable {
   return { type: 'UNREADABLE', reason, subject, id: id <= INT_MAX ? id : 'unknown' }
 }
 
-function recordOf(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null {
+function readRecord(key: Fields, value: Fields | null, timestamp: number): RegistryRecord | null {
   const type = key.keytype
   const subject = optional(key.subject, text) ?? null
   switch (type) {
     case 'SCHEMA':
       if ((optional(key.magic, natural) ?? 0) > 1) throw new Error('unknown magic')
-      return { type, subject: subject ?? '', version: natural(key.version), value: value && schemaOf(value), timestamp }
+      return {
+        type,
+        subject: subject ?? '',
+        version: natural(key.version),
+        value: value && readSchema(value),
+        timestamp,
+      }
     case 'CONFIG':
-      return { type, subject, value: value && configOf(value) }
+      return { type, subject, value: value && readConfig(value) }
     case 'MODE':
       return { type, subject, value: value && { mode: oneOf(MODES, value.mode) } }
     case 'DELETE_SUBJECT':
@@ -78,25 +84,25 @@ function recordOf(key: Fields, value: Fields | null, timestamp: number): Registr
 
 const NO_REFERENCES: readonly SchemaReference[] = []
 
-function schemaOf(value: Fields): SchemaValue {
+function readSchema(value: Fields): SchemaValue {
   return {
     id: natural(value.id),
     schemaType: optional(value.schemaType, text) || 'AVRO',
-    references: optional(value.references, listOf(referenceOf)) ?? NO_REFERENCES,
-    metadata: optional(value.metadata, metadataOf),
-    ruleSet: optional(value.ruleSet, ruleSetOf),
+    references: optional(value.references, listOf(readReference)) ?? NO_REFERENCES,
+    metadata: optional(value.metadata, readMetadata),
+    ruleSet: optional(value.ruleSet, readRuleSet),
     schema: optional(value.schema, text) ?? '',
     deleted: optional(value.deleted, flag) ?? false,
     md5: optional(value.md5, text),
   }
 }
 
-function referenceOf(value: unknown): SchemaReference {
+function readReference(value: unknown): SchemaReference {
   const { name, subject, version } = object(value)
   return { name: text(name ?? ''), subject: text(subject ?? ''), version: version === -1 ? -1 : natural(version) }
 }
 
-function configOf(value: unknown): ConfigValue {
+function readConfig(value: unknown): ConfigValue {
   return pick<ConfigValue>(value, {
     alias: text,
     normalize: flag,
@@ -104,23 +110,23 @@ function configOf(value: unknown): ConfigValue {
     validateRules: flag,
     compatibilityLevel: level => oneOf(COMPATIBILITY_LEVELS, level),
     compatibilityGroup: text,
-    defaultMetadata: metadataOf,
-    overrideMetadata: metadataOf,
-    defaultRuleSet: ruleSetOf,
-    overrideRuleSet: ruleSetOf,
+    defaultMetadata: readMetadata,
+    overrideMetadata: readMetadata,
+    defaultRuleSet: readRuleSet,
+    overrideRuleSet: readRuleSet,
   })
 }
 
-function metadataOf(value: unknown): Metadata {
+function readMetadata(value: unknown): Metadata {
   return pick<Metadata>(value, { tags: mapOf(listOf(text)), properties: mapOf(text), sensitive: listOf(text) })
 }
 
-function ruleSetOf(value: unknown): RuleSet {
-  return pick<RuleSet>(value, { migrationRules: listOf(ruleOf), domainRules: listOf(ruleOf) })
+function readRuleSet(value: unknown): RuleSet {
+  return pick<RuleSet>(value, { migrationRules: listOf(readRule), domainRules: listOf(readRule) })
 }
 
-function ruleOf(value: unknown): Rule {
-  return pick<Rule>(value, {
+function readRule(value: unknown): DataRule {
+  return pick<DataRule>(value, {
     name: text,
     doc: text,
     kind: text,

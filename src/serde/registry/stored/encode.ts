@@ -1,5 +1,5 @@
 /** Encodes records as Confluent's registry does. Keys must match byte for byte, or compaction would keep both. */
-import type { ConfigValue, Metadata, RegistryRecord, Rule, RuleSet, SchemaRecord } from './records.js'
+import type { ConfigValue, DataRule, Metadata, RegistryRecord, RuleSet, SchemaRecord } from './records.js'
 
 /** USED_ID is stored as a NOOP record whose subject has this prefix. Other registries skip it. */
 export const USED_ID_PREFIX = 'ottla.used.id:'
@@ -11,11 +11,11 @@ export interface EncodedRecord {
 }
 
 export function encodeRecord(record: RegistryRecord): EncodedRecord {
-  const value = storedValueOf(record)
-  return { key: Buffer.from(keyTextOf(record)), value: value === null ? null : Buffer.from(jsonText(value)) }
+  const value = encodeValue(record)
+  return { key: Buffer.from(encodeKey(record)), value: value === null ? null : Buffer.from(jsonText(value)) }
 }
 
-export function keyTextOf(record: RegistryRecord): string {
+export function encodeKey(record: RegistryRecord): string {
   const keytype = record.type
   switch (keytype) {
     case 'SCHEMA':
@@ -37,12 +37,12 @@ function jsonText(value: object): string {
   })
 }
 
-function storedValueOf(record: RegistryRecord): object | null {
+function encodeValue(record: RegistryRecord): object | null {
   switch (record.type) {
     case 'SCHEMA':
-      return schemaOf(record)
+      return encodeSchema(record)
     case 'CONFIG':
-      return record.value && configOf(record.subject, record.value)
+      return record.value && encodeConfig(record.subject, record.value)
     case 'MODE':
       return record.value && filled({ subject: record.subject, mode: record.value.mode })
     case 'DELETE_SUBJECT':
@@ -56,7 +56,7 @@ function storedValueOf(record: RegistryRecord): object | null {
   }
 }
 
-function schemaOf({ subject, version, value }: SchemaRecord): object | null {
+function encodeSchema({ subject, version, value }: SchemaRecord): object | null {
   if (value === null) return null
   return filled({
     subject,
@@ -65,14 +65,14 @@ function schemaOf({ subject, version, value }: SchemaRecord): object | null {
     md5: value.md5,
     schemaType: value.schemaType,
     references: value.references.map(each => filled({ name: each.name, subject: each.subject, version: each.version })),
-    metadata: metadataOf(value.metadata),
-    ruleSet: ruleSetOf(value.ruleSet),
+    metadata: encodeMetadata(value.metadata),
+    ruleSet: encodeRuleSet(value.ruleSet),
     schema: value.schema,
     deleted: value.deleted,
   })
 }
 
-function configOf(subject: string | null, value: ConfigValue): object {
+function encodeConfig(subject: string | null, value: ConfigValue): object {
   return filled({
     subject,
     alias: value.alias,
@@ -81,24 +81,25 @@ function configOf(subject: string | null, value: ConfigValue): object {
     validateRules: value.validateRules,
     compatibilityLevel: value.compatibilityLevel,
     compatibilityGroup: value.compatibilityGroup,
-    defaultMetadata: metadataOf(value.defaultMetadata),
-    overrideMetadata: metadataOf(value.overrideMetadata),
-    defaultRuleSet: ruleSetOf(value.defaultRuleSet),
-    overrideRuleSet: ruleSetOf(value.overrideRuleSet),
+    defaultMetadata: encodeMetadata(value.defaultMetadata),
+    overrideMetadata: encodeMetadata(value.overrideMetadata),
+    defaultRuleSet: encodeRuleSet(value.defaultRuleSet),
+    overrideRuleSet: encodeRuleSet(value.overrideRuleSet),
   })
 }
 
-function metadataOf(value: Metadata | undefined): object | undefined {
+function encodeMetadata(value: Metadata | undefined): object | undefined {
   return value && filled({ tags: mapOf(value.tags), properties: mapOf(value.properties), sensitive: value.sensitive })
 }
 
-function ruleSetOf(value: RuleSet | undefined): object | undefined {
+function encodeRuleSet(value: RuleSet | undefined): object | undefined {
   return (
-    value && filled({ migrationRules: value.migrationRules?.map(ruleOf), domainRules: value.domainRules?.map(ruleOf) })
+    value &&
+    filled({ migrationRules: value.migrationRules?.map(encodeRule), domainRules: value.domainRules?.map(encodeRule) })
   )
 }
 
-function ruleOf(rule: Rule): object {
+function encodeRule(rule: DataRule): object {
   const { name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled = false } = rule
   return filled({ name, doc, kind, mode, type, tags, params: mapOf(params), expr, onSuccess, onFailure, disabled })
 }

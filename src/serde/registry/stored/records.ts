@@ -6,7 +6,7 @@ import type { SchemaReference } from '../types.js'
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
 export const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
-export type Mode = (typeof MODES)[number]
+export type RegistryMode = (typeof MODES)[number]
 
 export interface Metadata {
   readonly tags?: Readonly<Record<string, readonly string[]>> | undefined
@@ -14,7 +14,7 @@ export interface Metadata {
   readonly sensitive?: readonly string[] | undefined
 }
 
-export interface Rule {
+export interface DataRule {
   readonly name?: string | undefined
   readonly doc?: string | undefined
   readonly kind?: string | undefined
@@ -29,8 +29,8 @@ export interface Rule {
 }
 
 export interface RuleSet {
-  readonly migrationRules?: readonly Rule[] | undefined
-  readonly domainRules?: readonly Rule[] | undefined
+  readonly migrationRules?: readonly DataRule[] | undefined
+  readonly domainRules?: readonly DataRule[] | undefined
 }
 
 export interface SchemaValue {
@@ -72,7 +72,7 @@ export type RegistryRecord =
   | SchemaRecord
   /** A null subject means the whole registry. */
   | { readonly type: 'CONFIG'; readonly subject: string | null; readonly value: ConfigValue | null }
-  | { readonly type: 'MODE'; readonly subject: string | null; readonly value: { readonly mode: Mode } | null }
+  | { readonly type: 'MODE'; readonly subject: string | null; readonly value: { readonly mode: RegistryMode } | null }
   /** Soft-deletes the versions up to and including `version`. */
   | { readonly type: 'DELETE_SUBJECT'; readonly subject: string; readonly version: number }
   /** Removes the soft-deleted versions. */

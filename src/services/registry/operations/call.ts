@@ -1,13 +1,13 @@
 import type { Pace } from '../../../base/pace.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
-import type { Decision, RegistryLog } from '../store/log.js'
+import type { RegistryLog, WritePlan } from '../store/log.js'
 import type { Access } from './access.js'
 import type { EquivalentSchemas } from './equivalent-schemas.js'
 import type { ParsedSchemas } from './parsed-schemas.js'
 
 /** The context of one request, which every operation receives. */
-export interface Call {
+export interface RegistryCall {
   /** The state may change while the operation waits, except inside `write`. */
   readonly state: RegistryState
   readonly log: RegistryLog<RegistryState>
@@ -19,6 +19,9 @@ export interface Call {
 }
 
 /** Appends the records that `decide` returns. `decide` runs again if another write came first. */
-export function write<T>(call: Call, decide: (call: Call) => Decision<T> | Promise<Decision<T>>): Promise<T> {
+export function write<T>(
+  call: RegistryCall,
+  decide: (call: RegistryCall) => WritePlan<T> | Promise<WritePlan<T>>,
+): Promise<T> {
   return call.log.write(state => decide({ ...call, state }))
 }

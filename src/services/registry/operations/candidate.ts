@@ -1,7 +1,7 @@
 /** A schema that a client sends, before and after it is parsed. */
 import { FormatError, isSchemaType } from '../../../serde/formats/format.js'
-import type { Content } from '../state/content.js'
-import type { Call } from './call.js'
+import type { SchemaContent } from '../state/content.js'
+import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 import { type CheckedSchema, Checks } from './parsed-schemas.js'
 import { normalizedReferences, REFERENCES_MAX, targetOf, targetSubject } from './references.js'
@@ -12,7 +12,7 @@ export const ANY_ID = -1
 /** Errors quote this much of a schema. */
 export const QUOTED_LENGTH_MAX = 10 * 1024
 
-export interface Submission extends Content {
+export interface Submission extends SchemaContent {
   readonly subject: string
   /**
    * A version number, ANY_VERSION or LATEST. With LATEST, the schema becomes the latest version even if an earlier
@@ -25,16 +25,16 @@ export interface Submission extends Content {
 }
 
 /** A parsed submission, whose text and references are in the form that is stored. */
-export interface Candidate extends Submission {
+export interface NewSchema extends Submission {
   readonly parsed: CheckedSchema
 }
 
-export function isEmpty({ schema }: Content): boolean {
+export function isEmpty({ schema }: SchemaContent): boolean {
   return schema.trim() === ''
 }
 
 /** Parses and validates a submission. `isNew` adds the checks that stored and imported schemas are exempt from. */
-export async function candidateOf(call: Call, submission: Submission, isNew: boolean): Promise<Candidate> {
+export async function parseCandidate(call: RegistryCall, submission: Submission, isNew: boolean): Promise<NewSchema> {
   const { state } = call
   const { subject, schemaType } = submission
   if (isEmpty(submission)) throw errors.invalidSchema('Empty schema')
@@ -58,7 +58,7 @@ export async function candidateOf(call: Call, submission: Submission, isNew: boo
 }
 
 /** The caller must be allowed to read each reference. Otherwise a client could read any schema by referring to it. */
-async function requireReadableReferences(call: Call, { subject, references }: Submission): Promise<void> {
+async function requireReadableReferences(call: RegistryCall, { subject, references }: Submission): Promise<void> {
   const { state, access, pace } = call
   if (references.length > REFERENCES_MAX) {
     throw errors.invalidSchema(`The schema has more than ${REFERENCES_MAX} references`)

@@ -2,8 +2,8 @@
 import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
-import type { Call } from './call.js'
-import { type Candidate, candidateOf, QUOTED_LENGTH_MAX, type Submission } from './candidate.js'
+import type { RegistryCall } from './call.js'
+import { type NewSchema, parseCandidate, QUOTED_LENGTH_MAX, type Submission } from './candidate.js'
 import { type Contract, propertyOf } from './contract.js'
 import { errors } from './errors.js'
 import { type Config, configOf } from './settings.js'
@@ -11,15 +11,23 @@ import { type Config, configOf } from './settings.js'
 const RESERVED_PROPERTY = 'confluent:reserved'
 
 /** Checks a schema against version `number`, or else against the versions that the subject's level requires. */
-export async function testCompatibility(call: Call, submission: Submission, number?: number): Promise<string[]> {
+export async function testCompatibility(
+  call: RegistryCall,
+  submission: Submission,
+  number?: number,
+): Promise<string[]> {
   call.access.require('DESCRIBE', submission.subject)
   const only = number === undefined ? undefined : call.state.version(submission.subject, number)
   if (number !== undefined && number !== LATEST && only?.deleted !== false) throw errors.versionNotFound(number)
-  return incompatibilities(call, await candidateOf(call, submission, true), only)
+  return incompatibilities(call, await parseCandidate(call, submission, true), only)
 }
 
 /** Returns why the candidate is incompatible, for the newest conflicting version. Empty if it is compatible. */
-export async function incompatibilities(call: Call, candidate: Candidate, only?: SchemaVersion): Promise<string[]> {
+export async function incompatibilities(
+  call: RegistryCall,
+  candidate: NewSchema,
+  only?: SchemaVersion,
+): Promise<string[]> {
   const config = configOf(call, candidate.subject)
   const { validateFields = false, compatibilityLevel } = config
   const subject = call.state.subject(candidate.subject)
@@ -32,8 +40,8 @@ export async function incompatibilities(call: Call, candidate: Candidate, only?:
 }
 
 async function compareInTurn(
-  call: Call,
-  candidate: Candidate,
+  call: RegistryCall,
+  candidate: NewSchema,
   versions: Iterable<SchemaVersion>,
   { compatibilityLevel: level, compatibilityGroup: group }: Config,
 ): Promise<string[]> {
@@ -51,8 +59,8 @@ async function compareInTurn(
 }
 
 async function compare(
-  { state, schemas, pace }: Call,
-  { parsed }: Candidate,
+  { state, schemas, pace }: RegistryCall,
+  { parsed }: NewSchema,
   version: SchemaVersion,
   level: CompatibilityLevel,
 ): Promise<string[]> {
@@ -72,7 +80,7 @@ async function compare(
   return [...forward, ...backward, `{oldSchemaVersion: ${version.version}}`, `{oldSchema: ${quoted}}`]
 }
 
-function reservedFieldProblems(candidate: Candidate, previous: Contract = {}): string[] {
+function reservedFieldProblems(candidate: NewSchema, previous: Contract = {}): string[] {
   const reserved = reservedFieldsOf(candidate)
   const released = [...reservedFieldsOf(previous)].filter(name => !reserved.has(name))
   const used = candidate.parsed.fieldNames.filter(name => reserved.has(name))

@@ -1,17 +1,17 @@
 import type { ConfigValue } from '../../../serde/registry/stored/records.js'
-import { type Call, write } from './call.js'
+import { type RegistryCall, write } from './call.js'
 import { checkRuleSet } from './contract.js'
 import { errors } from './errors.js'
 import { type Config, configOf, requireWritable } from './settings.js'
 
-export function readConfig(call: Call, scope: string | null, inherits: boolean): Config {
+export function readConfig(call: RegistryCall, scope: string | null, inherits: boolean): Config {
   call.access.requireSettings(scope)
   if (scope !== null && !inherits && !call.state.configs.has(scope)) throw errors.noConfig(scope)
   return configOf(call, scope)
 }
 
 /** Merges `changes` into the config of a scope. A field with the value undefined is removed. */
-export function updateConfig(call: Call, scope: string | null, changes: ConfigValue): Promise<ConfigValue> {
+export function updateConfig(call: RegistryCall, scope: string | null, changes: ConfigValue): Promise<ConfigValue> {
   requireUpdate(call, scope, changes)
   checkRuleSet(changes.defaultRuleSet)
   checkRuleSet(changes.overrideRuleSet)
@@ -27,7 +27,7 @@ export function updateConfig(call: Call, scope: string | null, changes: ConfigVa
  * Authorizes a config update, and returns whether to store it. A user with only WRITE may set the level that already
  * applies, as @kafkajs/confluent-schema-registry does for a new subject. That succeeds, but stores nothing.
  */
-function requireUpdate(call: Call, scope: string | null, changes: ConfigValue): boolean {
+function requireUpdate(call: RegistryCall, scope: string | null, changes: ConfigValue): boolean {
   const { access } = call
   const repeatsLevel =
     Object.keys(changes).length === 1 && changes.compatibilityLevel === configOf(call, scope).compatibilityLevel
@@ -37,7 +37,7 @@ function requireUpdate(call: Call, scope: string | null, changes: ConfigValue): 
 }
 
 /** Deletes the config of a scope, and returns the old config. */
-export function deleteConfig(call: Call, scope: string | null): Promise<Config> {
+export function deleteConfig(call: RegistryCall, scope: string | null): Promise<Config> {
   call.access.require('ALTER_CONFIGS', scope)
   return write(call, call => {
     if (scope !== null && !call.state.configs.has(scope)) throw errors.subjectNotFound(scope)

@@ -1,7 +1,7 @@
 /** The metadata and rules of a schema, which Confluent calls a data contract. Clients run the rules. */
 
-import type { ConfigValue, Metadata, Rule, RuleSet } from '../../../serde/registry/stored/records.js'
-import { type Content, sortedEntries, sortedSet } from '../state/content.js'
+import type { ConfigValue, DataRule, Metadata, RuleSet } from '../../../serde/registry/stored/records.js'
+import { type SchemaContent, sortedEntries, sortedSet } from '../state/content.js'
 import { errors } from './errors.js'
 
 /** The metadata property for a requested version number. It makes equal schemas get different ids. */
@@ -10,7 +10,7 @@ export const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 export const DOMAIN_MODES = ['WRITE', 'READ', 'WRITEREAD']
 const RULE_NAME_LENGTH_MAX = 256
 
-export type Contract = Pick<Content, 'metadata' | 'ruleSet'>
+export type Contract = Pick<SchemaContent, 'metadata' | 'ruleSet'>
 
 export function unlessEmpty<T extends object>(value: T | undefined): T | undefined {
   return value === undefined || Object.keys(value).length === 0 ? undefined : value
@@ -71,21 +71,21 @@ export function withoutRules(ruleSet: RuleSet, names: readonly string[]): RuleSe
   return ruleSetOf(list => rulesExcept(ruleSet[list], names))
 }
 
-export function ruleSetOf(rulesOf: (list: keyof RuleSet) => readonly Rule[] | undefined): RuleSet {
+export function ruleSetOf(rulesOf: (list: keyof RuleSet) => readonly DataRule[] | undefined): RuleSet {
   return { migrationRules: unlessEmpty(rulesOf('migrationRules')), domainRules: unlessEmpty(rulesOf('domainRules')) }
 }
 
-export function allRules(ruleSet: RuleSet | undefined): Rule[] {
+export function allRules(ruleSet: RuleSet | undefined): DataRule[] {
   return [...(ruleSet?.migrationRules ?? []), ...(ruleSet?.domainRules ?? [])]
 }
 
-function rulesExcept(rules: readonly Rule[] | undefined, names: readonly Rule['name'][]): Rule[] {
+function rulesExcept(rules: readonly DataRule[] | undefined, names: readonly DataRule['name'][]): DataRule[] {
   const excluded = new Set(names)
   return rules?.filter(({ name }) => !excluded.has(name)) ?? []
 }
 
 export function checkRuleSet(ruleSet: RuleSet | undefined): void {
-  const names = new Set<Rule['name']>()
+  const names = new Set<DataRule['name']>()
   const migrationCount = ruleSet?.migrationRules?.length ?? 0
   for (const [index, rule] of allRules(ruleSet).entries()) {
     if (names.has(rule.name)) throw errors.invalidRules(`Found rule with duplicate name '${rule.name}'`)
@@ -95,7 +95,10 @@ export function checkRuleSet(ruleSet: RuleSet | undefined): void {
   }
 }
 
-function problemOf({ name, type, mode = 'WRITEREAD', onSuccess, onFailure }: Rule, migrates: boolean): string | null {
+function problemOf(
+  { name, type, mode = 'WRITEREAD', onSuccess, onFailure }: DataRule,
+  migrates: boolean,
+): string | null {
   if (name === undefined) return 'Missing rule name'
   if (name === '') return 'Empty rule name'
   if (name.length > RULE_NAME_LENGTH_MAX) return 'Rule name too long'

@@ -3,7 +3,7 @@
 import type { RegistryRecord, SchemaValue } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
-import { type Call, write } from './call.js'
+import { type RegistryCall, write } from './call.js'
 import { errors } from './errors.js'
 import { requireWritable } from './settings.js'
 
@@ -13,7 +13,7 @@ const BATCH_BYTES_MAX = 128 * 1024
 const TOMBSTONE_BYTES = 80
 
 /** Soft-deletes or hard-deletes a version, and returns its number. */
-export function deleteVersion(call: Call, subject: string, number: number, isHard: boolean): Promise<number> {
+export function deleteVersion(call: RegistryCall, subject: string, number: number, isHard: boolean): Promise<number> {
   call.access.require('DELETE', subject)
   return write(call, async call => {
     const { state } = call
@@ -33,7 +33,7 @@ export function deleteVersion(call: Call, subject: string, number: number, isHar
 }
 
 /** Soft-deletes all versions of a subject, and returns their numbers. */
-export function softDeleteSubject(call: Call, subject: string): Promise<number[]> {
+export function softDeleteSubject(call: RegistryCall, subject: string): Promise<number[]> {
   call.access.require('DELETE', subject)
   return write(call, async call => {
     const all = call.state.versionsOf(subject)
@@ -50,7 +50,7 @@ export function softDeleteSubject(call: Call, subject: string): Promise<number[]
 }
 
 /** Removes a soft-deleted subject, in several batches if needed. After a failure, the rest stays soft-deleted. */
-export async function hardDeleteSubject(call: Call, subject: string): Promise<number[]> {
+export async function hardDeleteSubject(call: RegistryCall, subject: string): Promise<number[]> {
   call.access.require('DELETE', subject)
   const removed: number[] = []
   for (;;) {
@@ -82,7 +82,10 @@ export function batchOfTombstones(versions: Iterable<SchemaVersion>): RegistryRe
   return records
 }
 
-export async function requireUnreferenced({ state, pace }: Call, versions: readonly SchemaVersion[]): Promise<void> {
+export async function requireUnreferenced(
+  { state, pace }: RegistryCall,
+  versions: readonly SchemaVersion[],
+): Promise<void> {
   const used = await pace.find(versions, version => isReferenced(state, version))
   if (used !== undefined) throw errors.referenced(used.subject, used.version)
 }

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { FormatError } from '../../../serde/formats/format.js'
 import { MultiMap } from '../state/multi-map.js'
 import type { SchemaVersion, Subject } from '../state/subject.js'
-import type { Call } from './call.js'
-import type { SchemaSource } from './parsed-schemas.js'
+import type { RegistryCall } from './call.js'
+import type { UnparsedSchema } from './parsed-schemas.js'
 
 interface Index {
   readonly revision: number
@@ -20,17 +20,17 @@ export class EquivalentSchemas {
   readonly #indexes = new WeakMap<Subject, Index>()
 
   /** Returns the equivalent versions, newest first. References, metadata and rules are not compared. */
-  async find(call: Call, source: SchemaSource): Promise<SchemaVersion[]> {
+  async find(call: RegistryCall, source: UnparsedSchema): Promise<SchemaVersion[]> {
     const subject = call.state.subject(source.subject)
     if (subject === undefined) return []
-    const wanted = await fingerprintOf(call, source)
+    const wanted = await computeFingerprint(call, source)
     for (;;) {
       const index = this.#indexOf(subject)
       const next = subject.after(index.through)
       if (next === undefined) {
         return [...index.byFingerprint.get(wanted)].flatMap(({ version }) => subject.get(version) ?? []).reverse()
       }
-      const fingerprint = await fingerprintOf(call, next)
+      const fingerprint = await computeFingerprint(call, next)
       // Another request may have indexed it in the meantime.
       if (index.through >= next.version) continue
       index.byFingerprint.add(fingerprint, { version: next.version })
@@ -49,7 +49,7 @@ export class EquivalentSchemas {
   }
 }
 
-async function fingerprintOf(call: Call, source: SchemaSource): Promise<string> {
+async function computeFingerprint(call: RegistryCall, source: UnparsedSchema): Promise<string> {
   if (call.pace.isDue) await call.pace.pause()
   const text = await comparableText(call, source).catch((error: unknown) => {
     // A stored schema that cannot be parsed must not block its subject.
@@ -59,6 +59,6 @@ async function fingerprintOf(call: Call, source: SchemaSource): Promise<string> 
   return createHash('sha256').update(`${source.schemaType} ${text}`).digest('binary')
 }
 
-async function comparableText({ state, schemas }: Call, source: SchemaSource): Promise<string> {
+async function comparableText({ state, schemas }: RegistryCall, source: UnparsedSchema): Promise<string> {
   return (await schemas.parse(state, source)).identity()
 }

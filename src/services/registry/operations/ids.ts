@@ -3,12 +3,12 @@ import { digestOfGuid } from '../state/content.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, splitSubject } from '../state/subject-name.js'
-import type { Call } from './call.js'
+import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
-import { namesakesOf } from './lookup.js'
+import { acrossContexts } from './lookup.js'
 
 /** Finds a version by schema id. Ids are per context, which `hint` selects: a subject, a context, or empty. */
-export async function versionById(call: Call, id: number, hint: string): Promise<SchemaVersion | undefined> {
+export async function versionById(call: RegistryCall, id: number, hint: string): Promise<SchemaVersion | undefined> {
   const { state, access } = call
   const found = locate(state, id, hint)
   if (found === undefined || access.allows('DESCRIBE', found.subject)) return found
@@ -20,14 +20,14 @@ export async function versionById(call: Call, id: number, hint: string): Promise
 function locate(state: RegistryState, id: number, hint: string): SchemaVersion | undefined {
   const { context, name } = splitSubject(hint)
   if (name === '') return state.schemaOfId(id, context)
-  for (const subject of namesakesOf(state, hint)) {
+  for (const subject of acrossContexts(state, hint)) {
     const [found] = state.subjectVersionsWithId(subject, id)
     if (found !== undefined) return found
   }
   return context === DEFAULT_CONTEXT ? state.schemaOfId(id) : undefined
 }
 
-export async function versionByGuid({ state, access }: Call, guid: string): Promise<SchemaVersion> {
+export async function versionByGuid({ state, access }: RegistryCall, guid: string): Promise<SchemaVersion> {
   const digest = digestOfGuid(guid)
   function* versions(): Generator<SchemaVersion> {
     for (const context of state.contexts()) yield* state.versionsWithDigest(digest, context)
@@ -38,7 +38,7 @@ export async function versionByGuid({ state, access }: Call, guid: string): Prom
   throw hidden === undefined ? errors.schemaNotFound(guid) : access.denialOf(hidden)
 }
 
-export async function idsOfGuid(call: Call, guid: string): Promise<{ context: string; id: number }[]> {
+export async function idsOfGuid(call: RegistryCall, guid: string): Promise<{ context: string; id: number }[]> {
   const { state, access, pace } = call
   const digest = digestOfGuid(guid)
   const ids = []

@@ -1,18 +1,18 @@
 /** The list operations. They omit subjects that the caller may not describe. */
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../state/subject-name.js'
-import type { Call } from './call.js'
+import type { RegistryCall } from './call.js'
 import { allRules } from './contract.js'
 import { errors } from './errors.js'
 
 /** A listing yields undefined for each item that it skips, so that the reader can pause during a long search. */
 export type Listing<T> = Iterable<T | undefined>
 
-export type Selection = 'live' | 'deleted' | 'all'
+export type DeletedFilter = 'live' | 'deleted' | 'all'
 
 export interface SchemaSearch {
   readonly prefix: string
-  readonly selection: Selection
+  readonly selection: DeletedFilter
   readonly isLatestOnly: boolean
   /** Whether a subject also matches if one of its aliases has the prefix. */
   readonly followsAliases: boolean
@@ -25,11 +25,15 @@ export interface FoundSchema {
   readonly aliases: readonly string[] | undefined
 }
 
-function selects(selection: Selection, isDeleted: boolean): boolean {
+function selects(selection: DeletedFilter, isDeleted: boolean): boolean {
   return selection === 'all' || isDeleted === (selection === 'deleted')
 }
 
-export function* listSubjects({ state, access }: Call, prefix: string, selection: Selection): Listing<string> {
+export function* listSubjects(
+  { state, access }: RegistryCall,
+  prefix: string,
+  selection: DeletedFilter,
+): Listing<string> {
   const wanted = splitSubject(prefix)
   for (const name of state.subjectNames()) {
     const subject = hasPrefix(name, wanted) ? state.subject(name) : undefined
@@ -38,13 +42,17 @@ export function* listSubjects({ state, access }: Call, prefix: string, selection
   }
 }
 
-export function listVersions({ state, access }: Call, subject: string, selection: Selection): Listing<number> {
+export function listVersions(
+  { state, access }: RegistryCall,
+  subject: string,
+  selection: DeletedFilter,
+): Listing<number> {
   access.require('DESCRIBE', subject)
   if (!state.hasSubject(subject, selection !== 'live')) throw errors.subjectNotFound(subject)
   return state.versionsOf(subject).map(({ version, deleted }) => (selects(selection, deleted) ? version : undefined))
 }
 
-export function* listSchemas({ state, access }: Call, search: SchemaSearch): Listing<FoundSchema> {
+export function* listSchemas({ state, access }: RegistryCall, search: SchemaSearch): Listing<FoundSchema> {
   const wanted = splitSubject(search.prefix)
   const aliasesBySubject = new Map<string, string[]>()
   for (const [name, { alias }] of search.followsAliases ? state.configs : []) {
@@ -68,9 +76,9 @@ export function* listSchemas({ state, access }: Call, search: SchemaSearch): Lis
 
 /** The newest version of each subject that has the id of `schema`, sorted by subject. */
 export function* listUses(
-  { state, access }: Call,
+  { state, access }: RegistryCall,
   schema: SchemaVersion,
-  selection: Selection,
+  selection: DeletedFilter,
 ): Listing<SchemaVersion> {
   const newest = new Map<string, SchemaVersion>()
   for (const use of state.versionsWithId(schema.id, contextOf(schema.subject))) {
@@ -81,7 +89,7 @@ export function* listUses(
   for (const subject of [...newest.keys()].sort()) yield newest.get(subject)
 }
 
-export function* listReferringIds({ state, access }: Call, target: SchemaVersion): Listing<number> {
+export function* listReferringIds({ state, access }: RegistryCall, target: SchemaVersion): Listing<number> {
   const ids = new Set<number>()
   for (const { id, subject, deleted } of state.referrersOf(target)) {
     yield undefined
@@ -90,7 +98,7 @@ export function* listReferringIds({ state, access }: Call, target: SchemaVersion
   yield* Int32Array.from(ids).sort()
 }
 
-export function* listContexts(call: Call): Listing<string> {
+export function* listContexts(call: RegistryCall): Listing<string> {
   if (call.access.allows('DESCRIBE', null)) return yield* call.state.contexts()
   const visible = new Set([DEFAULT_CONTEXT])
   for (const subject of listSubjects(call, ':*:', 'all')) {

@@ -3,14 +3,14 @@ import { areSameReferences, isSameMetadata, isSameRuleSet } from '../state/conte
 import type { RegistryState } from '../state/registry-state.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../state/subject-name.js'
-import type { Call } from './call.js'
-import { type Candidate, candidateOf, isEmpty, type Submission } from './candidate.js'
+import type { RegistryCall } from './call.js'
+import { isEmpty, type NewSchema, parseCandidate, type Submission } from './candidate.js'
 import { addsToContracts, effectiveContract, propertyOf, VERSION_PROPERTY, withoutVersion } from './contract.js'
 import { errors, isInvalidSchema, type RegistryError } from './errors.js'
 import { configOf } from './settings.js'
 
 /** Yields the subject and, if it is in the default context, the subjects of the same name in other contexts. */
-export function* namesakesOf(state: RegistryState, subject: string): Generator<string> {
+export function* acrossContexts(state: RegistryState, subject: string): Generator<string> {
   yield subject
   if (contextOf(subject) !== DEFAULT_CONTEXT) return
   for (const context of state.contexts()) {
@@ -20,13 +20,13 @@ export function* namesakesOf(state: RegistryState, subject: string): Generator<s
 }
 
 export async function versionByNumber(
-  call: Call,
+  call: RegistryCall,
   subject: string,
   number: number,
   includesDeleted: boolean,
 ): Promise<SchemaVersion> {
   const { state, access } = call
-  for (const namesake of namesakesOf(state, subject)) {
+  for (const namesake of acrossContexts(state, subject)) {
     const found = state.version(namesake, number)
     if (found === undefined || (found.deleted && !includesDeleted)) continue
     await access.requireReadable(state, subject, [found])
@@ -37,7 +37,7 @@ export async function versionByNumber(
 
 /** The newest version that has all the properties. */
 export async function versionByMetadata(
-  call: Call,
+  call: RegistryCall,
   subject: string,
   properties: ReadonlyMap<string, string>,
   includesDeleted: boolean,
@@ -55,15 +55,15 @@ export async function versionByMetadata(
 }
 
 export async function versionBySchema(
-  call: Call,
+  call: RegistryCall,
   submission: Submission,
   includesDeleted: boolean,
 ): Promise<SchemaVersion> {
   const { state, access } = call
   await access.requireReadable(state, submission.subject, state.versionsOf(submission.subject))
   const accepts = (old: SchemaVersion): boolean => includesDeleted || !old.deleted
-  for (const subject of isEmpty(submission) ? [] : namesakesOf(state, submission.subject)) {
-    const candidate = await candidateOf(call, { ...submission, subject }, false).catch((error: unknown) => {
+  for (const subject of isEmpty(submission) ? [] : acrossContexts(state, submission.subject)) {
+    const candidate = await parseCandidate(call, { ...submission, subject }, false).catch((error: unknown) => {
       // The schema may be invalid in another context, because that context may lack its references.
       if (subject === submission.subject || !isInvalidSchema(error)) throw error
     })
@@ -78,8 +78,8 @@ export async function versionBySchema(
 
 /** The newest accepted version with the same content, or else with an equivalent one. */
 export async function findCandidate(
-  call: Call,
-  candidate: Candidate,
+  call: RegistryCall,
+  candidate: NewSchema,
   accepts: (old: SchemaVersion) => boolean,
 ): Promise<SchemaVersion | undefined> {
   const same = call.state.subjectVersionsWithContent(candidate.subject, candidate).find(accepts)
@@ -99,8 +99,8 @@ export async function findCandidate(
  * and the config. Returns undefined if there is nothing to inherit.
  */
 export async function findWithContract(
-  call: Call,
-  candidate: Candidate,
+  call: RegistryCall,
+  candidate: NewSchema,
   accepts: (old: SchemaVersion) => boolean,
 ): Promise<SchemaVersion | undefined> {
   const latest = call.state.version(candidate.subject, LATEST)
@@ -116,7 +116,7 @@ export async function findWithContract(
 }
 
 /** Compares the metadata of two schemas. Either may lack the property with the version number. */
-function matchesMetadata(candidate: Candidate, old: SchemaVersion): boolean {
+function matchesMetadata(candidate: NewSchema, old: SchemaVersion): boolean {
   const wanted = propertyOf(candidate, VERSION_PROPERTY)
   const stored = propertyOf(old, VERSION_PROPERTY)
   if (wanted === stored) return isSameMetadata(candidate.metadata, old.metadata)
@@ -124,7 +124,7 @@ function matchesMetadata(candidate: Candidate, old: SchemaVersion): boolean {
   return isSameMetadata(withoutVersion(candidate.metadata), withoutVersion(old.metadata))
 }
 
-function missing(call: Call, subject: string, includesDeleted: boolean, error: RegistryError): RegistryError {
+function missing(call: RegistryCall, subject: string, includesDeleted: boolean, error: RegistryError): RegistryError {
   call.access.require('DESCRIBE', subject)
   return call.state.hasSubject(subject, includesDeleted) ? error : errors.subjectNotFound(subject)
 }

@@ -1,18 +1,23 @@
-import type { Mode } from '../../../serde/registry/stored/records.js'
+import type { RegistryMode } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
-import { type Call, write } from './call.js'
+import { type RegistryCall, write } from './call.js'
 import { batchOfTombstones, requireUnreferenced } from './deletion.js'
 import { errors } from './errors.js'
 import { isOverridden, modeOf } from './settings.js'
 
-export function readMode({ state, access }: Call, scope: string | null, inherits: boolean): Mode {
+export function readMode({ state, access }: RegistryCall, scope: string | null, inherits: boolean): RegistryMode {
   access.requireSettings(scope)
   if (scope !== null && !inherits && !state.modes.has(scope) && !isOverridden(state)) throw errors.noMode(scope)
   return modeOf(state, scope)
 }
 
 /** Sets the mode. Without `force`, IMPORT requires a scope with no live versions, and removes soft-deleted ones. */
-export async function updateMode(call: Call, scope: string | null, mode: Mode | null, force: boolean): Promise<void> {
+export async function updateMode(
+  call: RegistryCall,
+  scope: string | null,
+  mode: RegistryMode | null,
+  force: boolean,
+): Promise<void> {
   call.access.require('ALTER_CONFIGS', scope)
   // IMPORT needs the permission on the cluster, because it chooses ids, which all subjects of a context share.
   if (mode === 'IMPORT') call.access.require('ALTER_CONFIGS', null)
@@ -27,7 +32,7 @@ export async function updateMode(call: Call, scope: string | null, mode: Mode | 
   }
 }
 
-async function versionsToClear(call: Call, scope: string | null): Promise<SchemaVersion[]> {
+async function versionsToClear(call: RegistryCall, scope: string | null): Promise<SchemaVersion[]> {
   const versions: SchemaVersion[] = []
   for (const subject of call.state.subjectsIn(scope)) {
     if (subject.get(LATEST) !== undefined) throw errors.notPermitted('Cannot import since found existing subjects')
@@ -40,7 +45,7 @@ async function versionsToClear(call: Call, scope: string | null): Promise<Schema
 }
 
 /** Deletes the mode of a scope, and returns the old mode. */
-export function deleteMode(call: Call, scope: string): Promise<Mode> {
+export function deleteMode(call: RegistryCall, scope: string): Promise<RegistryMode> {
   call.access.require('ALTER_CONFIGS', scope)
   return write(call, ({ state }) => {
     if (!state.modes.has(scope) && !isOverridden(state)) throw errors.subjectNotFound(scope)

@@ -3,14 +3,14 @@ import {
   FormatError,
   isSchemaType,
   type ParsedSchema,
-  type Roles,
+  type SchemaRoles,
   type TagChange,
 } from '../../../serde/formats/format.js'
 import {
-  type ArgumentOf,
-  type Operation,
-  type ResultOf,
-  type SchemaInput,
+  type JobArgument,
+  type JobName,
+  type JobResult,
+  type JobSchema,
   type SchemaJob,
   SchemaJobs,
   type SchemaOutcome,
@@ -26,7 +26,7 @@ const BRIEF_LENGTH_MAX = 32_768
 export const Checks = { LENIENT: 0, NORMAL: 1, STRICT: 2 } as const
 export type Checks = (typeof Checks)[keyof typeof Checks]
 
-export interface SchemaSource extends Referrer {
+export interface UnparsedSchema extends Referrer {
   readonly schemaType: string
   readonly schema: string
 }
@@ -38,7 +38,7 @@ export interface SchemaThread {
 
 /** A valid schema. The methods of ParsedSchema may run on another thread here, and reject with FormatError. */
 export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'recordName' | 'fieldNames'> {
-  readonly input: SchemaInput
+  readonly input: JobSchema
   messages(): Promise<readonly string[]>
   normalized(): Promise<string>
   /** Returns a text that is equal for equivalent Avro schemas. Other formats return `text`. */
@@ -47,7 +47,7 @@ export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'rec
   inlineTags(): Promise<TagChange[]>
   withTags(changes: readonly TagChange[]): Promise<string>
   /** Lists why this schema cannot read the data of `writer`. Both schemas must have the same type. */
-  incompatibilities(writer: CheckedSchema, roles: Roles): Promise<string[]>
+  incompatibilities(writer: CheckedSchema, roles: SchemaRoles): Promise<string[]>
 }
 
 /**
@@ -67,7 +67,7 @@ export class ParsedSchemas {
   }
 
   /** Parses a schema with its references, or takes it from the cache. Rejects with FormatError. */
-  async parse(state: RegistryState, source: SchemaSource, checks: Checks = Checks.LENIENT): Promise<CheckedSchema> {
+  async parse(state: RegistryState, source: UnparsedSchema, checks: Checks = Checks.LENIENT): Promise<CheckedSchema> {
     const { schemaType: type, schema: text } = source
     if (!isSchemaType(type)) throw new FormatError(`Invalid schema type ${type}`)
     const references = resolveReferences(state, source)
@@ -91,12 +91,12 @@ export class ParsedSchemas {
     })
   }
 
-  async #run<Name extends Operation>(
+  async #run<Name extends JobName>(
     operation: Name,
-    schema: SchemaInput,
-    argument?: ArgumentOf<Name>,
-    writer?: SchemaInput,
-  ): Promise<ResultOf<Name>> {
+    schema: JobSchema,
+    argument?: JobArgument<Name>,
+    writer?: JobSchema,
+  ): Promise<JobResult<Name>> {
     const job = { operation, schema, argument, writer }
     const isShort = schema.length + (writer?.length ?? 0) <= BRIEF_LENGTH_MAX
     const outcome =
@@ -104,6 +104,6 @@ export class ParsedSchemas {
       (await this.#thread?.attempt(job).catch(() => null)) ??
       (await this.#jobs.run(job))
     if ('problem' in outcome) throw new FormatError(outcome.problem)
-    return outcome.result as ResultOf<Name>
+    return outcome.result as JobResult<Name>
   }
 }

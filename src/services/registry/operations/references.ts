@@ -7,7 +7,7 @@ import { contextOf, qualify } from '../state/subject-name.js'
 
 /** Limits for the direct and indirect references of one schema. */
 export const REFERENCES_MAX = 1000
-const TEXT_LENGTH_MAX = 4 * 1048576
+const TEXT_LENGTH_MAX = 4 * 1024 * 1024
 
 export interface Referrer {
   readonly subject: string

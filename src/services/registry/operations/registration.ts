@@ -1,13 +1,13 @@
 /** Adds a version to a subject, or returns the version that already has the schema. */
 import type { TagChange } from '../../../serde/formats/format.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
-import { digestOf, isSameContent } from '../state/content.js'
+import { hashContent, isSameContent } from '../state/content.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf } from '../state/subject-name.js'
-import type { Decision } from '../store/log.js'
-import { type Call, write } from './call.js'
-import { ANY_ID, ANY_VERSION, type Candidate, candidateOf, isEmpty, type Submission } from './candidate.js'
+import type { WritePlan } from '../store/log.js'
+import { type RegistryCall, write } from './call.js'
+import { ANY_ID, ANY_VERSION, isEmpty, type NewSchema, parseCandidate, type Submission } from './candidate.js'
 import { incompatibilities } from './compatibility.js'
 import {
   addsToContracts,
@@ -36,7 +36,7 @@ export interface Registration extends Submission {
  * Registers a schema. If the subject already has it, this is only a read, which works in every mode, without WRITE, and
  * while the topic accepts no writes. Serializers rely on that, because they register at each start.
  */
-export async function register(call: Call, registration: Registration): Promise<SchemaVersion> {
+export async function register(call: RegistryCall, registration: Registration): Promise<SchemaVersion> {
   const { state, access } = call
   const { subject } = registration
   if (!(await access.findReadable(state, state.versionsOf(subject)))) access.require('WRITE', subject)
@@ -51,10 +51,10 @@ export async function register(call: Call, registration: Registration): Promise<
   })
 }
 
-async function findUnchanged(call: Call, registration: Registration): Promise<SchemaVersion | undefined> {
+async function findUnchanged(call: RegistryCall, registration: Registration): Promise<SchemaVersion | undefined> {
   const { subject, version, id, tagChanges, inheritsTags } = registration
   if (isEmpty(registration) || tagChanges.length > 0 || inheritsTags) return undefined
-  const candidate = await candidateOf(call, registration, false)
+  const candidate = await parseCandidate(call, registration, false)
   const latest = call.state.version(subject, LATEST)
   const accepts = (old: SchemaVersion): boolean => {
     if (old.deleted || (id !== ANY_ID && id !== old.id)) return false
@@ -66,7 +66,10 @@ async function findUnchanged(call: Call, registration: Registration): Promise<Sc
   return asSent ?? findWithContract(call, candidate, accepts)
 }
 
-export async function decideRegistration(call: Call, registration: Registration): Promise<Decision<SchemaVersion>> {
+export async function decideRegistration(
+  call: RegistryCall,
+  registration: Registration,
+): Promise<WritePlan<SchemaVersion>> {
   const { state } = call
   const { subject } = registration
   const isImport = registration.id !== ANY_ID
@@ -92,7 +95,7 @@ export async function decideRegistration(call: Call, registration: Registration)
 }
 
 /** Fills in the schema, metadata and rules that a new version inherits from the previous one and the config. */
-function completed(call: Call, registration: Registration, next: number): Registration {
+function completed(call: RegistryCall, registration: Registration, next: number): Registration {
   const previous = call.state.version(registration.subject, LATEST)
   const { schemaType, schema, references } = isEmpty(registration) ? (previous ?? registration) : registration
   const contract = effectiveContract(registration, previous, configOf(call, registration.subject))
@@ -102,19 +105,19 @@ function completed(call: Call, registration: Registration, next: number): Regist
   return { ...registration, schemaType, schema, references, metadata, ruleSet }
 }
 
-async function withTags(call: Call, registration: Registration): Promise<Candidate> {
+async function withTags(call: RegistryCall, registration: Registration): Promise<NewSchema> {
   const isNew = registration.id === ANY_ID
   const previous = isNew && registration.inheritsTags ? call.state.version(registration.subject, LATEST) : undefined
   const inherited = previous === undefined ? [] : await (await call.schemas.parse(call.state, previous)).inlineTags()
-  let candidate = await candidateOf(call, registration, isNew)
+  let candidate = await parseCandidate(call, registration, isNew)
   for (const changes of [registration.tagChanges, inherited]) {
     if (changes.length === 0) continue
-    candidate = await candidateOf(call, { ...registration, schema: await candidate.parsed.withTags(changes) }, isNew)
+    candidate = await parseCandidate(call, { ...registration, schema: await candidate.parsed.withTags(changes) }, isNew)
   }
   return candidate
 }
 
-function decideImport(state: RegistryState, candidate: Candidate, version: number): Decision<SchemaVersion> {
+function decideImport(state: RegistryState, candidate: NewSchema, version: number): WritePlan<SchemaVersion> {
   const { subject, id } = candidate
   const holder = state.schemaOfId(id, contextOf(subject))
   if (holder !== undefined && !isSameContent(holder, candidate)) {
@@ -130,7 +133,7 @@ function decideImport(state: RegistryState, candidate: Candidate, version: numbe
   return addVersion(state, candidate, version, id)
 }
 
-function addVersion(state: RegistryState, candidate: Candidate, version: number, id: number): Decision<SchemaVersion> {
+function addVersion(state: RegistryState, candidate: NewSchema, version: number, id: number): WritePlan<SchemaVersion> {
   const { subject, schemaType, schema, references, metadata, ruleSet } = candidate
   const context = contextOf(subject)
   if (id > NUMBER_MAX) throw errors.notPermitted(`The context '${context}' has used the highest possible id.`)
@@ -142,5 +145,5 @@ function addVersion(state: RegistryState, candidate: Candidate, version: number,
     .subjectVersionsWithId(subject, id)
     .filter(old => old.deleted && old.version < version && !state.hasReferrers(subject, old.version))
   records.push(...batchOfTombstones(moved), { type: 'SCHEMA', subject, version, value })
-  return { records, result: { ...value, subject, version, digest: digestOf(value), timestamp: undefined } }
+  return { records, result: { ...value, subject, version, digest: hashContent(value), timestamp: undefined } }
 }

@@ -3,10 +3,10 @@
  * that of the subject, or else that of its context. The global entry belongs to the default context.
  */
 
-import type { CompatibilityLevel, ConfigValue, Mode } from '../../../serde/registry/stored/records.js'
+import type { CompatibilityLevel, ConfigValue, RegistryMode } from '../../../serde/registry/stored/records.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { contextOf, qualify } from '../state/subject-name.js'
-import type { Call } from './call.js'
+import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 
 export interface Config extends ConfigValue {
@@ -17,7 +17,7 @@ function nearest<T>(entries: ReadonlyMap<string | null, T>, scope: string | null
   return entries.get(scope) ?? entries.get(qualify('', contextOf(scope ?? '')) || null)
 }
 
-export function configOf({ state, defaultLevel }: Call, scope: string | null): Config {
+export function configOf({ state, defaultLevel }: RegistryCall, scope: string | null): Config {
   const config = nearest(state.configs, scope)
   return { ...config, compatibilityLevel: config?.compatibilityLevel ?? defaultLevel }
 }
@@ -26,7 +26,7 @@ export function isOverridden(state: RegistryState): boolean {
   return state.modes.get(null) === 'READONLY_OVERRIDE'
 }
 
-export function modeOf(state: RegistryState, scope: string | null): Mode {
+export function modeOf(state: RegistryState, scope: string | null): RegistryMode {
   return nearest(state.modes, isOverridden(state) ? null : scope) ?? 'READWRITE'
 }
 

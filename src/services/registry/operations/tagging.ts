@@ -1,7 +1,7 @@
 import type { TagChange } from '../../../serde/formats/format.js'
 import type { RuleSet } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
-import { type Call, write } from './call.js'
+import { type RegistryCall, write } from './call.js'
 import { ANY_ID, ANY_VERSION } from './candidate.js'
 import { type Contract, checkRuleSet, mergeRuleSets, withoutRules, withVersion } from './contract.js'
 import { errors } from './errors.js'
@@ -17,7 +17,7 @@ export interface Tagging extends Contract {
 }
 
 /** Registers a copy of a version with other tags, metadata or rules. */
-export function retag(call: Call, subject: string, number: number, tagging: Tagging): Promise<SchemaVersion> {
+export function retag(call: RegistryCall, subject: string, number: number, tagging: Tagging): Promise<SchemaVersion> {
   const { newVersion, tagChanges, rulesToMerge, rulesToRemove } = tagging
   call.access.require('WRITE', subject)
   const editsRules = rulesToMerge !== undefined || rulesToRemove !== undefined

@@ -5,10 +5,10 @@ import type { TagChange } from '../../../serde/formats/format.js'
 import {
   type CompatibilityLevel,
   type ConfigValue,
+  type DataRule,
   type Metadata,
   MODES,
-  type Mode,
-  type Rule,
+  type RegistryMode,
   type RuleSet,
 } from '../../../serde/registry/stored/records.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
@@ -27,9 +27,9 @@ import type { Tagging } from '../operations/tagging.js'
 import { sortedSet } from '../state/content.js'
 import { LATEST } from '../state/subject.js'
 import { isTooLong } from '../state/subject-name.js'
-import type { Field } from './fields.js'
+import type { BodyField } from './fields.js'
 
-const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: Field) => ConfigValue[Name] } = {
+const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: BodyField) => ConfigValue[Name] } = {
   alias: readAlias,
   normalize: field => field.boolean(),
   validateFields: field => field.boolean(),
@@ -42,7 +42,7 @@ const CONFIG_READERS: { readonly [Name in keyof ConfigValue]-?: (field: Field) =
   overrideRuleSet: readRuleSet,
 }
 
-export function readRegistration(body: Field, subject: string, normalize: boolean): Registration {
+export function readRegistration(body: BodyField, subject: string, normalize: boolean): Registration {
   const tagChanges = readTagChanges(body.get('schemaTagsToAdd'), body.get('schemaTagsToRemove'))
   return {
     subject,
@@ -58,7 +58,7 @@ export function readRegistration(body: Field, subject: string, normalize: boolea
   }
 }
 
-export function readTagging(body: Field): Tagging {
+export function readTagging(body: BodyField): Tagging {
   return {
     newVersion: body.get('newVersion')?.integer() ?? ANY_VERSION,
     tagChanges: readTagChanges(body.get('tagsToAdd'), body.get('tagsToRemove')),
@@ -69,7 +69,7 @@ export function readTagging(body: Field): Tagging {
 }
 
 /** Reads a config update. Absent fields are omitted, and null fields become undefined, which removes them. */
-export function readConfigChanges(body: Field): ConfigValue {
+export function readConfigChanges(body: BodyField): ConfigValue {
   const changes: Record<string, unknown> = {}
   for (const [name, read] of Object.entries(CONFIG_READERS)) {
     const nameInBody = name === 'compatibilityLevel' ? 'compatibility' : name
@@ -80,7 +80,7 @@ export function readConfigChanges(body: Field): ConfigValue {
 }
 
 /** Reads a mode update. Returns null if the mode is to be removed. */
-export function readNewMode(body: Field): Mode | null {
+export function readNewMode(body: BodyField): RegistryMode | null {
   const text = body.get('mode')?.string().toUpperCase()
   if (text === undefined && body.has('mode')) return null
   const mode = MODES.find(known => known === text)
@@ -88,14 +88,14 @@ export function readNewMode(body: Field): Mode | null {
   return mode
 }
 
-function readLevel(field: Field): CompatibilityLevel {
+function readLevel(field: BodyField): CompatibilityLevel {
   const text = field.string().toUpperCase()
   const level = COMPATIBILITY_LEVELS.find(known => known === text)
   if (level === undefined) throw errors.invalidLevel()
   return level
 }
 
-function readReference(field: Field): SchemaReference {
+function readReference(field: BodyField): SchemaReference {
   const name = field.get('name')?.string()
   const subject = field.get('subject')?.string()
   const version = field.get('version')?.integer()
@@ -103,11 +103,11 @@ function readReference(field: Field): SchemaReference {
   throw errors.invalidSchema('Invalid reference: it needs a name, a subject and a version')
 }
 
-function readContract(body: Field): Contract {
+function readContract(body: BodyField): Contract {
   return { metadata: readMetadata(body.get('metadata')), ruleSet: readRuleSet(body.get('ruleSet')) }
 }
 
-function readMetadata(field: Field | undefined): Metadata | undefined {
+function readMetadata(field: BodyField | undefined): Metadata | undefined {
   if (field === undefined) return undefined
   return {
     tags: sortedMap(field.get('tags')?.map(tags => sortedSet(readStrings(tags)))),
@@ -116,11 +116,11 @@ function readMetadata(field: Field | undefined): Metadata | undefined {
   }
 }
 
-function readRuleSet(field: Field | undefined): RuleSet | undefined {
+function readRuleSet(field: BodyField | undefined): RuleSet | undefined {
   return field && ruleSetOf(list => field.get(list)?.list().map(readRule))
 }
 
-function readRule(field: Field): Rule {
+function readRule(field: BodyField): DataRule {
   const text = (name: string): string | undefined => field.get(name)?.string() || undefined
   return {
     name: field.get('name')?.string(),
@@ -137,8 +137,8 @@ function readRule(field: Field): Rule {
   }
 }
 
-function readTagChanges(added: Field | undefined, removed: Field | undefined): TagChange[] {
-  const read = (list: Field | undefined, change: 'add' | 'remove'): TagChange[] =>
+function readTagChanges(added: BodyField | undefined, removed: BodyField | undefined): TagChange[] {
+  const read = (list: BodyField | undefined, change: 'add' | 'remove'): TagChange[] =>
     (list?.list() ?? []).map(item => {
       const entity = item.require('schemaEntity')
       const entityType = entity.require('entityType').oneOf(['sr_record', 'sr_field'])
@@ -148,11 +148,11 @@ function readTagChanges(added: Field | undefined, removed: Field | undefined): T
   return [...read(added, 'add'), ...read(removed, 'remove')]
 }
 
-function readStrings(field: Field | undefined): string[] | undefined {
+function readStrings(field: BodyField | undefined): string[] | undefined {
   return field?.list().map(item => item.string())
 }
 
-function readAlias(field: Field): string | undefined {
+function readAlias(field: BodyField): string | undefined {
   const alias = field.string() ?? ''
   if (isTooLong(alias)) throw errors.unprocessable('The alias is longer than a subject may be')
   return alias || undefined

@@ -4,13 +4,13 @@ import { errors } from '../operations/errors.js'
 /** The most items in all lists and maps of one body together. */
 const ITEMS_MAX = 20_000
 
-export function int32Of(text: string): number | undefined {
+export function parseInt32(text: string): number | undefined {
   const number = Number(text)
   return /^[+-]?\d+$/.test(text) && (number | 0) === number ? number | 0 : undefined
 }
 
 /** A value in a body. Each method throws a RegistryError that names the field if the value has another type. */
-export class Field {
+export class BodyField {
   readonly #value: unknown
   readonly #path: string
   readonly #items: { count: number }
@@ -27,12 +27,12 @@ export class Field {
   }
 
   /** Returns a field of the object, or undefined if it is missing or null. */
-  get(name: string): Field | undefined {
+  get(name: string): BodyField | undefined {
     const value = this.has(name) ? this.#object()[name] : null
     return value === null ? undefined : this.#child(value, `.${name}`)
   }
 
-  require(name: string): Field {
+  require(name: string): BodyField {
     return this.get(name) ?? this.#fail(`an object with the field ${name}`)
   }
 
@@ -41,7 +41,7 @@ export class Field {
   }
 
   integer(): number {
-    return (typeof this.#value === 'object' ? undefined : int32Of(this.string())) ?? this.#fail('a 32-bit integer')
+    return (typeof this.#value === 'object' ? undefined : parseInt32(this.string())) ?? this.#fail('a 32-bit integer')
   }
 
   boolean(): boolean {
@@ -53,12 +53,12 @@ export class Field {
     return choices.find(choice => choice === text) ?? this.#fail(`one of ${choices.join(', ')}`)
   }
 
-  list(): Field[] {
+  list(): BodyField[] {
     if (!Array.isArray(this.#value)) this.#fail('an array')
     return this.#counted(this.#value).map((item, index) => this.#child(item, `[${index}]`))
   }
 
-  map<T>(read: (field: Field) => T): Record<string, T> {
+  map<T>(read: (field: BodyField) => T): Record<string, T> {
     const object = this.#object()
     const names = this.#counted(Object.keys(object))
     return Object.fromEntries(names.map(name => [name, read(this.#child(object[name], `.${name}`))]))
@@ -76,8 +76,8 @@ export class Field {
     return items
   }
 
-  #child(value: unknown, step: string): Field {
-    return new Field(value, this.#path + step, this.#items)
+  #child(value: unknown, step: string): BodyField {
+    return new BodyField(value, this.#path + step, this.#items)
   }
 
   #fail(expected: string): never {

@@ -1,18 +1,18 @@
 import type { Method } from '../../../base/http.js'
 import type { HttpRequest } from '../../http/route.js'
-import type { Call } from '../operations/call.js'
+import type { RegistryCall } from '../operations/call.js'
 import { errors } from '../operations/errors.js'
-import type { Selection } from '../operations/listing.js'
+import type { DeletedFilter } from '../operations/listing.js'
 import type { Registration } from '../operations/registration.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { LATEST } from '../state/subject.js'
 import { ANY_CONTEXT, DEFAULT_CONTEXT, isTooLong, qualify, splitSubject } from '../state/subject-name.js'
 import { readRegistration } from './bodies.js'
-import { Field, int32Of } from './fields.js'
+import { BodyField, parseInt32 } from './fields.js'
 import { checkContentType } from './media-types.js'
 
 /** The largest request body. It exceeds the size of a record batch, because white space is not stored. */
-const BODY_BYTES_MAX = 4 * 1048576
+const BODY_BYTES_MAX = 4 * 1024 * 1024
 const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
 
 /** The parameters and the body of a request. Subjects are qualified with the context of a path below /contexts/. */
@@ -65,7 +65,7 @@ export class Input {
 
   version(): number {
     const text = this.param('version')
-    const version = text.trim().toLowerCase() === 'latest' ? LATEST : int32Of(text.trim())
+    const version = text.trim().toLowerCase() === 'latest' ? LATEST : parseInt32(text.trim())
     if (version === undefined || (version < 1 && version !== LATEST)) throw errors.invalidVersion(text)
     return version
   }
@@ -95,18 +95,18 @@ export class Input {
     return integerOf(this.text(name) || '0')
   }
 
-  selection(): Selection {
+  selection(): DeletedFilter {
     if (this.flag('deletedOnly')) return 'deleted'
     return this.flag('deleted') ? 'all' : 'live'
   }
 
-  async body(): Promise<Field> {
+  async body(): Promise<BodyField> {
     checkContentType(this.#request.header('content-type'))
     const { length } = await this.#request.bytes()
     if (length > BODY_BYTES_MAX) throw errors.tooLarge(`the body has more than ${BODY_BYTES_MAX} bytes`)
     const value = await this.#request.json()
     if (value === undefined || value === null) throw errors.unprocessable('The request needs a JSON object as its body')
-    return new Field(value)
+    return new BodyField(value)
   }
 
   async registration(subject = this.subject()): Promise<Registration> {
@@ -121,7 +121,7 @@ function isValid(scope: string): boolean {
 
 /** Parses a number in a URL. A malformed one gives status 404, as in Confluent's registry. */
 function integerOf(text: string): number {
-  const number = int32Of(text)
+  const number = parseInt32(text)
   if (number === undefined) throw errors.notFound()
   return number
 }
@@ -129,7 +129,7 @@ function integerOf(text: string): number {
 /** The body of a response. A string is sent as it is, any other value as JSON. */
 type Body = string | number | object
 
-export type Endpoint = (call: Call, input: Input) => Body | Promise<Body>
+export type RestHandler = (call: RegistryCall, input: Input) => Body | Promise<Body>
 
 /** Handlers by method and path. They leave authorization to the operations that they call. */
-export type Endpoints = Readonly<Record<`${Method} /${string}`, Endpoint>>
+export type Endpoints = Readonly<Record<`${Method} /${string}`, RestHandler>>

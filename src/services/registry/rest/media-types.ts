@@ -14,7 +14,7 @@ export function checkContentType(header: string | undefined): void {
 }
 
 /** The type with the highest quality in an Accept header. With equal quality, a named type wins over a wildcard. */
-export function responseTypeOf(accept: string | undefined): string {
+export function chooseResponseType(accept: string | undefined): string {
   if (!accept) return REGISTRY_JSON
   const qualities = new Map(
     accept.split(',').map(range => [withoutParameters(range), Number(/;\s*q=([\d.]+)/i.exec(range)?.[1] ?? 1)]),

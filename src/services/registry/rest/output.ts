@@ -1,6 +1,6 @@
 /** The bodies of responses. */
 import { printable } from '../../../runtime/text.js'
-import type { Call } from '../operations/call.js'
+import type { RegistryCall } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'
 import { errors } from '../operations/errors.js'
 import type { Listing } from '../operations/listing.js'
@@ -10,7 +10,7 @@ import type { Input } from './input.js'
 
 /** The default and the maximum of `limit` in lists of schemas. */
 export const SCHEMAS_PER_PAGE = 1000
-const PAGE_LENGTH_MAX = 32 * 1048576
+const PAGE_LENGTH_MAX = 32 * 1024 * 1024
 
 export function jsonText(value: unknown): string {
   return printable(JSON.stringify(value))
@@ -23,7 +23,7 @@ export interface PageOptions<T> {
 
 /** The items that `offset` and `limit` select, as JSON. */
 export async function page<T>(
-  { pace }: Call,
+  { pace }: RegistryCall,
   input: Input,
   items: Listing<T>,
   { limitMax = Number.POSITIVE_INFINITY, present = item => item }: PageOptions<T> = {},
@@ -55,19 +55,19 @@ export function entityOf(stored: SchemaVersion) {
 }
 
 /** Returns the response for a version, with its schema in the form that the query parameter `format` asks for. */
-export async function formattedEntityOf({ state, schemas }: Call, input: Input, stored: SchemaVersion) {
+export async function formatEntity({ state, schemas }: RegistryCall, input: Input, stored: SchemaVersion) {
   const format = input.text('format').trim()
   if (format === '') return entityOf(stored)
   return { ...entityOf(stored), schema: await (await schemas.parse(state, stored)).formatted(format) }
 }
 
 /** Adds the time, the deletion flag, and the tags that the query parameter `findTags` asks for. */
-export async function detailedEntityOf(call: Call, input: Input, stored: SchemaVersion) {
+export async function describeEntity(call: RegistryCall, input: Input, stored: SchemaVersion) {
   const wanted = new Set(input.texts('findTags'))
   const tagged = wanted.size === 0 ? [] : await (await call.schemas.parse(call.state, stored)).inlineTags()
   const schemaTags = tagged
     .filter(({ add }) => wanted.has('*') || add.some(tag => wanted.has(tag)))
     .map(({ entityPath, entityType, add }) => ({ schemaEntity: { entityPath, entityType }, tags: add }))
-  const entity = await formattedEntityOf(call, input, stored)
+  const entity = await formatEntity(call, input, stored)
   return { ...entity, schemaTags: unlessEmpty(schemaTags), ts: stored.timestamp, deleted: stored.deleted }
 }

@@ -14,9 +14,9 @@ import { listContexts } from '../operations/listing.js'
 import { ParsedSchemas } from '../operations/parsed-schemas.js'
 import type { RegistryState } from '../state/registry-state.js'
 import { type RegistryLog, StoreError } from '../store/log.js'
-import type { Endpoint, Endpoints } from './input.js'
+import type { Endpoints, RestHandler } from './input.js'
 import { Input } from './input.js'
-import { REGISTRY_JSON, responseTypeOf } from './media-types.js'
+import { chooseResponseType, REGISTRY_JSON } from './media-types.js'
 import { jsonText, page } from './output.js'
 import { schemaEndpoints } from './schemas.js'
 import { settingsEndpoints } from './settings.js'
@@ -39,11 +39,11 @@ export function registryRoutes(options: RegistryRouteOptions): Route[] {
   const { log, identify, clock, defaultLevel, schemas = new ParsedSchemas() } = options
   const equivalents = new EquivalentSchemas()
 
-  async function serve(endpoint: Endpoint, request: HttpRequest): Promise<HttpResponse> {
+  async function serve(endpoint: RestHandler, request: HttpRequest): Promise<HttpResponse> {
     const headers = { 'content-type': REGISTRY_JSON }
     try {
       const { permissions } = await identify(request)
-      headers['content-type'] = responseTypeOf(request.header('accept'))
+      headers['content-type'] = chooseResponseType(request.header('accept'))
       await log.catchUp()
       const { state } = log
       const pace = new Pace(clock, request.signal)
@@ -51,7 +51,7 @@ export function registryRoutes(options: RegistryRouteOptions): Route[] {
       const body = await endpoint(call, new Input(request, state))
       return { status: 200, headers, body: typeof body === 'string' ? body : jsonText(body) }
     } catch (error) {
-      const { status, code, message } = registryErrorOf(error)
+      const { status, code, message } = toRegistryError(error)
       if (error instanceof HttpError) Object.assign(headers, error.headers)
       return { status, headers, body: jsonText({ error_code: code, message }) }
     }
@@ -87,7 +87,7 @@ function serverEndpoints({ clusterId }: RegistryRouteOptions): Endpoints {
 }
 
 /** Converts an expected error to a RegistryError. Any other error is a bug, and is thrown again. */
-function registryErrorOf(error: unknown): RegistryError {
+function toRegistryError(error: unknown): RegistryError {
   if (error instanceof RegistryError) return error
   if (error instanceof FormatError) return errors.invalidSchema(error.message)
   if (error instanceof HttpError) return new RegistryError(error.status, error.message)

@@ -1,12 +1,12 @@
 import type { SchemaType } from '../../../serde/formats/format.js'
-import type { Call } from '../operations/call.js'
+import type { RegistryCall } from '../operations/call.js'
 import { errors } from '../operations/errors.js'
 import { idsOfGuid, versionByGuid, versionById } from '../operations/ids.js'
 import { listSchemas, listUses } from '../operations/listing.js'
 import type { SchemaVersion } from '../state/subject.js'
 import { contextOf } from '../state/subject-name.js'
 import type { Endpoints, Input } from './input.js'
-import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
+import { describeEntity, entityOf, formatEntity, page, SCHEMAS_PER_PAGE } from './output.js'
 
 export const schemaEndpoints: Endpoints = {
   'GET /schemas': (call, input) => {
@@ -28,11 +28,11 @@ export const schemaEndpoints: Endpoints = {
   'GET /schemas/ids/:id': async (call, input) => {
     const found = await schemaOfPath(call, input)
     const maxId = input.flag('fetchMaxId') ? call.state.idMax(contextOf(found.subject)) : undefined
-    return { ...(await detailedEntityOf(call, input, found)), id: undefined, maxId }
+    return { ...(await describeEntity(call, input, found)), id: undefined, maxId }
   },
 
   'GET /schemas/ids/:id/schema': async (call, input) =>
-    (await formattedEntityOf(call, input, await schemaOfPath(call, input))).schema,
+    (await formatEntity(call, input, await schemaOfPath(call, input))).schema,
 
   'GET /schemas/ids/:id/subjects': (call, input) => pageOfUses(call, input, ({ subject }) => subject),
 
@@ -40,20 +40,20 @@ export const schemaEndpoints: Endpoints = {
     pageOfUses(call, input, ({ subject, version }) => ({ subject, version })),
 
   'GET /schemas/guids/:guid': async (call, input) => {
-    const entity = await detailedEntityOf(call, input, await versionByGuid(call, input.param('guid')))
+    const entity = await describeEntity(call, input, await versionByGuid(call, input.param('guid')))
     return { ...entity, subject: undefined, version: undefined, id: undefined }
   },
 
   'GET /schemas/guids/:guid/ids': (call, input) => idsOfGuid(call, input.param('guid')),
 }
 
-async function schemaOfPath(call: Call, input: Input): Promise<SchemaVersion> {
+async function schemaOfPath(call: RegistryCall, input: Input): Promise<SchemaVersion> {
   const found = await versionById(call, input.id(), input.subjectHint())
   if (found === undefined) throw errors.schemaNotFound(input.id())
   return found
 }
 
-async function pageOfUses(call: Call, input: Input, present: (use: SchemaVersion) => unknown): Promise<string> {
+async function pageOfUses(call: RegistryCall, input: Input, present: (use: SchemaVersion) => unknown): Promise<string> {
   const found = await versionById(call, input.id(), input.subjectHint())
   if (found === undefined) throw errors.schemaNotFound()
   return page(call, input, listUses(call, found, input.selection()), { present })

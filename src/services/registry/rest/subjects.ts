@@ -1,4 +1,4 @@
-import type { Call } from '../operations/call.js'
+import type { RegistryCall } from '../operations/call.js'
 import { testCompatibility } from '../operations/compatibility.js'
 import { deleteVersion, hardDeleteSubject, softDeleteSubject } from '../operations/deletion.js'
 import { isInvalidSchema } from '../operations/errors.js'
@@ -10,14 +10,14 @@ import type { SchemaVersion } from '../state/subject.js'
 import { ANY_CONTEXT } from '../state/subject-name.js'
 import { readTagging } from './bodies.js'
 import type { Endpoints, Input } from './input.js'
-import { detailedEntityOf, entityOf, formattedEntityOf, page, SCHEMAS_PER_PAGE } from './output.js'
+import { describeEntity, entityOf, formatEntity, page, SCHEMAS_PER_PAGE } from './output.js'
 
 export const subjectEndpoints: Endpoints = {
   'GET /subjects': (call, input) =>
     page(call, input, listSubjects(call, input.subjectPrefix(ANY_CONTEXT), input.selection())),
 
   'POST /subjects/:subject': async (call, input) =>
-    formattedEntityOf(call, input, await versionBySchema(call, await input.registration(), input.flag('deleted'))),
+    formatEntity(call, input, await versionBySchema(call, await input.registration(), input.flag('deleted'))),
 
   'DELETE /subjects/:subject': (call, input) =>
     input.flag('permanent') ? hardDeleteSubject(call, input.subject()) : softDeleteSubject(call, input.subject()),
@@ -27,7 +27,7 @@ export const subjectEndpoints: Endpoints = {
     const keys = input.texts('key').slice(0, values.length)
     const properties = new Map(keys.map((key, index) => [key, values[index]!]))
     const found = await versionByMetadata(call, input.subject(), properties, input.flag('deleted'))
-    return detailedEntityOf(call, input, found)
+    return describeEntity(call, input, found)
   },
 
   'GET /subjects/:subject/versions': (call, input) =>
@@ -35,17 +35,17 @@ export const subjectEndpoints: Endpoints = {
 
   'POST /subjects/:subject/versions': async (call, input) => {
     const registered = await register(call, await input.registration(input.validSubject()))
-    return registrationResponse(await formattedEntityOf(call, input, registered))
+    return registrationResponse(await formatEntity(call, input, registered))
   },
 
   'GET /subjects/:subject/versions/:version': async (call, input) =>
-    detailedEntityOf(call, input, await versionOfPath(call, input)),
+    describeEntity(call, input, await versionOfPath(call, input)),
 
   'DELETE /subjects/:subject/versions/:version': (call, input) =>
     deleteVersion(call, input.subject(), input.version(), input.flag('permanent')),
 
   'GET /subjects/:subject/versions/:version/schema': async (call, input) =>
-    (await formattedEntityOf(call, input, await versionOfPath(call, input))).schema,
+    (await formatEntity(call, input, await versionOfPath(call, input))).schema,
 
   'GET /subjects/:subject/versions/:version/referencedby': async (call, input) =>
     page(call, input, listReferringIds(call, await versionOfPath(call, input, true)), { limitMax: SCHEMAS_PER_PAGE }),
@@ -56,7 +56,11 @@ export const subjectEndpoints: Endpoints = {
   },
 }
 
-function versionOfPath(call: Call, input: Input, includesDeleted = input.flag('deleted')): Promise<SchemaVersion> {
+function versionOfPath(
+  call: RegistryCall,
+  input: Input,
+  includesDeleted = input.flag('deleted'),
+): Promise<SchemaVersion> {
   return versionByNumber(call, input.subject(), input.version(), includesDeleted)
 }
 
@@ -69,7 +73,7 @@ export const compatibilityEndpoints: Endpoints = {
   'POST /compatibility/subjects/:subject/versions/:version': (call, input) => verdict(call, input, input.version()),
 }
 
-async function verdict(call: Call, input: Input, version?: number): Promise<object> {
+async function verdict(call: RegistryCall, input: Input, version?: number): Promise<object> {
   const isVerbose = input.flag('verbose')
   try {
     const messages = await testCompatibility(call, await input.registration(), version)

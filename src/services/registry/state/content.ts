@@ -2,13 +2,13 @@
 
 import { createHash } from 'node:crypto'
 import { formatUuid } from '../../../serde/formats/values.js'
-import type { Metadata, Rule, RuleSet, SchemaValue } from '../../../serde/registry/stored/records.js'
+import type { DataRule, Metadata, RuleSet, SchemaValue } from '../../../serde/registry/stored/records.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
 
-export type Content = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
+export type SchemaContent = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 
 /** Computes the GUID of a content, as a binary string of 16 bytes. Different contents can collide. */
-export function digestOf({ schema, references, metadata, ruleSet }: Content): string {
+export function hashContent({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const hash = createHash('md5').update(schema)
   for (const { name, subject, version } of references) {
     hash.update(name + subject).update(Uint8Array.of(version >> 24, version >> 16, version >> 8, version))
@@ -28,7 +28,7 @@ export function digestOfGuid(guid: string): string {
   return /^[\da-f]{32}$/i.test(hex) ? Buffer.from(hex, 'hex').toString('binary') : ''
 }
 
-export function isSameContent(a: Content, b: Content): boolean {
+export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return (
     a.schemaType === b.schemaType &&
     a.schema === b.schema &&
@@ -71,7 +71,7 @@ function ruleSetParts({ migrationRules = [], domainRules = [] }: RuleSet): unkno
   return [migrationRules.map(ruleParts), domainRules.map(ruleParts)]
 }
 
-function ruleParts(rule: Rule): unknown[] {
+function ruleParts(rule: DataRule): unknown[] {
   const { name, doc, kind = 'TRANSFORM', mode = 'WRITEREAD', type, tags, params, expr, onSuccess, onFailure } = rule
   const parts = [name, doc, kind, mode, type, sortedSet(tags), sortedEntries(params), expr, onSuccess, onFailure]
   return [...parts.map(part => part ?? ''), rule.disabled ? '\x01' : '']

@@ -1,6 +1,6 @@
-import type { ConfigValue, Mode, RegistryRecord, SchemaRecord } from '../../../serde/registry/stored/records.js'
+import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord } from '../../../serde/registry/stored/records.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
-import { type Content, digestOf, isSameContent } from './content.js'
+import { hashContent, isSameContent, type SchemaContent } from './content.js'
 import { MultiMap } from './multi-map.js'
 import { LATEST, type SchemaVersion, Subject } from './subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from './subject-name.js'
@@ -26,7 +26,7 @@ export class RegistryState {
   /** For the `versionKey` of each version, the versions that refer to it. */
   readonly #referrers = new MultiMap<string, SchemaVersion>()
   readonly #configs = new Map<string | null, ConfigValue>()
-  readonly #modes = new Map<string | null, Mode>()
+  readonly #modes = new Map<string | null, RegistryMode>()
   readonly #contexts = new Set([DEFAULT_CONTEXT])
   #sortedContexts: readonly string[] | null = null
   #sortedSubjects: { readonly names: readonly string[]; readonly changed: Set<string> } | null = null
@@ -138,13 +138,13 @@ export class RegistryState {
   }
 
   /** Returns the versions of a subject that have this content, newest first. */
-  subjectVersionsWithContent(subject: string, content: Content): SchemaVersion[] {
+  subjectVersionsWithContent(subject: string, content: SchemaContent): SchemaVersion[] {
     const byDigest = this.#indexes.get(contextOf(subject))?.byDigest
-    return this.#search(subject, byDigest, 'digest', digestOf(content)).filter(old => isSameContent(old, content))
+    return this.#search(subject, byDigest, 'digest', hashContent(content)).filter(old => isSameContent(old, content))
   }
 
-  idOfContent(content: Content, context: string): number | undefined {
-    for (const old of this.versionsWithDigest(digestOf(content), context)) {
+  idOfContent(content: SchemaContent, context: string): number | undefined {
+    for (const old of this.versionsWithDigest(hashContent(content), context)) {
       if (isSameContent(old, content)) return old.id
     }
     return undefined
@@ -168,7 +168,7 @@ export class RegistryState {
     return this.#configs
   }
 
-  get modes(): ReadonlyMap<string | null, Mode> {
+  get modes(): ReadonlyMap<string | null, RegistryMode> {
     return this.#modes
   }
 
@@ -211,7 +211,7 @@ export class RegistryState {
       ruleSet: value.ruleSet,
       deleted: value.deleted,
       md5: value.md5,
-      digest: value.md5 ? Buffer.from(value.md5, 'base64').toString('binary') : digestOf(value),
+      digest: value.md5 ? Buffer.from(value.md5, 'base64').toString('binary') : hashContent(value),
       timestamp,
     })
   }

@@ -1,5 +1,5 @@
 import type { Unreadable } from '../../../serde/registry/stored/decode.js'
-import { type EncodedRecord, encodeRecord, keyTextOf } from '../../../serde/registry/stored/encode.js'
+import { type EncodedRecord, encodeKey, encodeRecord } from '../../../serde/registry/stored/encode.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { contextOf, qualify } from '../state/subject-name.js'
 
@@ -34,7 +34,7 @@ export class Inventory {
     this.bytes += size - (this.#sizes.get(key) ?? 0)
     if (size === 0) this.#sizes.delete(key)
     else this.#sizes.set(key, size)
-    const ownKey = keyTextOf(record)
+    const ownKey = encodeKey(record)
     if (key === ownKey) return
     const spellings = this.#spellings.get(ownKey) ?? new Set()
     if (size === 0) spellings.delete(key)

@@ -5,13 +5,13 @@ export interface ReplayedState {
   replay(record: RegistryRecord): void
 }
 
-export interface Decision<T> {
+export interface WritePlan<T> {
   /** The records to append as one batch. The list may be empty. */
   readonly records: readonly RegistryRecord[]
   readonly result: T
 }
 
-export type Decide<S, T> = (state: S) => Decision<T> | Promise<Decision<T>>
+export type Decide<S, T> = (state: S) => WritePlan<T> | Promise<WritePlan<T>>
 
 export interface RegistryLog<S extends ReplayedState> {
   /** The replayed state. It is replaced by a new object if the topic is deleted or truncated. */

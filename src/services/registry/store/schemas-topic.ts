@@ -32,7 +32,7 @@ const TOPIC_OPTIONS = { 'cleanup.policy': 'compact', 'unclean.leader.election.en
 
 export type RegistryBroker = Pick<Broker, 'parts' | 'call' | 'callController' | 'catchUp'>
 
-export interface Leader {
+export interface SchemasLeader {
   readonly topicId: string
   readonly nodeId: number
   readonly epoch: number
@@ -56,7 +56,7 @@ export class SchemasTopic {
   }
 
   /** The leader of the partition, or null if the topic does not exist. */
-  get leader(): Leader | null {
+  get leader(): SchemasLeader | null {
     const topic = this.#image
     const partition = topic?.partitions[0]
     return partition === undefined
@@ -150,16 +150,16 @@ export class SchemasTopic {
   }
 
   /** Reads the start or end offset. A new leader refuses 'end' until its high watermark has caught up. */
-  async offset(leader: Leader, which: 'start' | 'end'): Promise<number> {
+  async offset(leader: SchemasLeader, which: 'start' | 'end'): Promise<number> {
     return successful(await this.#listOffset(leader, which === 'end' ? LATEST : EARLIEST)).offset
   }
 
-  async #listOffset(leader: Leader, timestamp: number): Promise<ListedOffset> {
+  async #listOffset(leader: SchemasLeader, timestamp: number): Promise<ListedOffset> {
     return (await listFromLeader(this.#transport, [this.#ledBy(leader)], timestamp))[0]!
   }
 
   /** Fetches records without waiting. Returns null if the leader's log has diverged or lacks the offset. */
-  async fetch(leader: Leader, offset: number, lastFetchedEpoch: number): Promise<FetchOutcome | null> {
+  async fetch(leader: SchemasLeader, offset: number, lastFetchedEpoch: number): Promise<FetchOutcome | null> {
     const position = { ...this.#ledBy(leader), offset, lastFetchedEpoch }
     const result = (await fetchFromLeader(this.#transport, [position], FETCH_LIMITS))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.hasDiverged) return null
@@ -167,25 +167,25 @@ export class SchemasTopic {
   }
 
   /** The high watermark if this node is the leader, else -1. */
-  localEnd({ topicId, epoch }: Leader): number {
+  localEnd({ topicId, epoch }: SchemasLeader): number {
     const partition = this.#parts.broker?.replicas.topics.byId(topicId)?.hosted[0]
     return partition?.isLeader && !partition.isOffline && partition.leaderEpoch === epoch ? partition.highWatermark : -1
   }
 
   /** Produces a batch to the leader, and returns the error code. */
-  async append(leader: Leader, records: Buffer): Promise<number> {
+  async append(leader: SchemasLeader, records: Buffer): Promise<number> {
     const batch = { ...this.#ledBy(leader), records }
     return (await produceToLeader(this.#transport, [batch], APPEND_WAIT_MS))[0]!.errorCode
   }
 
   /** Returns the partition for a request. It includes the leader epoch, so that reads fail after a leader change. */
-  #ledBy({ topicId, nodeId, epoch }: Leader) {
+  #ledBy({ topicId, nodeId, epoch }: SchemasLeader) {
     if (nodeId === NO_LEADER) throw new Error('it has no leader')
     return { topic: this.name, topicId, partition: 0, leader: nodeId, leaderEpoch: epoch }
   }
 }
 
-export function isSameLeader(one: Leader, other: Leader | null): boolean {
+export function isSameLeader(one: SchemasLeader, other: SchemasLeader | null): boolean {
   return one.topicId === other?.topicId && one.epoch === other.epoch
 }
 

@@ -3,7 +3,7 @@ import { sharedRuns } from '../../../base/waits.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
 import { type ReplayedState, StoreError } from './log.js'
 import { ReplayedLog } from './replayed-log.js'
-import { isSameLeader, type Leader, type SchemasTopic } from './schemas-topic.js'
+import { isSameLeader, type SchemasLeader, type SchemasTopic } from './schemas-topic.js'
 
 const SLICE_MS: Millis = 5
 /** The shortest gap between reads that can force a reload because tombstones may have expired. */
@@ -24,7 +24,7 @@ export class TopicReader<S extends ReplayedState> {
   /** The replayed log. When the topic is loaded again, it is replaced only after the load is complete. */
   log: ReplayedLog<S>
   /** The leader from which the last read came. */
-  leader: Leader | null = null
+  leader: SchemasLeader | null = null
   isLoaded = false
   isClosed = false
   /** The leader has responded, and its records are being replayed. */
@@ -65,7 +65,7 @@ export class TopicReader<S extends ReplayedState> {
     this.isLoaded = true
   }
 
-  async #readFrom(leader: Leader): Promise<ReplayedLog<S>> {
+  async #readFrom(leader: SchemasLeader): Promise<ReplayedLog<S>> {
     const { topic, logger } = this.#options
     let log = this.#loading ?? this.log
     if (!isSameLeader(leader, this.leader)) await topic.offset(leader, 'end')
@@ -95,7 +95,7 @@ export class TopicReader<S extends ReplayedState> {
     return absentMs > ABSENCE_MS_MIN && absentMs > topic.config.deleteRetentionMs
   }
 
-  async #beginLoad(leader: Leader): Promise<ReplayedLog<S>> {
+  async #beginLoad(leader: SchemasLeader): Promise<ReplayedLog<S>> {
     const log = this.#emptyLog(leader.topicId)
     log.offset = await this.#options.topic.offset(leader, 'start')
     // Compaction does not move the start of a log, so a start above 0 means that records were deleted.

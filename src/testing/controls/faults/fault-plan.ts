@@ -1,19 +1,19 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { TopicsImage } from '../../../metadata/image.js'
 import { errorResponse } from '../../../request/error-response.js'
-import type { Body, ClientRequest } from '../../../services/trace/client-request.js'
+import type { ApiBody, ClientRequest } from '../../../services/trace/client-request.js'
 import { passes } from '../../../services/trace/client-request.js'
 import {
+  type ApiItem,
   addFailures,
   type Failures,
-  type Item,
-  itemsOf,
-  keyOf,
+  itemKey,
+  listItems,
   rootOf,
   type TopicNames,
   withoutItems,
 } from '../../../services/trace/items.js'
-import { hasLevel, type Layout, layoutOf } from '../../../services/trace/layouts.js'
+import { type ApiLayout, hasLevel, layoutOf } from '../../../services/trace/layouts.js'
 import type { ActiveFault } from './fault-list.js'
 import type { Effect, FaultRule } from './fault-rule.js'
 
@@ -23,11 +23,11 @@ export interface FaultPlan {
   /** The effect of the last hit that is more than a delay; null without hits. */
   readonly effect: Effect | null
   /** The response, if the node does not get the request. */
-  readonly response?: Body
+  readonly response?: ApiBody
   /** What the node gets instead of the request. */
-  readonly request?: Body
+  readonly request?: ApiBody
   /** Changes the response of the node. */
-  readonly amend?: (response: Body) => Body
+  readonly amend?: (response: ApiBody) => ApiBody
 }
 
 /** Makes the client of an unknown fetch session name all of its partitions again. */
@@ -40,7 +40,7 @@ export const NEW_SESSION: FaultPlan = {
 /** Decides which of the faults hit a request, and counts their hits. */
 export function planFaults(
   request: ClientRequest,
-  body: Body,
+  body: ApiBody,
   candidates: readonly ActiveFault[],
   topics: TopicsImage,
 ): FaultPlan {
@@ -49,7 +49,7 @@ export function planFaults(
   const nameOf: TopicNames = id => topics.byId(id)?.name
   const named = asksForAllTopics(request, body)
     ? [{}, ...Array.from(topics.all(), ({ name, id }) => ({ topic: name, topicId: id }))]
-    : itemsOf(body, layout, nameOf)
+    : listItems(body, layout, nameOf)
   const hits: ActiveFault[] = []
   const failures: Failures = new Map()
   let effect: Effect | null = null
@@ -57,18 +57,18 @@ export function planFaults(
     const { rule } = fault
     const isPartial = failsItems(rule, layout) || (rule.effect === 'error' && failures.size > 0)
     const matched = matching(named, rule, layout, topics)
-    const items = isPartial ? failable(matched, rule, layout).filter(item => !failures.has(keyOf(item))) : matched
+    const items = isPartial ? failable(matched, rule, layout).filter(item => !failures.has(itemKey(item))) : matched
     if (items.length === 0 || !fault.tryHit()) continue
     hits.push(fault)
     if (effect === null || rule.effect !== 'delay') effect = rule.effect
-    if (isPartial) for (const item of items) failures.set(keyOf(item), { item, code: rule.code })
+    if (isPartial) for (const item of items) failures.set(itemKey(item), { item, code: rule.code })
     else if (rule.effect === 'error')
       return { hits, effect, response: errorResponse(api, version, body, rule.code, null) }
     else if (rule.effect !== 'delay') break
   }
   if (failures.size === 0) return { hits, effect }
   const root = rootOf(body)
-  const amend = (response: Body) => addFailures(response, root, layout, failures, nameOf)
+  const amend = (response: ApiBody) => addFailures(response, root, layout, failures, nameOf)
   // Clients need the brokers of a Metadata response even if all topics fail.
   const rest =
     withoutItems(body, layout, failures, nameOf) ?? (api.name === 'Metadata' ? { ...body, topics: [] } : null)
@@ -77,7 +77,7 @@ export function planFaults(
   return { hits, effect, amend, request: api.name === 'Fetch' ? { ...rest, maxWaitMs: 0 } : rest }
 }
 
-function asksForAllTopics({ api, version }: ClientRequest, { topics }: Body): boolean {
+function asksForAllTopics({ api, version }: ClientRequest, { topics }: ApiBody): boolean {
   return api.name === 'Metadata' && (topics === null || (version === 0 && topics.length === 0))
 }
 
@@ -86,13 +86,13 @@ function hasTopicFilter({ topic, partition }: FaultRule): boolean {
 }
 
 /** Whether the error of a rule belongs to single items, and not to the request as a whole. */
-function failsItems(rule: FaultRule, { response, isInnerError }: Layout): boolean {
+function failsItems(rule: FaultRule, { response, isInnerError }: ApiLayout): boolean {
   if (rule.effect !== 'error' || response.length === 0) return false
   if (hasTopicFilter(rule) || isInnerError?.(rule.code) === true) return true
   return rule.group !== undefined && (hasLevel(response, 'group') || hasLevel(response, 'resource'))
 }
 
-function matching(items: readonly Item[], rule: FaultRule, layout: Layout, topics: TopicsImage): Item[] {
+function matching(items: readonly ApiItem[], rule: FaultRule, layout: ApiLayout, topics: TopicsImage): ApiItem[] {
   const { partition } = rule
   const found = items.filter(({ group, topic }) => passes(rule.group, group) && passes(rule.topic, topic))
   if (partition === undefined) return found
@@ -102,10 +102,14 @@ function matching(items: readonly Item[], rule: FaultRule, layout: Layout, topic
 }
 
 /** The items at which the response has a place for the error. */
-function failable(items: readonly Item[], rule: FaultRule, { response, outerErrors, isInnerError }: Layout): Item[] {
+function failable(
+  items: readonly ApiItem[],
+  rule: FaultRule,
+  { response, outerErrors, isInnerError }: ApiLayout,
+): ApiItem[] {
   if (outerErrors === 'group' && !hasTopicFilter(rule) && !isInnerError?.(rule.code)) {
     return items.map(({ group }) => ({ group }))
   }
   const level = outerErrors === 'topic' ? 'topic' : response.at(-1)![1]
-  return items.filter(item => item[level === 'resource' ? 'resourceName' : (level as keyof Item)] !== undefined)
+  return items.filter(item => item[level === 'resource' ? 'resourceName' : (level as keyof ApiItem)] !== undefined)
 }

@@ -1,9 +1,9 @@
 import {
-  type Body,
+  type ApiBody,
   type ClientRequest,
-  requestBodyOf,
+  readRequestBody,
+  readSessionEpoch,
   SESSIONLESS,
-  sessionEpochOf,
 } from '../../../services/trace/client-request.js'
 
 /** The limit of a broker for all of its fetch sessions. */
@@ -12,22 +12,22 @@ const PARTITIONS_MAX = 500_000
 /** The partitions of the fetch session on one connection. Its requests name only those that changed (KIP-227). */
 export class SessionPartitions {
   /** By topic name or id, then by index: the elements as the client last sent them. */
-  readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, Body> }>()
+  readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, ApiBody> }>()
   #count = 0
   /** Null if the partitions are not known, because the session began on another connection. */
   #nextEpoch: number | null = null
 
   onFetch(request: ClientRequest, frame: Buffer): void {
-    const epoch = sessionEpochOf(request, frame)
+    const epoch = readSessionEpoch(request, frame)
     const isNext = epoch === this.#nextEpoch && this.#count <= PARTITIONS_MAX
     if (!isNext) {
       this.#topics.clear()
       this.#count = 0
     }
-    const body = isNext || epoch === 0 ? requestBodyOf(request, frame) : null
+    const body = isNext || epoch === 0 ? readRequestBody(request, frame) : null
     this.#nextEpoch = body === null ? null : epoch + 1
     for (const topic of body?.topics ?? []) {
-      this.#change(topic, (partitions, element: Body) => partitions.set(element.partition, element))
+      this.#change(topic, (partitions, element: ApiBody) => partitions.set(element.partition, element))
     }
     for (const topic of body?.forgottenTopicsData ?? []) {
       this.#change(topic, (partitions, index: number) => partitions.delete(index))
@@ -38,16 +38,16 @@ export class SessionPartitions {
    * Rewrites the latest request so that it names all partitions and ends the session at the node. Returns null if the
    * partitions are not known.
    */
-  withoutSession(body: Body): Body | null {
+  withoutSession(body: ApiBody): ApiBody | null {
     if (body.sessionEpoch === SESSIONLESS) return body
     if (this.#nextEpoch === null) return null
     const topics = [...this.#topics.values()].map(topic => ({ ...topic, partitions: [...topic.partitions.values()] }))
     return { ...body, sessionEpoch: SESSIONLESS, topics, forgottenTopicsData: [] }
   }
 
-  #change<T>({ topic, topicId, partitions: named }: Body, apply: (all: Map<number, Body>, one: T) => void): void {
+  #change<T>({ topic, topicId, partitions: named }: ApiBody, apply: (all: Map<number, ApiBody>, one: T) => void): void {
     const key = topic || topicId
-    const partitions = this.#topics.get(key)?.partitions ?? new Map<number, Body>()
+    const partitions = this.#topics.get(key)?.partitions ?? new Map<number, ApiBody>()
     this.#count -= partitions.size
     for (const one of named) apply(partitions, one)
     this.#count += partitions.size

@@ -5,11 +5,11 @@ import type { ServerConnection } from '../../../server/connection.js'
 import type { TappedNode } from '../../../server/dispatcher.js'
 import type { ResponseOutput } from '../../../server/response-queue.js'
 import {
-  type Body,
+  type ApiBody,
   type ClientRequest,
   expectsResponse,
-  requestBodyOf,
-  responseBodyOf,
+  readRequestBody,
+  readResponseBody,
 } from '../../../services/trace/client-request.js'
 import type { RequestEntry, TraceLog } from '../../../services/trace/trace-log.js'
 import type { ActiveFault, FaultList } from './fault-list.js'
@@ -64,7 +64,7 @@ export class TappedConnection implements ResponseOutput {
     if (request.api.name === 'Fetch') this.#session.onFetch(request, frame)
     const candidates = faults.candidatesFor(request)
     const kept = candidates.some(({ rule }) => rule.delayMs > 0) ? Buffer.from(frame) : frame
-    const body = candidates.length === 0 ? null : requestBodyOf(request, kept)
+    const body = candidates.length === 0 ? null : readRequestBody(request, kept)
     const plan = body === null ? null : this.#plan(request, body, candidates)
     if (expectsResponse(request, frame)) this.#exchanges.push({ request, entry, plan, faultsAdded: faults.added })
     if (plan === null) {
@@ -77,7 +77,7 @@ export class TappedConnection implements ResponseOutput {
     else this.#delay(delaying, kept.length, () => this.#carryOut(request, kept, plan))
   }
 
-  #plan(request: ClientRequest, body: Body, candidates: readonly ActiveFault[]): FaultPlan {
+  #plan(request: ClientRequest, body: ApiBody, candidates: readonly ActiveFault[]): FaultPlan {
     const whole = request.api.name === 'Fetch' ? this.#session.withoutSession(body) : body
     return whole === null ? NEW_SESSION : planFaults(request, whole, candidates, this.#parts.image().topics)
   }
@@ -161,7 +161,7 @@ export class TappedConnection implements ResponseOutput {
     const { request, entry, plan } = exchange
     if (plan?.effect === 'loseResponse') return null
     const amend = plan?.amend ?? (this.#hasMissedFault(exchange) ? withoutRecords : null)
-    const body = amend === null ? null : responseBodyOf(request, frame.subarray(FRAME_SIZE_BYTES))
+    const body = amend === null ? null : readResponseBody(request, frame.subarray(FRAME_SIZE_BYTES))
     const sent = body === null ? frame : responseFrame(request, amend!(body))
     this.#parts.trace.addResponse(entry, sent.subarray(FRAME_SIZE_BYTES))
     return sent
@@ -177,18 +177,18 @@ export class TappedConnection implements ResponseOutput {
   }
 }
 
-function withoutRecords(response: Body): Body {
+function withoutRecords(response: ApiBody): ApiBody {
   for (const { partitions } of response.responses) {
     for (const partition of partitions) partition.records = Buffer.alloc(0)
   }
   return response
 }
 
-function requestFrame(request: ClientRequest, body: Body): Buffer {
+function requestFrame(request: ClientRequest, body: ApiBody): Buffer {
   return Buffer.concat(encodeRequest(request.api, request, body)).subarray(FRAME_SIZE_BYTES)
 }
 
-function responseFrame({ api, version, correlationId }: ClientRequest, body: Body): Buffer {
+function responseFrame({ api, version, correlationId }: ClientRequest, body: ApiBody): Buffer {
   // Clients read this error in version 0, which every broker knows.
   const isVersionError = api.name === 'ApiVersions' && body.errorCode === ErrorCode.UNSUPPORTED_VERSION
   return Buffer.concat(encodeResponse(api, isVersionError ? 0 : version, correlationId, body))

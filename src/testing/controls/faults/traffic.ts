@@ -5,7 +5,7 @@ import type { Clock } from '../../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../../server/connection.js'
 import type { RequestTap } from '../../../server/dispatcher.js'
 import { OPENING_APIS } from '../../../services/trace/client-apis.js'
-import { clientRequestOf } from '../../../services/trace/client-request.js'
+import { readClientRequest } from '../../../services/trace/client-request.js'
 import { TraceLog } from '../../../services/trace/trace-log.js'
 import type { Trace, TraceControls, TraceOptions } from '../../../services/trace/trace-types.js'
 import { FaultList } from './fault-list.js'
@@ -81,7 +81,7 @@ function tappedFrames(nodeId: number, parts: TapParts): FrameHandler {
       const { listenerKind, login, gate } = connection
       const frame = buffer.subarray(start, end)
       const mayBeClient = listenerKind === 'broker' && !login?.expectsBareMessage
-      const request = mayBeClient ? clientRequestOf(nodeId, frame) : null
+      const request = mayBeClient ? readClientRequest(nodeId, frame) : null
       if (request !== null && (gate === null || OPENING_APIS.has(request.api.name))) {
         if (!connections.has(connection)) connections.set(connection, new TappedConnection(connection, parts))
         connections.get(connection)!.onRequest(request, frame)

@@ -1,7 +1,7 @@
 import { OperationError, RefusedError, StartError, TimeoutError } from '../../../base/errors.js'
 import { HttpError } from '../../../base/http.js'
 import { Place } from '../../../base/place.js'
-import { recordsBodyOf } from '../../../services/http/body.js'
+import { parseRecordsBody } from '../../../services/http/body.js'
 import { type HttpRequest, type HttpResponse, json, type Route } from '../../../services/http/route.js'
 import { isContent, withContents } from '../data/json-records.js'
 
@@ -57,5 +57,5 @@ export function controlRoute(
 }
 
 async function bodyWithContents(request: HttpRequest): Promise<unknown> {
-  return withContents(recordsBodyOf(await request.bytes(), isContent))
+  return withContents(parseRecordsBody(await request.bytes(), isContent))
 }

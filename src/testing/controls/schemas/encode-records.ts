@@ -1,7 +1,7 @@
 /** Completes pending records with the reader and the encoder of `ottla produce`. */
 import { yieldToOthers } from '../../../base/concurrency.js'
 import type { Place } from '../../../base/place.js'
-import { recordOfMembers } from '../../../serde/files/json-record.js'
+import { buildRecord } from '../../../serde/files/json-record.js'
 import { RecordEncoder } from '../../../serde/files/record-encoder.js'
 import type { PartInput, RecordInput, TextInput } from '../../../serde/files/record-input.js'
 import { idHeaderOf } from '../../../serde/files/stored-schema.js'
@@ -87,7 +87,7 @@ class PendingEncoder {
   async encode({ pending, ...record }: InputRecord): Promise<InputRecord> {
     const members = new Map(pending!.fields)
     for (const part of PARTS) if (pending![part]) members.set(part, jsonOfPieces(pending![part].json))
-    const read = recordOfMembers(members)
+    const read = buildRecord(members)
     const encoded = { key: record.key, value: record.value, headers: [...record.headers, ...read.headers] }
     for (const part of PARTS) {
       const input = read[part]

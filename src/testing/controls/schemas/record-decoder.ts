@@ -4,7 +4,7 @@ import { Place } from '../../../base/place.js'
 import type { RecordFilter } from '../../../serde/filter/filter.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { isNumberFormat } from '../../../serde/numbers.js'
-import { inputOf, RecordCodec } from '../../../serde/record-codec.js'
+import { RecordCodec, toInput } from '../../../serde/record-codec.js'
 import type { Content, Part } from '../../../serde/types.js'
 import { type GivenOptions, OVER_HTTP, type SchemaSupport } from '../data/encoding-input.js'
 import { RawJson } from '../data/json-input.js'
@@ -88,7 +88,7 @@ export class RecordDecoder {
       if (content.problem !== undefined && decoding !== 'auto' && decoding !== 'text') {
         throw new FormatError(content.problem)
       }
-      if (decoding === undefined && inputOf(content).format !== 'schema') return undefined
+      if (decoding === undefined && toInput(content).format !== 'schema') return undefined
       if (content.format === 'bytes' && decoding !== 'hex') return Buffer.from(bytes)
       return this.#valueOf(content, () => this.#codec.value(record, part))
     } catch (error) {
@@ -104,7 +104,7 @@ export class RecordDecoder {
     const { isOverHttp } = this.#settings
     const text = format === 'json' ? content.text.replace(/^\ufeff/, '') : content.text
     const isNumber = isNumberFormat(format)
-    if (!isNumber && format !== 'json' && inputOf(content).format !== 'schema') return text
+    if (!isNumber && format !== 'json' && toInput(content).format !== 'schema') return text
     if (isNumber && !Number.isFinite(Number(text))) return isOverHttp ? text : Number(text)
     if (isOverHttp) return new RawJson(text)
     if (format === 'float' || format === 'double') return Number(text)

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path'
 import type { TextInput } from '../../../serde/files/record-input.js'
-import { hashOf } from '../../../serde/files/stored-schema.js'
+import { hashSchema } from '../../../serde/files/stored-schema.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import type { PartChoice } from '../../../serde/record-codec.js'
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
@@ -97,7 +97,7 @@ class SeedTopic {
     const versions = this.#subjects.get(subject)?.versions ?? []
     if (version !== null) return versions[version - 1]
     const withHash = (among: readonly SeedVersion[]) =>
-      among.find(({ file }) => hashOf(file.schema) === input.schemaHash)
+      among.find(({ file }) => hashSchema(file.schema) === input.schemaHash)
     const others = (): SeedVersion[] => [...this.#subjects.values()].flatMap(each => each.versions)
     const exported = input.schemaHash === undefined ? undefined : withHash(versions.length > 0 ? versions : others())
     const found = exported ?? versions.at(-1)

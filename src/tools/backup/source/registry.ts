@@ -16,7 +16,7 @@ import {
 import { decodeRecord } from '../../../serde/registry/stored/decode.js'
 import { encodeRecord } from '../../../serde/registry/stored/encode.js'
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
-import { configPath, mapInGroups, versionsOf } from '../../../serde/registry/subjects.js'
+import { configPath, listVersions, mapInGroups } from '../../../serde/registry/subjects.js'
 import { checksumOf } from '../format/index-pages.js'
 import type { SavedTopic } from '../format/manifest.js'
 import { newLogId } from '../log-copy.js'
@@ -71,9 +71,9 @@ async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
 }
 
 async function schemasOf(registry: RegistryAccess, subject: string) {
-  const live = new Set(await versionsOf(registry, subject, false).catch(nullFor(404)))
+  const live = new Set(await listVersions(registry, subject, false).catch(nullFor(404)))
   const found: { readonly id: number; readonly record: RegistryRecord }[] = []
-  for (const version of (await versionsOf(registry, subject, true).catch(nullFor(404))) ?? []) {
+  for (const version of (await listVersions(registry, subject, true).catch(nullFor(404))) ?? []) {
     const path = `/subjects/${segment(subject)}/versions/${version}?deleted=true`
     const schema = await getSchema(registry, path).catch(nullFor(404))
     if (schema === null) continue

@@ -1,4 +1,4 @@
-import { entriesOf, type InputOptions } from '#src/serde/files/input-formats.js'
+import { type InputOptions, readEntries } from '#src/serde/files/input-formats.js'
 import type { PartInput, RecordInput } from '#src/serde/files/record-input.js'
 import type { ParsedSchema } from '#src/serde/formats/format.js'
 import { FormatError } from '#src/serde/formats/format.js'
@@ -10,7 +10,7 @@ export type ReadOptions = Partial<InputOptions> & Pick<InputOptions, 'format'> &
 export async function read(input: string | readonly Buffer[], { schema, ...options }: ReadOptions) {
   const notes: string[] = []
   const records: { line: number; record: RecordInput | string }[] = []
-  const entries = entriesOf(typeof input === 'string' ? [Buffer.from(input)] : input, {
+  const entries = readEntries(typeof input === 'string' ? [Buffer.from(input)] : input, {
     note: message => notes.push(message),
     isVerbatim: () => true,
     schemaOf: part => ({ schema: (part === 'value' && schema) || null, message: undefined }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CsvWriter } from '#src/serde/files/csv-writer.js'
-import { recordOfJson } from '#src/serde/files/json-record.js'
+import { parseRecord } from '#src/serde/files/json-record.js'
 import { recordToJson } from '#src/serde/files/json-writer.js'
 import { RecordEncoder } from '#src/serde/files/record-encoder.js'
 import { loadFormat } from '#src/serde/formats/format.js'
@@ -32,7 +32,7 @@ async function exported(codec: RecordCodec, value: string, header?: string): Pro
 }
 
 async function imported(codec: RecordCodec, line: string): Promise<RecordBytes> {
-  return (await RecordEncoder.open(codec)).encode(recordOfJson(line))
+  return (await RecordEncoder.open(codec)).encode(parseRecord(line))
 }
 
 const importedValue = async (codec: RecordCodec, line: string) => hex((await imported(codec, line)).value)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadFormat } from '#src/serde/formats/format.js'
-import { decimalOf } from '#src/serde/formats/java-numbers.js'
+import { toDecimal } from '#src/serde/formats/java-numbers.js'
 import { type Json, JsonNumber, parseJson } from '#src/serde/formats/json-text.js'
-import { valueOfJsonText } from '#src/serde/formats/json-values.js'
+import { parseJsonValue } from '#src/serde/formats/json-values.js'
 import { ExactDecimal, type Value } from '#src/serde/formats/values.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
@@ -23,7 +23,7 @@ function jsonOf(random: SeededRandom, depth: number): string {
 function valueOfJson(json: Json): Value {
   if (json instanceof JsonNumber) {
     if (json.isInteger) return BigInt(json.text)
-    const { unscaled, scale } = decimalOf(json)
+    const { unscaled, scale } = toDecimal(json)
     return new ExactDecimal(unscaled, scale)
   }
   if (Array.isArray(json)) return json.map(valueOfJson)
@@ -45,20 +45,20 @@ test('it accepts what JSON.parse accepts, and keeps all digits', () => {
     try {
       JSON.parse(text)
     } catch {
-      for (const fields of [undefined, FIELDS]) assert.equal(valueOfJsonText(text, fields), undefined, about)
+      for (const fields of [undefined, FIELDS]) assert.equal(parseJsonValue(text, fields), undefined, about)
       continue
     }
     const value = valueOfJson(parseJson(text))
-    assert.deepEqual(valueOfJsonText(text), value, about)
+    assert.deepEqual(parseJsonValue(text), value, about)
     const part = value instanceof Map && value.has('a') ? new Map([['a', value.get('a')]]) : value
-    assert.deepEqual(valueOfJsonText(text, FIELDS), part, about)
+    assert.deepEqual(parseJsonValue(text, FIELDS), part, about)
   }
 })
 
 test('it refuses texts beyond its limits', () => {
-  assert.throws(() => valueOfJsonText('['.repeat(501)), /nested deeper than 500/)
-  assert.throws(() => valueOfJsonText('1'.repeat(1001)), /more than 1000 characters/)
-  assert.throws(() => valueOfJsonText(`[${'"",'.repeat(1_000_000)}""]`), /more than 1000000 values/)
+  assert.throws(() => parseJsonValue('['.repeat(501)), /nested deeper than 500/)
+  assert.throws(() => parseJsonValue('1'.repeat(1001)), /more than 1000 characters/)
+  assert.throws(() => parseJsonValue(`[${'"",'.repeat(1_000_000)}""]`), /more than 1000000 values/)
 })
 
 test('the payloads of JSON Schema are read in the same way', async () => {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { MemoryBudget } from '#src/runtime/memory-budget.js'
-import { RequestBody, recordsBodyOf } from '#src/services/http/body.js'
+import { parseRecordsBody, RequestBody } from '#src/services/http/body.js'
 import { isContent } from '#src/testing/controls/data/json-records.js'
 
 const jsonOf = (text: string) => new RequestBody(Readable.from([Buffer.from(text)]), new MemoryBudget(2 ** 26)).json()
-const recordsOf = (text: string) => recordsBodyOf(Buffer.from(text), isContent) as { records: unknown[] }
+const recordsOf = (text: string) => parseRecordsBody(Buffer.from(text), isContent) as { records: unknown[] }
 const list = (item: string, count: number) => `[${`${item},`.repeat(count - 1)}${item}]`
 
 test('a body with too many values is refused before it is parsed; punctuation in strings does not count', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Broker } from '#src/broker/create-broker.js'
-import { Health } from '#src/services/http/health.js'
+import { HealthCheck } from '#src/services/http/health.js'
 
 test('the reasons follow the life of a node', async () => {
   const lifecycle = { state: 'registering' }
@@ -20,7 +20,7 @@ test('the reasons follow the life of a node', async () => {
     activeControllerId: -1,
     failed: new Promise<void>(resolve => (fail = resolve)),
   }
-  const health = new Health(() => node as unknown as Broker)
+  const health = new HealthCheck(() => node as unknown as Broker)
   const codes = () => health.whyNotReady().map(({ code }) => code)
   assert.deepEqual(codes(), ['starting', 'no-controller'])
   node.isServing = true
@@ -61,7 +61,7 @@ test('a node is in sync when it is a voter and all replicas that can catch up ha
     quorum,
   }
   const node = { parts, nodeId: 1, isServing: true, activeControllerId: 2, failed: new Promise(() => {}) }
-  const health = new Health(() => node as unknown as Broker)
+  const health = new HealthCheck(() => node as unknown as Broker)
   const messages = () => health.whyNotInSync().map(({ message }) => message)
   assert.deepEqual(messages(), ['the node is starting: applying the seed'])
   health.onStarted()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'
-import { loginListenerOf } from '#src/services/http/login-listener.js'
+import { chooseLoginListener } from '#src/services/http/login-listener.js'
 
 function chosen(clients: string, brokers: string, more = {}): string {
   const override = {
@@ -14,7 +14,7 @@ function chosen(clients: string, brokers: string, more = {}): string {
   }
   const loaded = loadConfig(undefined, { override })
   assert.ok(loaded.ok, JSON.stringify(loaded.ok || loaded.lines))
-  return loginListenerOf(loaded.config, () => null).name
+  return chooseLoginListener(loaded.config, () => null).name
 }
 
 test('the most protected listener decides how HTTP clients log in', () => {

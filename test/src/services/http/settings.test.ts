@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { configOf } from '#src/cli/node/load-config.js'
 import { singleNodeProfile } from '#src/config/profiles.js'
 import { parseAddress } from '#src/services/http/address.js'
-import { httpSettingsOf, otlpUrlOf } from '#src/services/http/settings.js'
+import { readHttpSettings, readOtlpUrl } from '#src/services/http/settings.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 function configWith(options: Readonly<Record<string, string>>) {
@@ -13,7 +13,7 @@ function configWith(options: Readonly<Record<string, string>>) {
 }
 
 function addressOf(options: Readonly<Record<string, string>>, isImage = false): string {
-  const settings = httpSettingsOf(configWith(options), isImage)
+  const settings = readHttpSettings(configWith(options), isImage)
   return settings === null ? 'off' : `${settings.host}:${settings.port}${settings.isOptional ? ' if free' : ''}`
 }
 
@@ -51,7 +51,7 @@ test('invalid and unsafe settings are explained', () => {
   }
   assert.throws(() => addressOf(secured, true), /set http.token/)
   assert.equal(addressOf({ ...secured, 'http.token': 'secret' }, true), ':9404')
-  const urlOf = (text: string) => otlpUrlOf(configWith({ 'metrics.otlp.endpoint': text }))
+  const urlOf = (text: string) => readOtlpUrl(configWith({ 'metrics.otlp.endpoint': text }))
   assert.throws(() => urlOf('localhost:4318'), /expected a URL/)
   assert.throws(() => urlOf('http://a:b@localhost'), /OTEL_EXPORTER_OTLP_HEADERS/)
 })

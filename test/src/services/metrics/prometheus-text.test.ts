@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { labelOf } from '#src/services/metrics/catalog.js'
+import { toLabel } from '#src/services/metrics/catalog.js'
 import { PrometheusText } from '#src/services/metrics/prometheus-text.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { parseSeries } from './scrape.js'
@@ -30,8 +30,8 @@ test(`any names give valid and different series (SEED=${seed})`, () => {
   const names = new Set(Array.from({ length: 3000 }, nameOf))
   const text = new PrometheusText()
   for (const name of names) {
-    assert.ok(labelOf(name).length <= 255)
-    text.report('kafka_consumergroup_members', 1, labelOf(name))
+    assert.ok(toLabel(name).length <= 255)
+    text.report('kafka_consumergroup_members', 1, toLabel(name))
   }
   const written = String(Buffer.concat(text.finish()))
   assert.doesNotMatch(written, /[\ufffd\u202e]/)

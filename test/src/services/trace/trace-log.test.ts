@@ -11,7 +11,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import type { Api } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
-import { type Body, clientRequestOf } from '#src/services/trace/client-request.js'
+import { type ApiBody, readClientRequest } from '#src/services/trace/client-request.js'
 import { ENTRIES_MAX, SIZE_MAX, TraceLog } from '#src/services/trace/trace-log.js'
 import { filterOf } from '#src/testing/controls/faults/request-filter.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
@@ -19,11 +19,11 @@ import { connect, fetchFrom, produce, produceRequest } from '../../testing/contr
 
 const ALL = filterOf('trace', {}, new Set())
 
-function add(log: TraceLog, api: Api, body: Body, clientId = 'test') {
+function add(log: TraceLog, api: Api, body: ApiBody, clientId = 'test') {
   const frame = Buffer.concat(
     encodeRequest(api, { version: api.versions.to, correlationId: 0, clientId }, body),
   ).subarray(4)
-  return log.addRequest(clientRequestOf(1, frame)!, frame, 0)
+  return log.addRequest(readClientRequest(1, frame)!, frame, 0)
 }
 
 test('a trace shows requests, faults and rebalances as data and as text', async t => {
@@ -80,7 +80,7 @@ test('credentials are neither kept nor shown', () => {
   const [login, user, altered] = log.read(ALL).requests.map(({ request }) => request)
   assert.deepEqual([login, user!.upsertions[0].saltedPassword], [null, { bytes: 6 }])
   assert.deepEqual(
-    altered!.resources[0].configs.map(({ value }: Body) => value),
+    altered!.resources[0].configs.map(({ value }: ApiBody) => value),
     ['[hidden]', '[hidden]', '[hidden]', '5'],
   )
 })

@@ -1,5 +1,5 @@
 import { HttpError } from '../../../../base/http.js'
-import { type FieldPath, fieldText, parseFieldPath, pathsOf } from '../../../../serde/fields.js'
+import { type FieldPath, fieldText, listFieldPaths, parseFieldPath } from '../../../../serde/fields.js'
 import { FormatError } from '../../../../serde/formats/format.js'
 import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import { RecordCodec } from '../../../../serde/record-codec.js'
@@ -79,7 +79,7 @@ export class Decoder {
     )
     if (this.#sampledBytes >= SAMPLED_BYTES) return
     this.#sampledBytes += bytes
-    for (const path of pathsOf(record, this.codec)) if (this.paths.size < PATHS_MAX) this.paths.add(path)
+    for (const path of listFieldPaths(record, this.codec)) if (this.paths.size < PATHS_MAX) this.paths.add(path)
   }
 }
 

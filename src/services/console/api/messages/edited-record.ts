@@ -3,7 +3,7 @@ import type { RecordHeader } from '#protocol/records/record.js'
 import { HttpError } from '../../../../base/http.js'
 import { idHeaderOf, storedBytes } from '../../../../serde/files/stored-schema.js'
 import { FormatError } from '../../../../serde/formats/format.js'
-import { ID_HEADERS, prefixBytesOf, schemaIdOf } from '../../../../serde/framing.js'
+import { ID_HEADERS, prefixBytesOf, readSchemaId } from '../../../../serde/framing.js'
 import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../../serde/types.js'
@@ -58,12 +58,12 @@ async function headersOf(
 }
 
 function guidPrefixOf(bytes: Uint8Array | null): Uint8Array | undefined {
-  return bytes !== null && typeof schemaIdOf(bytes) === 'string' ? bytes : undefined
+  return bytes !== null && typeof readSchemaId(bytes) === 'string' ? bytes : undefined
 }
 
 /** Encodes with the schema whose id `prefix` begins with. Without a `header`, the id precedes the payload. */
 async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec: RecordCodec, header?: Uint8Array) {
-  const id = schemaIdOf(prefix)!
+  const id = readSchemaId(prefix)!
   const schema = await codec.schemaById(id, part)
   const { text, message } = input
   if (header !== undefined) return storedBytes({ schema, message, header, schemaId: undefined }, text)

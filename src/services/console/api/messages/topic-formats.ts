@@ -3,7 +3,7 @@
 import { HttpError } from '../../../../base/http.js'
 import { Failure } from '../../../../kafka-client/failure.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
-import { FormatError, type ParsedSchema, unlessUnfit } from '../../../../serde/formats/format.js'
+import { FormatError, type ParsedSchema, unlessInvalid } from '../../../../serde/formats/format.js'
 import { nullFor } from '../../../../serde/registry/registry-calls.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { Decoder } from './decoder.js'
@@ -99,7 +99,7 @@ export async function schemaTemplate(request: TemplateRequest, lookup: SchemaLoo
       schemaId === undefined
         ? await lookup.latest(subject)
         : { id: schemaId, schema: await lookup.byId(schemaId, subject) }
-    const template = unlessUnfit(() => schema.template(message)) ?? null
+    const template = unlessInvalid(() => schema.template(message)) ?? null
     return { type: schema.type, schemaId: id, messages: schema.messages, template }
   } catch (error) {
     throw error instanceof FormatError ? new HttpError(422, error.message) : error

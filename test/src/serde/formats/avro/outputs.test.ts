@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decimalOf } from '#src/serde/formats/java-numbers.js'
+import { toDecimal } from '#src/serde/formats/java-numbers.js'
 import { type Json, JsonNumber, parseJson, textOf } from '#src/serde/formats/json-text.js'
 import { ExactDecimal, Instant, type Value } from '#src/serde/formats/values.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
@@ -36,7 +36,7 @@ function assertSame(value: Value, json: Json): void {
     const [whole, fraction = ''] = (json as string).replace('Z', '').split('.')
     assert.equal(value.nanos, BigInt(Date.parse(`${whole}Z`)) * 1_000_000n + BigInt(fraction.padEnd(9, '0')))
   } else if (value instanceof ExactDecimal) {
-    assert.deepEqual({ ...value }, decimalOf(json as JsonNumber))
+    assert.deepEqual({ ...value }, toDecimal(json as JsonNumber))
   } else if (typeof value === 'bigint') {
     assert.equal(String(value), (json as JsonNumber).text)
   } else if (typeof value === 'number') {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
-import { encodeRecord, keyTextOf } from '#src/serde/registry/stored/encode.js'
+import { encodeKey, encodeRecord } from '#src/serde/registry/stored/encode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
 import { RegistryState } from '#src/services/registry/state/registry-state.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
@@ -43,7 +43,7 @@ test('old keys, missing and unknown fields, BOM and CRLF are accepted', () => {
   )
   assert.deepEqual(encodeRecord(old), encodeRecord(schemaRecord('a', 3, 'x')))
   assert.equal(
-    keyTextOf(decoded('{"keytype":"CONFIG","subject":null,"magic":0}', '')),
+    encodeKey(decoded('{"keytype":"CONFIG","subject":null,"magic":0}', '')),
     '{"keytype":"CONFIG","magic":0}',
   )
   assert.equal(decodeRecord('{"keytype":"NOOP","magic":0}', 'anything', 0), null)

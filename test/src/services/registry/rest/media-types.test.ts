@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkContentType, REGISTRY_JSON, responseTypeOf } from '#src/services/registry/rest/media-types.js'
+import { checkContentType, chooseResponseType, REGISTRY_JSON } from '#src/services/registry/rest/media-types.js'
 
 test('the response has the type that the client prefers', () => {
   for (const accept of [undefined, '*/*', 'text/html, *; q=.2', `application/json;q=0.5, ${REGISTRY_JSON}`]) {
-    assert.equal(responseTypeOf(accept), REGISTRY_JSON)
+    assert.equal(chooseResponseType(accept), REGISTRY_JSON)
   }
-  assert.equal(responseTypeOf('Application/JSON, text/plain, */*'), 'application/json')
+  assert.equal(chooseResponseType('Application/JSON, text/plain, */*'), 'application/json')
   for (const accept of ['text/plain', 'application/json;q=0'])
-    assert.throws(() => responseTypeOf(accept), { code: 406 })
+    assert.throws(() => chooseResponseType(accept), { code: 406 })
 })
 
 test('the content types of HTML forms are refused', () => {

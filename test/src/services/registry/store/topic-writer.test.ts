@@ -6,7 +6,7 @@ import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { pauseUntil } from '#src/runtime/pause.js'
-import { keyTextOf } from '#src/serde/registry/stored/encode.js'
+import { encodeKey } from '#src/serde/registry/stored/encode.js'
 import { RegistryState } from '#src/services/registry/state/registry-state.js'
 import { StoreError } from '#src/services/registry/store/log.js'
 import { SchemasTopic } from '#src/services/registry/store/schemas-topic.js'
@@ -43,7 +43,7 @@ test('a record of another registry during the decision causes a new decision', a
   await log.write(add('a'))
   const seen: number[] = []
   const id = await log.write(async state => {
-    if (seen.length === 0) await appendForeign(broker, [keyTextOf(schemaRecord('b', 2)), '{"id":2,"schema":"x"}'])
+    if (seen.length === 0) await appendForeign(broker, [encodeKey(schemaRecord('b', 2)), '{"id":2,"schema":"x"}'])
     seen.push(state.idMax('.'))
     return add('c')(state)
   })

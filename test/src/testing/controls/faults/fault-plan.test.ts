@@ -8,7 +8,7 @@ import type { Api, FieldSpec, Fields } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { versionMaxOf } from '#src/request/api-table.js'
 import { CLIENT_APIS } from '#src/services/trace/client-apis.js'
-import type { Body } from '#src/services/trace/client-request.js'
+import type { ApiBody } from '#src/services/trace/client-request.js'
 import { canFilter } from '#src/services/trace/layouts.js'
 import { connect, fetchFrom, produceRequest, valuesOf } from './support.js'
 
@@ -18,7 +18,7 @@ const NAMES = ['a', 'b']
 const GROUPS = ['g', 'h']
 
 /** A request whose lists have two elements: the topics a and b, the partitions 0 and 1, the groups g and h. */
-function sample(fields: Fields, ids: readonly string[], index = 0): Body {
+function sample(fields: Fields, ids: readonly string[], index = 0): ApiBody {
   const valueFor = (name: string, spec: FieldSpec, at: number): unknown => {
     if (/^(cursor|forgottenTopicsData|configs|assignments)$/.test(name)) return undefined
     if (spec.kind === 'array') return [0, 1].map(each => valueFor(name, spec.element!, each))
@@ -34,7 +34,7 @@ function sample(fields: Fields, ids: readonly string[], index = 0): Body {
 }
 
 /** Each place of a response with an error code, such as 'g/a/1', and whether it has the injected error. */
-function placesOf(message: Body, ids: readonly string[], outer: readonly unknown[] = []): [string, boolean][] {
+function placesOf(message: ApiBody, ids: readonly string[], outer: readonly unknown[] = []): [string, boolean][] {
   const { name, topic, topicName, resourceName, topicId, groupId, key } = message
   const own =
     message.partitionIndex ??
