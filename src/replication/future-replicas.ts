@@ -173,7 +173,7 @@ export class FutureReplicas {
   async #syncDeletion(partition: Partition, old: PartitionLog): Promise<void> {
     this.#deleting.add(partition)
     try {
-      await old.state.syncFolder()
+      await old.state.folder.syncFolder()
     } catch (error) {
       // After a LogError, the directory is offline, and its failure is logged already.
       if (!(error instanceof LogError)) throw error
@@ -302,10 +302,10 @@ export class FutureReplicas {
   /** Restarts the copy of a tiered log at the first local segment. This needs no access to the object store. */
   #skipRemotePart(partition: Partition, future: Future): void {
     const { log } = partition
-    const { cuts } = log.state
+    const { truncations } = log.state
     const restartIfCurrent = (beginning: LocalBeginning): void => {
       const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
-      if (isOver || log.state.cuts !== cuts || !missesRemotePart(future.log, log)) return
+      if (isOver || log.state.truncations !== truncations || !missesRemotePart(future.log, log)) return
       this.#isSynced.delete(future)
       future.log.restartAt(beginning)
     }
@@ -321,11 +321,12 @@ export class FutureReplicas {
       this.#append(from, to, read)
       return
     }
-    const { cuts } = from.state
+    const { truncations } = from.state
     const appendIfCurrent = (loaded: ReadResult | null): void => {
       const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
       // Discard the chunk if the log was truncated during the read: these offsets may hold other records now.
-      if (!isOver && from.state.cuts === cuts && to.logEndOffset === offset) this.#append(from, to, loaded)
+      if (!isOver && from.state.truncations === truncations && to.logEndOffset === offset)
+        this.#append(from, to, loaded)
     }
     this.#wait(partition, future, read.then(appendIfCurrent))
   }

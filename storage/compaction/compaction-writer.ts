@@ -86,17 +86,13 @@ export class CompactionWriter {
     const first = state.segments.indexOf(old[0]!)
     segment.changeSuffix(swapSuffix)
     state.environment.disk.syncDirectory(state.place.path)
-    state.segments.splice(first, old.length, segment)
-    for (const one of old) {
-      state.size -= one.size
-      discard(state, one, this.#nowMs)
-    }
-    state.size += segment.size
+    state.spliceSegments(first, old.length, segment)
+    for (const one of old) discard(state, one, this.#nowMs)
     segment.changeSuffix('')
     const bases = new Set(old.slice(1).map(one => one.baseOffset))
-    state.discardSnapshots(offset => bases.has(offset), this.#nowMs)
-    state.namesChanged()
-    state.isTouched = true
+    state.snapshots.discard(offset => bases.has(offset), this.#nowMs)
+    state.folder.namesChanged()
+    state.markModified()
     segment.close()
   }
 

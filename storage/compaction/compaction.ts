@@ -33,7 +33,7 @@ export interface CompactionPlan {
   /** An uncompacted record is older than `max.compaction.lag.ms`. */
   readonly isOverdue: boolean
   /** The log's truncation count when the plan was made. A later truncation aborts the round. */
-  readonly cuts: number
+  readonly truncations: number
 }
 
 export interface CompactionOptions {
@@ -97,7 +97,7 @@ export function planCompaction(
     cleanableBytes,
     dirtyRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
     isOverdue: oldest < nowMs - config.maxCompactionLagMs,
-    cuts: state.cuts,
+    truncations: state.truncations,
   }
 }
 
@@ -366,7 +366,7 @@ class Compaction {
     const state = this.#state
     if (state.environment.failure !== null) throw state.environment.offlineError()
     const isThere = segments.every(segment => !segment.isRemoved && segment !== state.active)
-    if (state.isClosed || !isThere || state.cuts !== this.#plan.cuts) throw aborted(state)
+    if (state.isClosed || !isThere || state.truncations !== this.#plan.truncations) throw aborted(state)
   }
 }
 

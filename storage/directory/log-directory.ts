@@ -19,7 +19,7 @@ import { QueuedIo } from '../queue/queued-io.js'
 import { setAllAside } from '../set-aside/dropped-records.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
 import type { SetAsideStore } from '../set-aside/store.js'
-import { formatPartitionMetadata, readPartitionMetadata } from './checkpoint.js'
+import { readPartitionMetadata } from './checkpoint.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
 import { makeDurableDirectory } from './durable-directory.js'
@@ -485,7 +485,7 @@ export class LogDirectory {
 
   /** Checks that the log has this topic id. A log that has no topic id yet is given this id. */
   #named(log: PartitionLog, topicId: string): PartitionLog {
-    if (log.topicId === null) this.#guarded('writing a topic id', () => this.#writeTopicId(log.state, topicId))
+    if (log.topicId === null) this.#guarded('writing a topic id', () => log.state.folder.writeTopicId(topicId))
     if (log.topicId === topicId) return log
     const text = `${log.directoryPath} belongs to topic id ${log.topicId}, not to ${topicId}`
     throw new LogError('INCONSISTENT_TOPIC_ID', text)
@@ -509,17 +509,9 @@ export class LogDirectory {
       snapshots: [],
       isClean: false,
     })
-    this.#writeTopicId(state, options.topicId)
-    state.folderChanged()
+    state.folder.writeTopicId(options.topicId)
+    state.folder.folderChanged()
     return new PartitionLog(state)
-  }
-
-  /** Writes the topic id. It is synced later, before any record counts as flushed: see `formatPartitionMetadata`. */
-  #writeTopicId(state: LogState, topicId: string): void {
-    this.#disk.writeFile(state.pathOf(partitionMetadataName), formatPartitionMetadata(topicId))
-    state.topicId = topicId
-    state.isMetadataDurable = false
-    state.namesChanged()
   }
 
   #retire(log: PartitionLog, folderState: FolderMark, nowMs: number): string {
@@ -543,7 +535,7 @@ export class LogDirectory {
     this.#disk.rename(from, to)
     place.path = to
     this.removals.follow(from, to)
-    log.state.folderChanged()
+    log.state.folder.folderChanged()
   }
 
   #freeName(topic: string, partition: number, folderState: FolderMark, nowMs: number): string {

@@ -69,7 +69,7 @@ export class Appender {
   stage(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
     const { environment, isClosed, name } = this.#state
     if (environment.failure !== null) throw environment.offlineError()
-    if (isClosed) throw new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${name} was closed`)
+    if (isClosed) throw this.#state.closedError()
     if (end <= start) throw new Error(`Empty append to ${name}`)
     if (this.#buffers.length >= GATHERED_PIECES_MAX || this.#bytes >= GATHERED_BYTES_MAX) this.write()
     if (!this.#isReady) this.#prepare()
@@ -108,7 +108,6 @@ export class Appender {
     environment.bytesAppended += this.#bytes
     segment.appendMark = environment.bytesAppended
     segment.appendedBytes += this.#bytes
-    state.size += this.#bytes
     state.logEndOffset = this.#stagedEnd
     state.producers.endOffset = this.#stagedEnd
     this.#clear()
@@ -125,11 +124,11 @@ export class Appender {
       // Sync any truncation first. Otherwise a power failure could bring the truncated batches back.
       old.syncTruncation()
       old.seal()
-      state.takeSnapshot(at)
-      state.segments.push(newSegment(state.environment, state.place, at, nowMs))
+      state.snapshots.take(at)
+      state.spliceSegments(state.segments.length, 0, newSegment(state.environment, state.place, at, nowMs))
     })
-    state.isTouched = true
-    state.namesChanged()
+    state.markModified()
+    state.folder.namesChanged()
     this.recent.clear()
     this.#syncer.syncRolled()
   }
@@ -149,9 +148,9 @@ export class Appender {
       // Reading the count loads the epochs.
       if (state.epochs.count > 0) this.#epoch = NO_EPOCH
     })
-    state.isTouched = true
+    state.markModified()
     this.#isReady = true
-    if (!state.isMetadataDurable) this.#syncer.syncRolled()
+    if (!state.folder.isTopicIdSynced) this.#syncer.syncRolled()
   }
 
   #stageAsLeader(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
@@ -251,7 +250,7 @@ export class Appender {
     this.#ends.push(end)
     this.#bytes += end - start
     this.#stagedEnd = stagedEnd
-    if (this.#state.unflushedSinceMs === Infinity) this.#state.unflushedSinceMs = nowMs
+    this.#syncer.noteAppend(nowMs)
   }
 
   /**

@@ -2,10 +2,10 @@ import type { CheckpointFile } from '../directory/checkpoint-file.js'
 import { Removals } from '../directory/removals.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
 import { type Disk, isDiskError } from '../disk.js'
+import { Limiter } from '../queue/limiter.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
-import { BackgroundSyncs } from './background-syncs.js'
 import { LogError } from './log-error.js'
 
 export interface LogEnvironmentOptions {
@@ -49,7 +49,8 @@ export class LogEnvironment {
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
   readonly setAside: SetAsideStore
-  readonly backgroundSyncs = new BackgroundSyncs()
+  /** Only two logs sync in the background at a time, so that syncs for which a client waits stay fast. */
+  readonly backgroundSyncs = new Limiter(2)
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */

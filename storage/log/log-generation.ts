@@ -37,7 +37,7 @@ export function writeGeneration(log: PartitionLog, generation: Generation): void
     environment.disk.open(path, { create: true }).close()
     for (const other of older) if (other !== path) environment.disk.remove(other)
   })
-  state.namesChanged()
+  state.folder.namesChanged()
 }
 
 function listGenerations({ state: { environment, place } }: PartitionLog): Generation[] {

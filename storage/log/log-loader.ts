@@ -292,9 +292,8 @@ function resetToStart(state: LogState, options: LoadLogOptions): void {
   setAllAside(state, { kind: 'precaution', reason, timeMs: options.nowMs }, state.segments[0]!.baseOffset)
   state.noteTruncation(options.logStartOffset)
   for (const segment of state.segments) segment.removeFiles()
-  state.removeSnapshots(() => true)
-  state.segments = [newSegment(options.environment, state.place, options.logStartOffset, options.nowMs)]
-  state.size = 0
+  state.snapshots.remove(() => true)
+  state.resetSegments([newSegment(options.environment, state.place, options.logStartOffset, options.nowMs)])
   state.logStartOffset = options.logStartOffset
   state.logEndOffset = options.logStartOffset
   state.recoveryPoint = options.logStartOffset
@@ -306,12 +305,12 @@ function resetToStart(state: LogState, options: LoadLogOptions): void {
 
 /** Removes producer snapshots that match no segment's base offset, except the snapshot of the last shutdown. */
 function removeStraySnapshots(state: LogState): void {
-  if (state.snapshots.length === 0) return
+  const { newest } = state.snapshots
+  if (newest === undefined) return
   const bases = new Set(state.segments.map(segment => segment.baseOffset))
-  const newest = state.snapshots[state.snapshots.length - 1]!
   const isStray = (offset: number) =>
     offset > state.logEndOffset || (!bases.has(offset) && (offset < newest || offset < state.active.baseOffset))
-  state.removeSnapshots(isStray)
+  state.snapshots.remove(isStray)
 }
 
 /** Runs all steps at once. */

@@ -59,7 +59,7 @@ export class PartitionLog {
 
   /** The topic id in base64; null if the folder has no `partition.metadata`. */
   get topicId(): string | null {
-    return this.state.topicId
+    return this.state.folder.topicId
   }
 
   get directoryPath(): string {
@@ -178,14 +178,14 @@ export class PartitionLog {
   get latestEpoch(): number {
     const { state } = this
     // An empty log has no epochs. Do not look for the file: a node may have thousands of empty logs.
-    if (!state.areEpochsLoaded && state.logEndOffset === 0) return -1
+    if (!state.epochFile.isLoaded && state.logEndOffset === 0) return -1
     return state.epochs.latestEpoch
   }
 
   /** Whether the leader epochs can be used without calling `prepareEpochs` first. */
   get areEpochsLoaded(): boolean {
-    const { areEpochsLoaded, logEndOffset, environment } = this.state
-    return areEpochsLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
+    const { epochFile, logEndOffset, environment } = this.state
+    return epochFile.isLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
   }
 
   /** Why the directory is offline; null while it works. */
@@ -199,7 +199,7 @@ export class PartitionLog {
 
   /** When `flush.ms` requires a `sync`, ms since 1970; Infinity if it does not. */
   get nextFlushDueMs(): number {
-    return this.state.unflushedSinceMs + this.state.config.flushMs
+    return this.#syncer.unflushedSinceMs + this.state.config.flushMs
   }
 
   /** Bytes that wait for `writeGathered`. */
@@ -314,7 +314,7 @@ export class PartitionLog {
     const { state } = this
     state.epochs.prepend(earlier)
     state.epochs.truncateStart(state.logStartOffset)
-    if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.storeEpochs())
+    if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.epochFile.store())
   }
 
   /** The size of the closed segments that have records above the highest remote offset. It reads no file. */
@@ -402,7 +402,7 @@ export class PartitionLog {
   /** Whether the producer state and the leader epochs can be used without calling `loadHistory` first. */
   get isHistoryLoaded(): boolean {
     const { state } = this
-    return (state.areProducersLoaded && state.areEpochsLoaded) || state.environment.io.mode === 'inline'
+    return (state.areProducersLoaded && state.epochFile.isLoaded) || state.environment.io.mode === 'inline'
   }
 
   /** Loads the producer state and the leader epochs, the part of `prepare` that readers need. May throw ColdRead. */
@@ -486,10 +486,10 @@ export class PartitionLog {
     const { state } = this
     if (state.isClosed) return
     this.#appender.write()
-    if (state.isTouched || state.environment.failure !== null) {
+    if (state.isModified || state.environment.failure !== null) {
       state.environment.guarded(`closing ${state.place.path}`, () => {
         state.active.seal()
-        state.takeSnapshot(state.logEndOffset)
+        state.snapshots.take(state.logEndOffset)
       })
       await this.#syncer.sync()
       await this.#syncActive()
@@ -502,15 +502,14 @@ export class PartitionLog {
 
   /** Closes all files without syncing. */
   release(): void {
-    this.state.isClosed = true
-    for (const segment of this.state.segments) segment.close()
+    this.state.close()
   }
 
   /** Syncs the files that an ordinary sync skips: the active segment's indexes, and epochs without batches. */
   async #syncActive(): Promise<void> {
     const { state } = this
     try {
-      await state.syncEpochs()
+      await state.epochFile.sync()
       await state.active.sync(true)
     } catch (error) {
       throw state.environment.fail(`closing ${state.place.path}`, error)

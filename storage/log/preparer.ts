@@ -1,6 +1,5 @@
 import { ColdRead } from '../directory-io.js'
 import type { Segment } from '../segment/segment.js'
-import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 
 /**
@@ -12,7 +11,7 @@ export class Preparer {
   readonly #state: LogState
   /** The active segment and the log's truncation count at the time of the last successful `prepare`. */
   #prepared: Segment | null = null
-  #cuts = 0
+  #truncations = 0
   #running: Promise<void> | null = null
   /** The offset for which `prepareTruncation` has just loaded data; -1 if there is none. */
   #truncationOffset = -1
@@ -23,13 +22,14 @@ export class Preparer {
 
   prepare(): Promise<void> | null {
     const state = this.#state
-    if (this.#prepared === state.active && this.#cuts === state.cuts && state.areProducersLoaded) return null
+    if (this.#prepared === state.active && this.#truncations === state.truncations && state.areProducersLoaded)
+      return null
     this.#running ??=
       this.#load(() => {
         void [state.epochs, state.producers]
         state.active.loadEnds()
         this.#prepared = state.active
-        this.#cuts = state.cuts
+        this.#truncations = state.truncations
       })?.finally(() => {
         this.#running = null
       }) ?? null
@@ -74,7 +74,7 @@ export class Preparer {
       if (!state.isClosed) read()
     }
     return io.read(readIfOpen).catch(error => {
-      if (state.isClosed) throw new LogError('UNKNOWN_TOPIC_OR_PARTITION', `The log of ${state.name} was closed`)
+      if (state.isClosed) throw state.closedError()
       throw environment.fail(action, error)
     })
   }

@@ -91,7 +91,7 @@ export class LogRecovery {
       if (index < state.segments.length - 1) segment.seal()
     }
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
-    if (state.areEpochsLoaded) state.epochs.truncateStart(state.logStartOffset)
+    if (state.epochFile.isLoaded) state.epochs.truncateStart(state.logStartOffset)
     if (this.#producers !== null) {
       this.#producers.endOffset = state.logEndOffset
       state.producers = this.#producers
@@ -142,10 +142,10 @@ export class LogRecovery {
     state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
-    state.isTouched = true
+    state.markModified()
     // Drop the epochs after this point: their batches may have been truncated before the crash.
     if (isFirst) {
-      this.#knownEpochs = state.epochsInCheckpoint()
+      this.#knownEpochs = state.epochFile.readAllEntries()
       state.epochs.truncateEnd(state.logEndOffset)
     }
     this.#scannedSegments++
@@ -358,11 +358,10 @@ export class LogRecovery {
     }
     // Sync the folder: after another crash the removed segments could return and be taken for later records.
     if (removed.length > 0) state.environment.disk.syncDirectory(state.place.path)
-    state.segments.length = index + 1
+    state.spliceSegments(index + 1, Infinity)
     segment.truncate(damage.position, state.logEndOffset)
-    state.size = state.segments.reduce((size, one) => size + one.size, 0)
-    state.removeSnapshots(offset => offset > state.logEndOffset)
-    state.namesChanged()
+    state.snapshots.remove(offset => offset > state.logEndOffset)
+    state.folder.namesChanged()
     return {
       segment: segment.pathOf(logSuffix),
       bytes,

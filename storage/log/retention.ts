@@ -38,7 +38,7 @@ export function deleteOldSegments(
   if (total === 0 && !rolls) return deleted
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
     // Sync the epochs first, because they cannot be rebuilt once the local batches are deleted.
-    if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.areEpochsDurable)) state.storeEpochs()
+    if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
     // Keep one segment for appends.
     if (rolls) appender.roll(nowMs)
     for (const { reason, count } of sweeps) {
@@ -104,12 +104,9 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
   // Checkpoint the start offset first. These segments may not be remote, so an older start would leave a gap.
   const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
   if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
-  const removed = state.segments.splice(0, count)
-  for (const segment of removed) {
-    state.size -= segment.size
-    discard(state, segment, nowMs)
-  }
-  state.discardSnapshots(offset => offset < first, nowMs)
+  const removed = state.spliceSegments(0, count)
+  for (const segment of removed) discard(state, segment, nowMs)
+  state.snapshots.discard(offset => offset < first, nowMs)
   return removed.map(({ baseOffset, size: bytes }) => ({ baseOffset, bytes, reason }))
 }
 
@@ -126,7 +123,7 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
   removals.add(batches!, dueMs, false, segment.appendedBytes, () => segment.giveUpFiles())
   for (const path of indexes) removals.add(path, dueMs, false)
   segment.changeSuffix(deletedSuffix)
-  state.namesChanged()
+  state.folder.namesChanged()
   segment.close()
 }
 
@@ -134,7 +131,7 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
 export function moveStart(state: LogState, offset: number): void {
   expectOrderedBounds(state, offset, state.logEndOffset)
   state.logStartOffset = offset
-  state.isTouched = true
-  if (state.areEpochsLoaded) state.epochs.truncateStart(offset)
+  state.markModified()
+  if (state.epochFile.isLoaded) state.epochs.truncateStart(offset)
   if (state.areProducersLoaded) state.producers.startMoved(offset)
 }

@@ -33,7 +33,7 @@ export async function repairSnapshots(state: LogState): Promise<void> {
   const segments = [...state.segments]
   for (const [index, { baseOffset }] of segments.slice(1).entries()) {
     if (baseOffset - 1 > state.highestRemoteOffset) return
-    if (!state.intactSnapshots.has(baseOffset)) await new GuardedSegment(state, segments[index]!).snapshotAt(baseOffset)
+    if (!state.snapshots.isIntact(baseOffset)) await new GuardedSegment(state, segments[index]!).snapshotAt(baseOffset)
   }
 }
 

@@ -23,11 +23,21 @@ export class Syncer {
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The running round syncs up to this offset. */
   #target = 0
+  #unflushedSinceMs = Infinity
 
-  readonly #runInBackground = (): Promise<void> => this.#run(this.#background === 'whole').catch(ignoreDiskError)
+  readonly #backgroundTask = { run: () => this.#run(this.#background === 'whole').catch(ignoreDiskError) }
 
   constructor(state: LogState) {
     this.#state = state
+  }
+
+  /** When the oldest unsynced record was appended, ms since 1970; Infinity if all records are synced. */
+  get unflushedSinceMs(): number {
+    return this.#unflushedSinceMs
+  }
+
+  noteAppend(nowMs: number): void {
+    if (this.#unflushedSinceMs === Infinity) this.#unflushedSinceMs = nowMs
   }
 
   /** Resolves when all batches that were appended before the call are on the device. */
@@ -63,10 +73,10 @@ export class Syncer {
     const state = this.#state
     const { active, environment } = state
     const isMore = this.#isRunning || this.#hasUnsyncedFiles() || state.recoveryPoint < active.baseOffset
-    if (isMore || active.hasAbortedIndex || !state.areEpochsDurable) return false
+    if (isMore || active.hasAbortedIndex || !state.epochFile.isDurable) return false
     environment.guarded(`syncing ${state.place.path}`, () => active.syncNow())
     state.recoveryPoint = state.logEndOffset
-    state.unflushedSinceMs = Infinity
+    this.#unflushedSinceMs = Infinity
     return true
   }
 
@@ -76,7 +86,7 @@ export class Syncer {
   }
 
   #queueInBackground(): void {
-    if (!this.#isRunning) this.#state.environment.backgroundSyncs.add(this.#runInBackground)
+    if (!this.#isRunning) this.#state.environment.backgroundSyncs.add(this.#backgroundTask)
   }
 
   #wait(): Promise<void> {
@@ -95,7 +105,7 @@ export class Syncer {
   async #run(isWhole: boolean): Promise<void> {
     this.#isRunning = true
     this.#background = 'nothing'
-    this.#state.environment.backgroundSyncs.remove(this.#runInBackground)
+    this.#state.environment.backgroundSyncs.cancel(this.#backgroundTask)
     try {
       await this.#round(isWhole)
     } catch (error) {
@@ -133,32 +143,29 @@ export class Syncer {
     // Sync the folder after the files, so that a durable name always has complete content. Sync the epochs last, so
     // that a crash cannot bring back a removed segment whose epoch is gone.
     do await this.#syncNames()
-    while (state.areNamesDirty)
-    state.syncingSnapshots = []
+    while (state.folder.areNamesDirty)
+    state.snapshots.endSync()
     // The epochs need a sync only if the recovery point advances. Recovery rebuilds all later epochs.
-    if (this.#target > state.recoveryPoint) await state.syncEpochs()
+    if (this.#target > state.recoveryPoint) await state.epochFile.sync()
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target
-    if (state.recoveryPoint >= state.logEndOffset) state.unflushedSinceMs = Infinity
+    if (state.recoveryPoint >= state.logEndOffset) this.#unflushedSinceMs = Infinity
   }
 
   #hasUnsyncedFiles(): boolean {
-    const { areNamesDirty, isFolderDirty, isMetadataDurable, unsyncedSnapshots } = this.#state
-    return areNamesDirty || isFolderDirty || !isMetadataDurable || unsyncedSnapshots.length > 0
+    const { folder, snapshots } = this.#state
+    return folder.areNamesDirty || folder.isFolderDirty || !folder.isTopicIdSynced || snapshots.needsSync
   }
 
   async #syncSmallFiles(): Promise<void> {
     const state = this.#state
-    const snapshots = state.unsyncedSnapshots
-    state.unsyncedSnapshots = []
-    state.syncingSnapshots = snapshots
-    const waiting = snapshots.map(offset => this.#syncFile(state.snapshotPath(offset)))
-    if (!state.isMetadataDurable) {
-      state.namesChanged()
+    const waiting = state.snapshots.beginSync().map(path => this.#syncFile(path))
+    if (!state.folder.isTopicIdSynced) {
+      state.folder.namesChanged()
       waiting.push(this.#syncFile(state.pathOf(partitionMetadataName)))
     }
     await Promise.all(waiting)
-    state.isMetadataDurable = true
+    state.folder.markTopicIdSynced()
   }
 
   async #syncFile(path: string): Promise<void> {
@@ -175,8 +182,8 @@ export class Syncer {
 
   async #syncNames(): Promise<void> {
     const state = this.#state
-    if (state.areNamesDirty) await state.syncNames()
-    await state.syncFolder()
+    if (state.folder.areNamesDirty) await state.folder.syncNames()
+    await state.folder.syncFolder()
   }
 }
 

@@ -30,7 +30,8 @@ export function truncateTo(
   appender.write()
   if (offset >= state.logEndOffset) {
     // The last epochs may have no batches yet. Truncate them too.
-    if (state.epochs.truncateEnd(state.logEndOffset)) state.environment.guarded('truncating', () => state.writeEpochs())
+    if (state.epochs.truncateEnd(state.logEndOffset))
+      state.environment.guarded('truncating', () => state.epochFile.write())
     appender.forget()
     return
   }
@@ -52,9 +53,7 @@ export function truncateTo(
       setEndAside(state, { index, position: found.position, startOffset, endOffset: state.logEndOffset }, cause)
     }
     removeSegmentsAbove(state, offset)
-    const before = active.size
     if (isFound) active.truncate(found.position, offset)
-    state.size -= before - active.size
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
@@ -62,7 +61,7 @@ export function truncateTo(
       // A whole leader epoch was removed, so sync the truncation now. Otherwise a power failure could bring its batches
       // back in front of newer batches, and recovery would not notice.
       active.syncTruncation()
-      state.writeEpochs()
+      state.epochFile.write()
     }
   })
   finishTruncation(state, appender)
@@ -93,22 +92,20 @@ export function truncateFullyAndStartAt(
     expectReadyToTruncate(state, offset, appender.bytes)
     if (cause !== null) setAllAside(state, cause)
     for (const segment of [...state.segments].reverse()) segment.removeFiles()
-    state.removeSnapshots(() => true)
+    state.snapshots.remove(() => true)
     state.environment.disk.syncDirectory(state.place.path)
     epochs.clear()
     if (history !== null) {
       for (const [epoch, start] of history.epochs) if (start < offset) epochs.assign(epoch, start)
       epochs.truncateStart(logStartOffset)
-      state.environment.disk.replaceFile(state.snapshotPath(offset), history.producerSnapshot)
-      state.snapshots = [offset]
-      state.storeEpochs()
+      state.snapshots.storeFirst(offset, history.producerSnapshot)
+      state.epochFile.store()
     }
-    state.segments = [newSegment(state.environment, state.place, offset, createdMs)]
-    state.size = 0
+    state.resetSegments([newSegment(state.environment, state.place, offset, createdMs)])
     state.logEndOffset = offset
     state.logStartOffset = logStartOffset
     state.highestRemoteOffset = logStartOffset < offset && state.isTiered ? offset - 1 : -1
-    if (epochs.isDirty) state.writeEpochs()
+    if (epochs.isDirty) state.epochFile.write()
     // Sync the folder: a log without segments would start at offset 0.
     state.environment.disk.syncDirectory(state.place.path)
   })
@@ -129,17 +126,14 @@ function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void
 /** Removes the segments above `offset` and syncs the folder. The newest goes first, so a crash leaves no gap. */
 function removeSegmentsAbove(state: LogState, offset: number): void {
   const kept = Math.max(1, state.segmentIndexOf(offset) + 1)
-  const removed = state.segments.splice(kept)
-  for (const segment of removed.reverse()) {
-    state.size -= segment.size
-    segment.removeFiles()
-  }
-  const hasSnapshots = state.removeSnapshots(snapshot => snapshot > offset)
+  const removed = state.spliceSegments(kept, Infinity)
+  for (const segment of removed.reverse()) segment.removeFiles()
+  const hasSnapshots = state.snapshots.remove(snapshot => snapshot > offset)
   if (removed.length > 0 || hasSnapshots) state.environment.disk.syncDirectory(state.place.path)
 }
 
 function finishTruncation(state: LogState, appender: Appender): void {
-  state.isTouched = true
+  state.markModified()
   state.forgetProducers()
   appender.forget()
 }

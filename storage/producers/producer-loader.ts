@@ -7,7 +7,7 @@ import { HeaderCursor } from '../segment/header-cursor.js'
 import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { ProducerState } from './producer-state.js'
-import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
+import { encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024
@@ -26,7 +26,7 @@ const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
   // The batches of the metadata log have no producer, so its truncations need no replay.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
-  const state = loadSnapshot(log, endOffset)
+  const state = log.snapshots.load(endOffset)
   if (state !== null) {
     recallBatches(log, state)
     return replay(log, state, endOffset)
@@ -41,7 +41,7 @@ export function loadProducerState(log: LogState, endOffset: number, isClean: boo
  * an earlier snapshot and the batches. Resolves with null if `isOver` becomes true.
  */
 export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
-  const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
+  const start = await log.environment.io.read(() => (isOver() ? null : log.snapshots.load(offset)))
   if (isOver()) return null
   if (start?.endOffset === offset) return encodeSnapshot(start)
   const state = start ?? new ProducerState(log.localStartOffset)
@@ -55,29 +55,9 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
   }
   if (isOver()) return null
   const content = encodeSnapshot(state)
-  log.addSnapshot(offset, content)
-  log.isTouched = true
+  log.snapshots.add(offset, content)
+  log.markModified()
   return content
-}
-
-/** Reads the newest snapshot that is not above `endOffset`. Removes those that are damaged. */
-function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
-  const { disk } = log.environment
-  for (let index = log.snapshots.length - 1; index >= 0; index--) {
-    const offset = log.snapshots[index]!
-    if (offset > endOffset) continue
-    const path = log.snapshotPath(offset)
-    // The file may have been removed by hand.
-    const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
-    if (state !== null) {
-      log.intactSnapshots.add(offset)
-      return state
-    }
-    log.intactSnapshots.delete(offset)
-    disk.remove(path)
-    log.snapshots.splice(index, 1)
-  }
-  return null
 }
 
 /** Applies the batches between the end of `state` and `endOffset`. */
@@ -92,8 +72,9 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
     }))
   const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
   if (bytes > INLINE_REPLAY_BYTES_MAX && log.environment.io.mustNotWait) {
-    const { cuts } = log
-    const isOver = () => log.isClosed || log.areProducersLoaded || log.cuts !== cuts || log.logEndOffset !== endOffset
+    const { truncations } = log
+    const isOver = () =>
+      log.isClosed || log.areProducersLoaded || log.truncations !== truncations || log.logEndOffset !== endOffset
     throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
   }
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))

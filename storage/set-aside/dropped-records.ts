@@ -41,7 +41,7 @@ function segmentFiles(state: LogState, first: number): KeptFile[] {
 }
 
 function add(
-  { environment, place, topic, partition, topicId }: LogState,
+  { environment, place, topic, partition, folder: { topicId } }: LogState,
   segments: readonly KeptFile[],
   startOffset: number,
   endOffset: number | null,

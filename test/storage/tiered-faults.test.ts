@@ -51,7 +51,7 @@ async function leading({ log, directory }: Rig, model: Model): Promise<void> {
   log.advanceStart(1)
   await log.sync()
   // The snapshot is written anew.
-  log.state.environment.guarded('removing', () => log.state.removeSnapshots(offset => offset === 8))
+  log.state.environment.guarded('removing', () => log.state.snapshots.remove(offset => offset === 8))
   await log.copyOf(6)
   retain(log, model, 7)
   await log.sync()

@@ -1,0 +1,135 @@
+import { formatEpochCheckpoint, readEpochCheckpoint } from '../directory/checkpoint.js'
+import { ColdRead } from '../directory-io.js'
+import { epochCheckpointName } from '../file-names.js'
+import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { HeaderCursor } from '../segment/header-cursor.js'
+import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import { type EpochEntry, EpochHistory } from './epoch-history.js'
+import type { LogState } from './log-state.js'
+
+/** How much of a segment is read at a time to find its leader epochs. */
+const REPLAY_BYTES = 64 * 1024
+
+/** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt from the batches if malformed. */
+export class EpochFile {
+  readonly #log: LogState
+  #history: EpochHistory | null = null
+  /** Whether the last write of the file was synced. `EpochHistory.isDirty` tells whether its content is current. */
+  #isSynced = true
+  /** Counts the calls of `store`, so that a `sync` that began earlier cannot overwrite newer epochs. */
+  #stores = 0
+
+  constructor(log: LogState) {
+    this.#log = log
+  }
+
+  get history(): EpochHistory {
+    return (this.#history ??= this.#log.environment.guarded(`reading ${this.#log.place.path}`, () => this.#load()))
+  }
+
+  get isLoaded(): boolean {
+    return this.#history !== null
+  }
+
+  get isDurable(): boolean {
+    return this.#history === null || (!this.#history.isDirty && this.#isSynced)
+  }
+
+  /** All epochs of the checkpoint file, including those beyond the log end offset, which is not known yet. */
+  readAllEntries(): readonly EpochEntry[] {
+    this.#history ??= this.#log.environment.guarded(`reading ${this.#log.place.path}`, () => this.#load(Infinity))
+    return this.#history.entries()
+  }
+
+  /** Writes the epochs. Only a tiered log syncs them, because it cannot rebuild them from its local batches. */
+  write(): void {
+    if (this.#log.isTiered) {
+      this.store()
+      return
+    }
+    const content = formatEpochCheckpoint(this.history.epochs, this.history.startOffsets)
+    this.#log.environment.disk.writeFile(this.#log.pathOf(epochCheckpointName), content)
+    this.#isSynced = false
+  }
+
+  /** Writes the epochs, and syncs them before any later change of the folder. */
+  store(): void {
+    const { history } = this
+    const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
+    this.#stores++
+    this.#log.environment.disk.replaceFile(this.#log.pathOf(epochCheckpointName), content)
+    history.markStored(history.entries())
+    this.#isSynced = true
+  }
+
+  /** Writes and syncs the epochs off the event loop, unless they are durable already. */
+  async sync(): Promise<void> {
+    const history = this.#history
+    if (history === null || this.isDurable) return
+    const entries = history.entries()
+    const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
+    const { disk, io } = this.#log.environment
+    const stores = this.#stores
+    const isStale = (): boolean => this.#stores !== stores
+    await this.#log.folder.use(path => disk.replaceFileAsync(`${path}/${epochCheckpointName}`, content, isStale))
+    if (isStale()) return io.whenWritten(this.#log.place.path)
+    history.markStored(entries)
+    this.#isSynced = true
+  }
+
+  markUnsynced(): void {
+    this.#isSynced = false
+  }
+
+  #load(endOffset = this.#log.logEndOffset): EpochHistory {
+    const path = this.#log.pathOf(epochCheckpointName)
+    let history: EpochHistory
+    try {
+      history = new EpochHistory(readEpochCheckpoint(this.#log.environment.disk, path))
+      // A log with remote records always has synced epochs, so an empty history means that the file was lost.
+      if (history.count === 0 && this.#log.hasRemotePart) throw new Error(`${path} is missing or has no epochs`)
+      history.truncateEnd(endOffset)
+      history.truncateStart(this.#log.logStartOffset)
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== undefined) throw error
+      if (this.#log.environment.io.mustNotWait) {
+        throw new ColdRead(path, () => this.#log.scanOnce(() => this.#rebuildOffLoop(path, (error as Error).message)))
+      }
+      history = this.#rebuild()
+      this.#log.environment.onRestored(path, (error as Error).message)
+    }
+    return history
+  }
+
+  /** Rebuilds the epochs from the local batches. `PartitionLog.prependEpochs` adds the remote epochs later. */
+  #rebuild(): EpochHistory {
+    const history = new EpochHistory()
+    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REPLAY_BYTES))
+    for (const segment of this.#log.segments) {
+      cursor.start(segment.file, 0, segment.size)
+      while (cursor.next()) this.#addEpoch(history, cursor)
+    }
+    return history
+  }
+
+  /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */
+  async #rebuildOffLoop(path: string, why: string): Promise<void> {
+    const history = new EpochHistory()
+    const { truncations } = this.#log
+    const isOver = (): boolean => this.#log.isClosed || this.#history !== null || this.#log.truncations !== truncations
+    const visit = (batch: ScannedBatch): boolean => {
+      this.#addEpoch(history, batch)
+      return true
+    }
+    for (const segment of [...this.#log.segments]) if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return
+    if (isOver()) return
+    history.truncateStart(this.#log.logStartOffset)
+    this.#history = history
+    this.#log.environment.onRestored(path, why)
+  }
+
+  #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
+    const epoch = leaderEpochAt(buffer, at)
+    if (epoch > history.latestEpoch) history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
+  }
+}

@@ -1,0 +1,96 @@
+import { formatPartitionMetadata } from '../directory/checkpoint.js'
+import { partitionMetadataName } from '../file-names.js'
+import type { LogState } from './log-state.js'
+
+/**
+ * Tracks which changes of a log's folder are durable: its own name, the names of its files, and its topic id. All three
+ * must be synced before a record counts as flushed, or a restart might not find the record.
+ */
+export class LogFolder {
+  readonly #log: LogState
+  /** The content of `partition.metadata`; null if the file is missing. Once set, it never changes. */
+  #topicId: string | null
+  #isTopicIdSynced = true
+  /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */
+  #nameChanges = 0
+  #nameChangesSynced = 0
+  /** The sequence number, within the log directory, of this folder's creation or last rename. */
+  #folderChange = 0
+
+  constructor(log: LogState, topicId: string | null) {
+    this.#log = log
+    this.#topicId = topicId
+  }
+
+  get topicId(): string | null {
+    return this.#topicId
+  }
+
+  get isTopicIdSynced(): boolean {
+    return this.#isTopicIdSynced
+  }
+
+  /** Writes the topic id. It is synced later, before any record counts as flushed: see `formatPartitionMetadata`. */
+  writeTopicId(topicId: string): void {
+    this.#log.environment.disk.writeFile(this.#log.pathOf(partitionMetadataName), formatPartitionMetadata(topicId))
+    this.#topicId = topicId
+    this.#isTopicIdSynced = false
+    this.namesChanged()
+  }
+
+  markTopicIdSynced(): void {
+    this.#isTopicIdSynced = true
+  }
+
+  markUnsynced(): void {
+    this.namesChanged()
+    this.folderChanged()
+    this.#isTopicIdSynced = this.#topicId === null
+  }
+
+  /** Whether files were created, renamed or removed since the folder was last synced. */
+  get areNamesDirty(): boolean {
+    return this.#nameChanges !== this.#nameChangesSynced
+  }
+
+  /** Call this after a file of the folder was created, renamed or removed. */
+  namesChanged(): void {
+    this.#nameChanges++
+  }
+
+  /** Call this after the folder itself was created or renamed. */
+  folderChanged(): void {
+    this.#folderChange = this.#log.environment.namesChanged()
+  }
+
+  /** Whether the creation or the last rename of this log's folder is not synced yet. */
+  get isFolderDirty(): boolean {
+    return !this.#log.environment.areNamesSynced(this.#folderChange)
+  }
+
+  syncFolder(): Promise<void> {
+    return this.#log.environment.syncNames(this.#folderChange)
+  }
+
+  /** Syncs the file names. */
+  async syncNames(): Promise<void> {
+    const changes = this.#nameChanges
+    await this.use(path => this.#log.environment.disk.syncDirectoryAsync(path))
+    this.#nameChangesSynced = Math.max(changes, this.#nameChangesSynced)
+  }
+
+  /**
+   * Runs an operation on the folder, and repeats it if the folder was renamed in the meantime. Throws LogError if the
+   * log is closed: a new file in the folder of a deleted log would make the removal of that folder fail.
+   */
+  async use(run: (path: string) => Promise<void>): Promise<void> {
+    if (this.#log.isClosed) throw this.#log.closedError()
+    const path = this.#log.place.path
+    try {
+      await run(path)
+    } catch (error) {
+      if (this.#log.place.path === path) throw error
+      await this.use(run)
+    }
+  }
+}

@@ -1,0 +1,132 @@
+import { deletedSuffix, offsetName, snapshotSuffix } from '../file-names.js'
+import type { LogState } from '../log/log-state.js'
+import type { ProducerState } from './producer-state.js'
+import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
+
+/** The producer snapshots of one log. A new snapshot is first unsynced, then part of a running sync, then durable. */
+export class SnapshotFiles {
+  readonly #log: LogState
+  /** The offsets of all snapshot files, strictly ascending. */
+  #offsets: number[]
+  /** The snapshots that the next sync must include. */
+  #unsynced: number[] = []
+  /** The snapshots of the running sync. They stay in this list until the folder is synced too. */
+  #syncing: readonly number[] = []
+  /** The subset of `#offsets` that is known to be valid. A crash may have damaged any other snapshot. */
+  readonly #intact = new Set<number>()
+
+  constructor(log: LogState, offsets: number[]) {
+    this.#log = log
+    this.#offsets = offsets
+  }
+
+  get newest(): number | undefined {
+    return this.#offsets.at(-1)
+  }
+
+  get needsSync(): boolean {
+    return this.#unsynced.length > 0
+  }
+
+  isIntact(offset: number): boolean {
+    return this.#intact.has(offset)
+  }
+
+  isDurable(offset: number): boolean {
+    return this.isIntact(offset) && !this.#unsynced.includes(offset) && !this.#syncing.includes(offset)
+  }
+
+  markUnsynced(): void {
+    this.#unsynced = [...this.#offsets]
+  }
+
+  /** Returns the paths of the unsynced snapshots. Call `endSync` when these files and the folder are synced. */
+  beginSync(): string[] {
+    this.#syncing = this.#unsynced
+    this.#unsynced = []
+    return this.#syncing.map(offset => this.pathOf(offset))
+  }
+
+  endSync(): void {
+    this.#syncing = []
+  }
+
+  /** Writes and syncs the first snapshot of a log that starts anew. All other snapshots must have been removed. */
+  storeFirst(offset: number, content: Buffer): void {
+    this.#log.environment.disk.replaceFile(this.pathOf(offset), content)
+    this.#offsets = [offset]
+  }
+
+  /** Reads the newest snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
+  load(endOffset: number): ProducerState | null {
+    const { disk } = this.#log.environment
+    for (let index = this.#offsets.length - 1; index >= 0; index--) {
+      const offset = this.#offsets[index]!
+      if (offset > endOffset) continue
+      const path = this.pathOf(offset)
+      // The file may have been removed by hand.
+      const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
+      if (state !== null) {
+        this.#intact.add(offset)
+        return state
+      }
+      this.#intact.delete(offset)
+      disk.remove(path)
+      this.#offsets.splice(index, 1)
+    }
+    return null
+  }
+
+  pathOf(offset: number): string {
+    return this.#log.pathOf(offsetName(offset) + snapshotSuffix)
+  }
+
+  /** Writes the current producer state as the snapshot of `offset`, unless that exists. Does not sync it. */
+  take(offset: number): void {
+    const last = this.newest ?? this.#log.logStartOffset
+    if (offset <= last) return
+    this.add(offset, encodeSnapshot(this.#log.producers))
+  }
+
+  /** Writes or replaces the snapshot of `offset`. Does not sync it. */
+  add(offset: number, content: Buffer): void {
+    this.#log.environment.disk.writeFile(this.pathOf(offset), content)
+    const before = this.#offsets.findLastIndex(other => other <= offset)
+    if (this.#offsets[before] !== offset) this.#offsets.splice(before + 1, 0, offset)
+    this.#unsynced.push(offset)
+    this.#intact.add(offset)
+    this.#log.folder.namesChanged()
+  }
+
+  /** Removes the snapshots for which `isObsolete` returns true. Returns whether there were any. */
+  remove(isObsolete: (offset: number) => boolean): boolean {
+    return this.#drop(isObsolete, path => this.#log.environment.disk.remove(path))
+  }
+
+  /**
+   * Like `remove`, but renames the files now and removes them after `file.delete.delay.ms`: removing a file
+   * may take milliseconds, during which no records are written.
+   */
+  discard(isObsolete: (offset: number) => boolean, nowMs: number): boolean {
+    const { disk, removals } = this.#log.environment
+    return this.#drop(isObsolete, path => {
+      // The file may have been removed by hand.
+      if (!disk.exists(path)) return
+      disk.rename(path, path + deletedSuffix)
+      removals.add(path + deletedSuffix, nowMs + this.#log.config.fileDeleteDelayMs, false)
+    })
+  }
+
+  #drop(isObsolete: (offset: number) => boolean, drop: (path: string) => void): boolean {
+    const obsolete = this.#offsets.filter(isObsolete)
+    if (obsolete.length === 0) return false
+    for (const offset of obsolete) {
+      this.#intact.delete(offset)
+      drop(this.pathOf(offset))
+    }
+    this.#offsets = this.#offsets.filter(offset => !isObsolete(offset))
+    this.#unsynced = this.#unsynced.filter(offset => !isObsolete(offset))
+    this.#log.folder.namesChanged()
+    return true
+  }
+}
