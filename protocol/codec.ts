@@ -171,10 +171,10 @@ function compileValue(spec: FieldSpec, version: number, flexible: boolean, path:
   const compact = flexible && inRange(spec.compactVersions, version)
   switch (spec.kind) {
     case 'string':
-      return compact ? compactString(nullable, path) : plainString(nullable, path)
+      return compileString(compact, nullable, path)
     case 'bytes':
     case 'records':
-      return compact ? compactBytes(nullable, path) : plainBytes(nullable, path)
+      return compileBytes(compact, nullable, path)
     case 'array':
       return compileArray(compileValue(spec.element!, version, flexible, path), compact, nullable, path)
     case 'struct': {
@@ -206,84 +206,40 @@ function nullFor(nullable: boolean, path: string): null {
   return null
 }
 
-function plainString(nullable: boolean, path: string): ValueCodec {
+function compileString(compact: boolean, nullable: boolean, path: string): ValueCodec {
   return {
     read: reader => {
-      const length = reader.int16()
-      if (length >= 0) return reader.string(length)
-      if (length !== -1) throw new ProtocolError(`${path} has length ${length}`)
-      return nullFor(nullable, path)
-    },
-    write: (writer, value) => {
-      if (value === null) {
-        nullFor(nullable, path)
-        writer.int16(-1)
-        return
-      }
-      const length = Buffer.byteLength(value as string)
-      if (length > 32767) throw new RangeError(`${path} has ${length} bytes, more than 32767`)
-      writer.int16(length)
-      writer.utf8(value as string, length)
-    },
-  }
-}
-
-function compactString(nullable: boolean, path: string): ValueCodec {
-  return {
-    read: reader => {
-      const length = reader.unsignedVarint() - 1
+      const length = compact ? reader.unsignedVarint() - 1 : reader.int16()
       if (length === -1) return nullFor(nullable, path)
-      if (length > 32767) throw new ProtocolError(`${path} has ${length} bytes, more than 32767`)
+      if (length < -1) throw new ProtocolError(`${path} has length ${length}`)
+      if (length > 32_767) throw new ProtocolError(`${path} has ${length} bytes, more than 32767`)
       return reader.string(length)
     },
     write: (writer, value) => {
-      if (value === null) {
-        nullFor(nullable, path)
-        writer.unsignedVarint(0)
-        return
-      }
-      const length = Buffer.byteLength(value as string)
-      if (length > 32767) throw new RangeError(`${path} has ${length} bytes, more than 32767`)
-      writer.unsignedVarint(length + 1)
-      writer.utf8(value as string, length)
+      if (value === null) nullFor(nullable, path)
+      const length = value === null ? -1 : Buffer.byteLength(value as string)
+      if (length > 32_767) throw new RangeError(`${path} has ${length} bytes, more than 32767`)
+      if (compact) writer.unsignedVarint(length + 1)
+      else writer.int16(length)
+      if (value !== null) writer.utf8(value as string, length)
     },
   }
 }
 
-function plainBytes(nullable: boolean, path: string): ValueCodec {
+function compileBytes(compact: boolean, nullable: boolean, path: string): ValueCodec {
   return {
     read: reader => {
-      const length = reader.int32()
-      if (length >= 0) return reader.bytes(length)
-      if (length !== -1) throw new ProtocolError(`${path} has length ${length}`)
-      return nullFor(nullable, path)
+      const length = compact ? reader.unsignedVarint() - 1 : reader.int32()
+      if (length === -1) return nullFor(nullable, path)
+      if (length < -1) throw new ProtocolError(`${path} has length ${length}`)
+      return reader.bytes(length)
     },
     write: (writer, value) => {
-      if (value === null) {
-        nullFor(nullable, path)
-        writer.int32(-1)
-        return
-      }
-      writer.int32((value as Uint8Array).length)
-      writer.bytes(value as Uint8Array)
-    },
-  }
-}
-
-function compactBytes(nullable: boolean, path: string): ValueCodec {
-  return {
-    read: reader => {
-      const length = reader.unsignedVarint() - 1
-      return length === -1 ? nullFor(nullable, path) : reader.bytes(length)
-    },
-    write: (writer, value) => {
-      if (value === null) {
-        nullFor(nullable, path)
-        writer.unsignedVarint(0)
-        return
-      }
-      writer.unsignedVarint((value as Uint8Array).length + 1)
-      writer.bytes(value as Uint8Array)
+      if (value === null) nullFor(nullable, path)
+      const length = value === null ? -1 : (value as Uint8Array).length
+      if (compact) writer.unsignedVarint(length + 1)
+      else writer.int32(length)
+      if (value !== null) writer.bytes(value as Uint8Array)
     },
   }
 }

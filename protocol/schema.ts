@@ -278,3 +278,9 @@ export function message<const F extends Fields>(definition: MessageDefinition<F>
     fields: definition.fields,
   }
 }
+
+/** Declares the key of a coordinator record. It takes its name and record type from the record's value. */
+export function recordKey<const F extends Fields>(value: Message, fields: F): Message<F> {
+  const name = value.name.replace(/Value$/, 'Key')
+  return message({ name, key: value.key, versions: '0', flexible: 'none', fields })
+}

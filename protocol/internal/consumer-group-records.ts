@@ -1,14 +1,5 @@
 /** Records of `__consumer_offsets`: consumer groups (KIP-848). */
-import { array, bytes, int8, int32, int64, int64Exact, message, string, struct, uuid } from '../schema.js'
-
-/** Key of the current assignment of a member of a consumer group. */
-export const ConsumerGroupCurrentMemberAssignmentKey = message({
-  name: 'ConsumerGroupCurrentMemberAssignmentKey',
-  key: 8,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
-})
+import { array, bytes, int8, int32, int64, int64Exact, message, recordKey, string, struct, uuid } from '../schema.js'
 
 const TopicPartitions = struct({
   topicId: uuid,
@@ -16,7 +7,7 @@ const TopicPartitions = struct({
   assignmentEpochs: array(int32).nullable().tagged(0),
 })
 
-/** Value of the current assignment of a member of a consumer group. */
+/** The current assignment of a member of a consumer group. */
 export const ConsumerGroupCurrentMemberAssignmentValue = message({
   name: 'ConsumerGroupCurrentMemberAssignmentValue',
   key: 8,
@@ -30,17 +21,12 @@ export const ConsumerGroupCurrentMemberAssignmentValue = message({
     partitionsPendingRevocation: array(TopicPartitions),
   },
 })
-
-/** Key of a member of a consumer group. */
-export const ConsumerGroupMemberMetadataKey = message({
-  name: 'ConsumerGroupMemberMetadataKey',
-  key: 5,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
+export const ConsumerGroupCurrentMemberAssignmentKey = recordKey(ConsumerGroupCurrentMemberAssignmentValue, {
+  groupId: string,
+  memberId: string,
 })
 
-/** Value of a member of a consumer group. */
+/** A member of a consumer group. */
 export const ConsumerGroupMemberMetadataValue = message({
   name: 'ConsumerGroupMemberMetadataValue',
   key: 5,
@@ -64,17 +50,12 @@ export const ConsumerGroupMemberMetadataValue = message({
       .tagged(0),
   },
 })
-
-/** Key of the epoch of a consumer group. */
-export const ConsumerGroupMetadataKey = message({
-  name: 'ConsumerGroupMetadataKey',
-  key: 3,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
+export const ConsumerGroupMemberMetadataKey = recordKey(ConsumerGroupMemberMetadataValue, {
+  groupId: string,
+  memberId: string,
 })
 
-/** Value of the epoch of a consumer group. */
+/** The epoch of a consumer group. */
 export const ConsumerGroupMetadataValue = message({
   name: 'ConsumerGroupMetadataValue',
   key: 3,
@@ -82,17 +63,9 @@ export const ConsumerGroupMetadataValue = message({
   flexible: '0+',
   fields: { epoch: int32, metadataHash: int64Exact.tagged(0) },
 })
+export const ConsumerGroupMetadataKey = recordKey(ConsumerGroupMetadataValue, { groupId: string })
 
-/** Key of the partitions that a consumer group subscribes to (until 4.0). */
-export const ConsumerGroupPartitionMetadataKey = message({
-  name: 'ConsumerGroupPartitionMetadataKey',
-  key: 4,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
-})
-
-/** Value of the partitions that a consumer group subscribes to (until 4.0). */
+/** The partitions that a consumer group subscribes to (written by Kafka up to 4.0). */
 export const ConsumerGroupPartitionMetadataValue = message({
   name: 'ConsumerGroupPartitionMetadataValue',
   key: 4,
@@ -109,17 +82,9 @@ export const ConsumerGroupPartitionMetadataValue = message({
     ),
   },
 })
+export const ConsumerGroupPartitionMetadataKey = recordKey(ConsumerGroupPartitionMetadataValue, { groupId: string })
 
-/** Key of a regular expression that members subscribe with, resolved. */
-export const ConsumerGroupRegularExpressionKey = message({
-  name: 'ConsumerGroupRegularExpressionKey',
-  key: 16,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, regularExpression: string },
-})
-
-/** Value of a regular expression that members subscribe with, resolved. */
+/** The topics that match a regular expression with which members subscribe. */
 export const ConsumerGroupRegularExpressionValue = message({
   name: 'ConsumerGroupRegularExpressionValue',
   key: 16,
@@ -127,17 +92,12 @@ export const ConsumerGroupRegularExpressionValue = message({
   flexible: '0+',
   fields: { topics: array(string), version: int64, timestamp: int64 },
 })
-
-/** Key of the target assignment of a member of a consumer group. */
-export const ConsumerGroupTargetAssignmentMemberKey = message({
-  name: 'ConsumerGroupTargetAssignmentMemberKey',
-  key: 7,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
+export const ConsumerGroupRegularExpressionKey = recordKey(ConsumerGroupRegularExpressionValue, {
+  groupId: string,
+  regularExpression: string,
 })
 
-/** Value of the target assignment of a member of a consumer group. */
+/** The target assignment of a member of a consumer group. */
 export const ConsumerGroupTargetAssignmentMemberValue = message({
   name: 'ConsumerGroupTargetAssignmentMemberValue',
   key: 7,
@@ -145,21 +105,19 @@ export const ConsumerGroupTargetAssignmentMemberValue = message({
   flexible: '0+',
   fields: { topicPartitions: array(struct({ topicId: uuid, partitions: array(int32) })) },
 })
-
-/** Key of the epoch of the target assignment of a consumer group. */
-export const ConsumerGroupTargetAssignmentMetadataKey = message({
-  name: 'ConsumerGroupTargetAssignmentMetadataKey',
-  key: 6,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
+export const ConsumerGroupTargetAssignmentMemberKey = recordKey(ConsumerGroupTargetAssignmentMemberValue, {
+  groupId: string,
+  memberId: string,
 })
 
-/** Value of the epoch of the target assignment of a consumer group. */
+/** The epoch of the target assignment of a consumer group. */
 export const ConsumerGroupTargetAssignmentMetadataValue = message({
   name: 'ConsumerGroupTargetAssignmentMetadataValue',
   key: 6,
   versions: '0',
   flexible: '0+',
   fields: { assignmentEpoch: int32, assignmentTimestamp: int64.tagged(0).default(0) },
+})
+export const ConsumerGroupTargetAssignmentMetadataKey = recordKey(ConsumerGroupTargetAssignmentMetadataValue, {
+  groupId: string,
 })

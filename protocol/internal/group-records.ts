@@ -1,14 +1,5 @@
 /** Records of `__consumer_offsets`: classic groups and committed offsets. */
-import { array, bytes, int32, int64, int64Clamped, message, string, struct, uuid } from '../schema.js'
-
-/** Key of the state of a classic group. */
-export const GroupMetadataKey = message({
-  name: 'GroupMetadataKey',
-  key: 2,
-  versions: '0',
-  flexible: 'none',
-  fields: { group: string },
-})
+import { array, bytes, int32, int64, int64Clamped, message, recordKey, string, struct, uuid } from '../schema.js'
 
 const MemberMetadata = struct({
   memberId: string,
@@ -21,7 +12,7 @@ const MemberMetadata = struct({
   assignment: bytes,
 })
 
-/** Value of the state of a classic group. */
+/** The state of a classic group. */
 export const GroupMetadataValue = message({
   name: 'GroupMetadataValue',
   key: 2,
@@ -36,17 +27,9 @@ export const GroupMetadataValue = message({
     members: array(MemberMetadata),
   },
 })
+export const GroupMetadataKey = recordKey(GroupMetadataValue, { group: string })
 
-/** Key of a committed offset (old form). */
-export const LegacyOffsetCommitKey = message({
-  name: 'LegacyOffsetCommitKey',
-  key: 0,
-  versions: '0',
-  flexible: 'none',
-  fields: { group: string, topic: string, partition: int32 },
-})
-
-/** Value of a committed offset (old form). */
+/** A committed offset (old form). */
 export const LegacyOffsetCommitValue = message({
   name: 'LegacyOffsetCommitValue',
   key: 0,
@@ -54,17 +37,13 @@ export const LegacyOffsetCommitValue = message({
   flexible: 'none',
   fields: { offset: int64Clamped, metadata: string, commitTimestamp: int64Clamped },
 })
-
-/** Key of a committed offset. */
-export const OffsetCommitKey = message({
-  name: 'OffsetCommitKey',
-  key: 1,
-  versions: '0',
-  flexible: 'none',
-  fields: { group: string, topic: string, partition: int32 },
+export const LegacyOffsetCommitKey = recordKey(LegacyOffsetCommitValue, {
+  group: string,
+  topic: string,
+  partition: int32,
 })
 
-/** Value of a committed offset, with offset and retention as the client sent them. */
+/** A committed offset, with offset and retention as the client sent them. */
 export const OffsetCommitValue = message({
   name: 'OffsetCommitValue',
   key: 1,
@@ -79,3 +58,4 @@ export const OffsetCommitValue = message({
     topicId: uuid.versions('4+').tagged(0),
   },
 })
+export const OffsetCommitKey = recordKey(OffsetCommitValue, { group: string, topic: string, partition: int32 })

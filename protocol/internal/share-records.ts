@@ -1,16 +1,7 @@
 /** Records of `__share_group_state` (KIP-932). */
-import { array, int8, int16, int32, int64, message, string, struct, uuid } from '../schema.js'
+import { array, int8, int16, int32, int64, message, recordKey, string, struct, uuid } from '../schema.js'
 
-/** Key of the whole state of a share partition. */
-export const ShareSnapshotKey = message({
-  name: 'ShareSnapshotKey',
-  key: 0,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, topicId: uuid, partition: int32 },
-})
-
-/** Value of the whole state of a share partition. */
+/** The whole state of a share partition. */
 export const ShareSnapshotValue = message({
   name: 'ShareSnapshotValue',
   key: 0,
@@ -27,17 +18,9 @@ export const ShareSnapshotValue = message({
     stateBatches: array(struct({ firstOffset: int64, lastOffset: int64, deliveryState: int8, deliveryCount: int16 })),
   },
 })
+export const ShareSnapshotKey = recordKey(ShareSnapshotValue, { groupId: string, topicId: uuid, partition: int32 })
 
-/** Key of a change of the state of a share partition. */
-export const ShareUpdateKey = message({
-  name: 'ShareUpdateKey',
-  key: 1,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, topicId: uuid, partition: int32 },
-})
-
-/** Value of a change of the state of a share partition. */
+/** A change of the state of a share partition. */
 export const ShareUpdateValue = message({
   name: 'ShareUpdateValue',
   key: 1,
@@ -51,3 +34,4 @@ export const ShareUpdateValue = message({
     stateBatches: array(struct({ firstOffset: int64, lastOffset: int64, deliveryState: int8, deliveryCount: int16 })),
   },
 })
+export const ShareUpdateKey = recordKey(ShareUpdateValue, { groupId: string, topicId: uuid, partition: int32 })

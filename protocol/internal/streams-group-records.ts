@@ -1,14 +1,5 @@
 /** Records of `__consumer_offsets`: streams groups (KIP-1071). */
-import { array, int8, int16, int32, int64, int64Exact, message, string, struct, uint16 } from '../schema.js'
-
-/** Key of the current assignment of a member of a streams group. */
-export const StreamsGroupCurrentMemberAssignmentKey = message({
-  name: 'StreamsGroupCurrentMemberAssignmentKey',
-  key: 22,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
-})
+import { array, int8, int16, int32, int64, int64Exact, message, recordKey, string, struct, uint16 } from '../schema.js'
 
 const TaskIds = struct({
   subtopologyId: string,
@@ -16,7 +7,7 @@ const TaskIds = struct({
   assignmentEpochs: array(int32).nullable().tagged(0),
 })
 
-/** Value of the current assignment of a member of a streams group. */
+/** The current assignment of a member of a streams group. */
 export const StreamsGroupCurrentMemberAssignmentValue = message({
   name: 'StreamsGroupCurrentMemberAssignmentValue',
   key: 22,
@@ -34,21 +25,16 @@ export const StreamsGroupCurrentMemberAssignmentValue = message({
     warmupTasksPendingRevocation: array(TaskIds),
   },
 })
-
-/** Key of a member of a streams group. */
-export const StreamsGroupMemberMetadataKey = message({
-  name: 'StreamsGroupMemberMetadataKey',
-  key: 19,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
+export const StreamsGroupCurrentMemberAssignmentKey = recordKey(StreamsGroupCurrentMemberAssignmentValue, {
+  groupId: string,
+  memberId: string,
 })
 
 const Endpoint = struct({ host: string, port: uint16 })
 
 const KeyValue = struct({ key: string, value: string })
 
-/** Value of a member of a streams group. */
+/** A member of a streams group. */
 export const StreamsGroupMemberMetadataValue = message({
   name: 'StreamsGroupMemberMetadataValue',
   key: 19,
@@ -66,19 +52,14 @@ export const StreamsGroupMemberMetadataValue = message({
     clientTags: array(KeyValue),
   },
 })
-
-/** Key of the epoch of a streams group. */
-export const StreamsGroupMetadataKey = message({
-  name: 'StreamsGroupMetadataKey',
-  key: 17,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
+export const StreamsGroupMemberMetadataKey = recordKey(StreamsGroupMemberMetadataValue, {
+  groupId: string,
+  memberId: string,
 })
 
 const LastAssignmentConfig = struct({ key: string, value: string })
 
-/** Value of the epoch of a streams group. */
+/** The epoch of a streams group. */
 export const StreamsGroupMetadataValue = message({
   name: 'StreamsGroupMetadataValue',
   key: 17,
@@ -93,19 +74,11 @@ export const StreamsGroupMetadataValue = message({
     failedDescriptionTopologyEpoch: int32.tagged(3).default(-1),
   },
 })
-
-/** Key of the target assignment of a member of a streams group. */
-export const StreamsGroupTargetAssignmentMemberKey = message({
-  name: 'StreamsGroupTargetAssignmentMemberKey',
-  key: 21,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string, memberId: string },
-})
+export const StreamsGroupMetadataKey = recordKey(StreamsGroupMetadataValue, { groupId: string })
 
 const StreamsGroupTargetAssignmentMemberValueTaskIds = struct({ subtopologyId: string, partitions: array(int32) })
 
-/** Value of the target assignment of a member of a streams group. */
+/** The target assignment of a member of a streams group. */
 export const StreamsGroupTargetAssignmentMemberValue = message({
   name: 'StreamsGroupTargetAssignmentMemberValue',
   key: 21,
@@ -117,17 +90,12 @@ export const StreamsGroupTargetAssignmentMemberValue = message({
     warmupTasks: array(StreamsGroupTargetAssignmentMemberValueTaskIds),
   },
 })
-
-/** Key of the epoch of the target assignment of a streams group. */
-export const StreamsGroupTargetAssignmentMetadataKey = message({
-  name: 'StreamsGroupTargetAssignmentMetadataKey',
-  key: 20,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
+export const StreamsGroupTargetAssignmentMemberKey = recordKey(StreamsGroupTargetAssignmentMemberValue, {
+  groupId: string,
+  memberId: string,
 })
 
-/** Value of the epoch of the target assignment of a streams group. */
+/** The epoch of the target assignment of a streams group. */
 export const StreamsGroupTargetAssignmentMetadataValue = message({
   name: 'StreamsGroupTargetAssignmentMetadataValue',
   key: 20,
@@ -135,14 +103,8 @@ export const StreamsGroupTargetAssignmentMetadataValue = message({
   flexible: '0+',
   fields: { assignmentEpoch: int32, assignmentTimestamp: int64.tagged(0).default(0) },
 })
-
-/** Key of the topology of a streams group. */
-export const StreamsGroupTopologyKey = message({
-  name: 'StreamsGroupTopologyKey',
-  key: 23,
-  versions: '0',
-  flexible: 'none',
-  fields: { groupId: string },
+export const StreamsGroupTargetAssignmentMetadataKey = recordKey(StreamsGroupTargetAssignmentMetadataValue, {
+  groupId: string,
 })
 
 const TopicConfig = struct({ key: string, value: string })
@@ -154,7 +116,7 @@ const TopicInfo = struct({
   topicConfigs: array(TopicConfig),
 })
 
-/** Value of the topology of a streams group. */
+/** The topology of a streams group. */
 export const StreamsGroupTopologyValue = message({
   name: 'StreamsGroupTopologyValue',
   key: 23,
@@ -177,3 +139,4 @@ export const StreamsGroupTopologyValue = message({
     ),
   },
 })
+export const StreamsGroupTopologyKey = recordKey(StreamsGroupTopologyValue, { groupId: string })

@@ -1,16 +1,7 @@
 /** Records of `__transaction_state`. */
-import { array, int8, int16, int32, int64, message, string, struct } from '../schema.js'
+import { array, int8, int16, int32, int64, message, recordKey, string, struct } from '../schema.js'
 
-/** Key of the state of a transactional id. */
-export const TransactionLogKey = message({
-  name: 'TransactionLogKey',
-  key: 0,
-  versions: '0',
-  flexible: 'none',
-  fields: { transactionalId: string },
-})
-
-/** Value of the state of a transactional id. */
+/** The state of a transactional id. */
 export const TransactionLogValue = message({
   name: 'TransactionLogValue',
   key: 0,
@@ -30,3 +21,4 @@ export const TransactionLogValue = message({
     clientTransactionVersion: int16.versions('1+').tagged(2).default(0),
   },
 })
+export const TransactionLogKey = recordKey(TransactionLogValue, { transactionalId: string })

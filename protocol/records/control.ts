@@ -10,7 +10,7 @@ import {
   writeInt64,
 } from './batch.js'
 import { type BatchHeaderOptions, buildBatch } from './build.js'
-import { InvalidRecordError } from './error.js'
+import { invalid } from './error.js'
 import { openRecords } from './reader.js'
 import { readRecord, recordCursor, recordKey, recordValue } from './record.js'
 
@@ -48,15 +48,12 @@ export function controlTypeOf(key: Uint8Array | null): ControlRecordType | 'UNKN
   const bytes = key === null ? 0 : key.length
   if (key === null || bytes < KEY_BYTES) {
     const text = 'Invalid value size found for control record key. '
-    throw new InvalidRecordError(
-      'INVALID_RECORD',
-      `${text}Must have at least ${KEY_BYTES} bytes, but found only ${bytes}`,
-    )
+    throw invalid(`${text}Must have at least ${KEY_BYTES} bytes, but found only ${bytes}`)
   }
   const version = readInt16(key, 0)
   if (version < 0) {
     const text = `Invalid version found for control record: ${version}. May indicate data corruption`
-    throw new InvalidRecordError('INVALID_RECORD', text)
+    throw invalid(text)
   }
   return controlRecordTypes[readInt16(key, 2)] ?? 'UNKNOWN'
 }
@@ -75,12 +72,12 @@ export function endTransactionMarkerValue(coordinatorEpoch: number): Buffer {
 /** The epoch of the coordinator that wrote a marker. Throws INVALID_RECORD for an invalid value. */
 export function coordinatorEpochOf(value: Uint8Array | null): number {
   if (value === null || value.length < MARKER_VALUE_BYTES) {
-    throw new InvalidRecordError('INVALID_RECORD', 'Found an end transaction marker with a value that is too short')
+    throw invalid('Found an end transaction marker with a value that is too short')
   }
   const version = readInt16(value, 0)
   if (version < 0) {
     const text = `Invalid version found for end transaction marker: ${version}. May indicate data corruption`
-    throw new InvalidRecordError('INVALID_RECORD', text)
+    throw invalid(text)
   }
   return readInt32(value, 2)
 }

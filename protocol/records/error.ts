@@ -54,3 +54,11 @@ export function tooLarge(codec: string, bytesMax: number): InvalidRecordError {
     `The ${codec} data inflates to more than the ${bytesMax} bytes allowed`,
   )
 }
+
+export function corrupt(codec: string, what: string): InvalidRecordError {
+  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid ${codec} data: ${what}`)
+}
+
+export function invalid(message: string): InvalidRecordError {
+  return new InvalidRecordError('INVALID_RECORD', message)
+}

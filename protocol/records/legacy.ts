@@ -1,7 +1,7 @@
 import { batchPositions, magic, NO_TIMESTAMP, readInt32, readInt64, sizeInBytes } from './batch.js'
 import { crc32 } from './checksum/crc32.js'
 import { type CompressionType, compressionTypeOf, decompress } from './compression/compression.js'
-import { InvalidRecordError } from './error.js'
+import { invalid } from './error.js'
 
 /*
  * Messages with magic 0 and 1, which Kafka wrote before 0.11. Old segments may still contain them.
@@ -28,10 +28,6 @@ export interface LegacyRecord {
 }
 
 export type LegacyTimestampType = 'NoTimestampType' | 'CreateTime' | 'LogAppendTime'
-
-function invalid(message: string): InvalidRecordError {
-  return new InvalidRecordError('INVALID_RECORD', message)
-}
 
 /** The stored checksum, unsigned. */
 function legacyStoredCrc(buffer: Uint8Array, position: number): number {

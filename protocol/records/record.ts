@@ -1,4 +1,4 @@
-import { InvalidRecordError } from './error.js'
+import { type InvalidRecordError, invalid } from './error.js'
 
 /*
  * One record of a v2 batch. Varints are zigzag-encoded; a varlong has up to 64 bits:
@@ -66,10 +66,6 @@ export function resetCursor(cursor: RecordCursor, buffer: Uint8Array, start: num
 
 /** The position after the number that `readVarint` or `readVarlong` has just read. */
 let after = 0
-
-function invalid(message: string): InvalidRecordError {
-  return new InvalidRecordError('INVALID_RECORD', message)
-}
 
 function prematureEnd(): InvalidRecordError {
   return invalid('Incorrect declared batch size, premature EOF reached')

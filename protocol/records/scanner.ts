@@ -1,4 +1,4 @@
-import { InvalidRecordError } from './error.js'
+import { type InvalidRecordError, invalid } from './error.js'
 
 /** The states of the scanner: the fields of a record, in their order. */
 const LENGTH = 0
@@ -20,10 +20,6 @@ export interface ScannedRecord {
   offsetDelta: number
   keyLength: number
   valueLength: number
-}
-
-function invalid(message: string): InvalidRecordError {
-  return new InvalidRecordError('INVALID_RECORD', message)
 }
 
 /** The error for a record of a compressed batch that is longer than `max.decompressed.message.bytes`. */

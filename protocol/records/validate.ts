@@ -7,7 +7,7 @@ import {
   DEFAULT_INFLATED_BYTES_MAX,
 } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
-import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from './error.js'
+import { InvalidRecordError, type InvalidRecordKind, invalid, LargeBatchError } from './error.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, RECORDS_ON_LOOP_MAX } from './loop-limits.js'
 import { expectEnd, openRecords } from './reader.js'
 import { type RecordCursor, readRecord, recordCursor } from './record.js'
@@ -117,7 +117,7 @@ const ZSTD_PRODUCE_VERSION_MIN = 7
  */
 export function checkProduceRecords(buffer: Uint8Array, start: number, end: number, version: number): number {
   const size = batch.batchSizeAt(buffer, start, end)
-  const refuse = (what: string) => fail('INVALID_RECORD', `Produce requests with version ${version} ${what}`)
+  const refuse = (what: string) => invalid(`Produce requests with version ${version} ${what}`)
   if (size === 0) throw refuse('must have at least one record batch per partition')
   if (batch.magic(buffer, start) !== batch.CURRENT_MAGIC) {
     throw refuse('are only allowed to contain record batches with magic version 2')
@@ -146,7 +146,7 @@ export function validateHeader(
   if (isFromClient && batch.baseOffset(buffer, position) !== 0) {
     const found = batch.baseOffset(buffer, position)
     const text = `The baseOffset of the record batch in the append to ${topicPartition} should be 0, but it is ${found}`
-    throw fail('INVALID_RECORD', text)
+    throw invalid(text)
   }
   const size = batch.sizeInBytes(buffer, position)
   if (size > policy.messageBytesMax) {
@@ -170,29 +170,23 @@ function validateClientHeader(buffer: Uint8Array, position: number, topicPartiti
   const count = batch.recordsCount(buffer, position)
   if (lastDelta < 0) {
     const text = `Batch has an invalid offset range: [0, ${lastDelta}] in topic partition ${topicPartition}`
-    throw fail('INVALID_RECORD', text)
+    throw invalid(text)
   }
   if (count <= 0) {
-    throw fail(
-      'INVALID_RECORD',
-      `Invalid reported count for record batch: ${count} in topic partition ${topicPartition}`,
-    )
+    throw invalid(`Invalid reported count for record batch: ${count} in topic partition ${topicPartition}`)
   }
   if (lastDelta + 1 !== count) {
     const found = `Inconsistent batch offset range [0, ${lastDelta}] and count of records ${count}`
-    throw fail('INVALID_RECORD', `${found} in topic partition ${topicPartition}`)
+    throw invalid(`${found} in topic partition ${topicPartition}`)
   }
   if (batch.isControl(buffer, position)) {
-    throw fail(
-      'INVALID_RECORD',
-      `Clients are not allowed to write control records in topic partition ${topicPartition}`,
-    )
+    throw invalid(`Clients are not allowed to write control records in topic partition ${topicPartition}`)
   }
   if (batch.hasProducerId(buffer, position) && batch.baseSequence(buffer, position) < 0) {
     const sequence = batch.baseSequence(buffer, position)
     const producer = batch.producerId(buffer, position)
     const found = `Invalid sequence number ${sequence} in record batch with producerId ${producer}`
-    throw fail('INVALID_RECORD', `${found} in topic partition ${topicPartition}`)
+    throw invalid(`${found} in topic partition ${topicPartition}`)
   }
 }
 

@@ -96,8 +96,7 @@ export class EpochHistory {
       this.#epochs.pop()
       this.#startOffsets.pop()
     }
-    if (this.#epochs.length === before) return false
-    return true
+    return this.#epochs.length < before
   }
 
   /** Removes the epochs that end before `startOffset`. The epoch that contains the offset now starts there. */
@@ -132,8 +131,7 @@ export class EpochHistory {
 
   /** Replaces the history with an earlier result of `entries`. */
   restore(entries: readonly EpochEntry[]): void {
-    this.#epochs.length = 0
-    this.#startOffsets.length = 0
+    this.clear()
     for (const [epoch, startOffset] of entries) {
       this.#epochs.push(epoch)
       this.#startOffsets.push(startOffset)

@@ -1,6 +1,6 @@
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing, type OpenOptions } from '../disk.js'
-import { missingError, type QueueContext } from './queue-context.js'
+import { missingError, type QueueContext, systemError } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
 import type { FolderLane } from './write-queue.js'
@@ -248,8 +248,7 @@ export class StoredFile {
     const count = await this.readAsync(bytes, 0, length, position)
     if (truncations !== this.#truncations) return
     if (count < length) {
-      const text = `EIO: another program has shortened the file to ${position + count} bytes, '${this.name.path}'`
-      throw Object.assign(new Error(text), { code: 'EIO' })
+      throw systemError('EIO', `another program has shortened the file to ${position + count} bytes`, this.name.path)
     }
     this.#context.cache.add({ siblings, position, bytes })
   }

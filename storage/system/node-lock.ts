@@ -13,7 +13,7 @@ export const lockPackageVersions: Readonly<Record<string, number>> = { '1.5.0': 
 
 /** The native part of `fs-native-extensions`: open file description locks, which exclude fcntl locks of others. */
 export interface FileLocks {
-  /** Throws an Error with code EAGAIN when another has the lock. */
+  /** Takes the lock, or throws an Error with the code EAGAIN if it is held already. */
   tryLock(descriptor: number, offset: number, length: number, exclusive: boolean): void
 }
 
@@ -33,7 +33,7 @@ export function loadFileLocks(): FileLocks | null {
   return loaded
 }
 
-/** Throws if the package is not there, has no build for the platform, or does not run on this Node-API version. */
+/** Loads the native package. Throws if it is missing, or does not support this platform or Node-API version. */
 export function requireFileLocks(require: (id: string) => unknown, nodeApiVersion: number): FileLocks {
   const tested = Object.keys(lockPackageVersions).filter(version => lockPackageVersions[version]! <= nodeApiVersion)
   // Load the file directly, because the package's own search for it takes longer than everything else at start.
@@ -43,12 +43,12 @@ export function requireFileLocks(require: (id: string) => unknown, nodeApiVersio
   return locks as FileLocks
 }
 
-/** Locks a file, which is created if it is missing; null if another process or another lock of this one has it. */
+/** Locks a file, which is created if it is missing; returns null if the file is locked already. */
 export function lockFile(path: string, locks: FileLocks | null): Lock | null {
   return locks === null ? lockWithoutNative(path) : lockWithNative(path, locks)
 }
 
-/** Excludes every process that locks as Kafka does (a record lock by fcntl), and other locks of this process too. */
+/** Takes a native lock, which conflicts with Kafka's fcntl lock and with other locks of this process. */
 function lockWithNative(path: string, locks: FileLocks): Lock | null {
   const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
   try {
@@ -81,7 +81,7 @@ function lockWithoutNative(path: string): Lock | null {
   try {
     for (let attempt = 0; attempt < 2; attempt++) {
       try {
-        fs.linkSync(mine, owner) // fails if it is there, and is never seen half written
+        fs.linkSync(mine, owner) // A link is atomic, and fails if the owner file exists.
         return { release: () => fs.rmSync(owner, { force: true }) }
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
@@ -102,7 +102,7 @@ function isOwnerAlive(owner: string): boolean {
     const current = processStart(Number(pid))
     return start === '' || current === '' || current === start
   } catch (error) {
-    // Deno needs a permission to ask for a process. Its error names that permission, and the lock stays.
+    // Rethrow Deno's permission error, which does not mean that the owner has exited.
     if ((error as Error).name === 'NotCapable') throw error
     return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
@@ -114,7 +114,7 @@ function processStart(pid: number): string {
     const text = fs.readFileSync(`/proc/${pid}/stat`, 'utf8')
     return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? ''
   } catch {
-    return '' // not known
+    return '' // /proc is not available.
   }
 }
 
@@ -126,6 +126,6 @@ function isLockedByOther(path: string): boolean {
       .split('\n')
       .some(line => / (POSIX|OFDLCK) /.test(line) && line.includes(`:${inode} `))
   } catch {
-    return false // not known
+    return false // /proc is not available.
   }
 }

@@ -35,7 +35,7 @@ function poolSize(): number {
   return asked > LIBUV_THREADS && threadsOfProcess() <= asked ? LIBUV_THREADS : asked
 }
 
-/** Returns Infinity if the system does not tell. */
+/** Counts the threads of this process. Returns Infinity if they cannot be listed. */
 function threadsOfProcess(): number {
   // The first call that uses the pool starts all of its threads.
   access('/proc/self', () => {})

@@ -7,7 +7,7 @@ import { movedError, type PathStep } from './path-steps.js'
 /** Replaces a small file off the event loop, through a temporary file. */
 export class Replacement implements PathStep {
   readonly path: string
-  /** It has another name than in `replaceFile`, which may run before this replacement has finished. */
+  /** The temporary file. Its name differs from the name that `replaceFile` uses, because both may run at once. */
   readonly #temporary: string
   #stage: 'writing' | 'moved' | 'renaming' | 'renamed' = 'writing'
 

@@ -1,5 +1,5 @@
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
-import { InvalidRecordError, tooLarge } from '../error.js'
+import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
 import { LZ4_LEVEL_FAST, lz4Deflate, lz4DeflatedBytesMax, lz4Inflate } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
@@ -78,7 +78,7 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
     // Like Kafka, ignore bytes after the last member.
-    if (!headerErrors.has((error as Error).message)) throw corruptGzip(error as Error)
+    if (!headerErrors.has((error as Error).message)) throw corrupt('gzip', (error as Error).message)
     return inflateGzipInPieces(source, bytesMax)
   }
   throw tooLarge('gzip', bytesMax)
@@ -86,10 +86,6 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
 
 /** The messages with which node:zlib rejects an invalid gzip header. */
 const headerErrors = new Set(['incorrect header check', 'unknown compression method', 'unknown header flags set'])
-
-function corruptGzip(error: Error): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid gzip data: ${error.message}`)
-}
 
 function inflateGzipInPieces(source: Uint8Array, bytesMax: number): Buffer {
   const pieces: Buffer[] = []

@@ -5,6 +5,11 @@
  */
 const SLACK_BYTES = 16
 
+export interface Views {
+  readonly source: DataView
+  readonly target: DataView
+}
+
 /** Creates a view of an array for `copyLiteral` and `copyMatch`. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

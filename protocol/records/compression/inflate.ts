@@ -1,4 +1,4 @@
-import { InvalidRecordError } from '../error.js'
+import { corrupt } from '../error.js'
 
 /*
  * Decompresses DEFLATE (RFC 1951) in pieces. Ordinary batches use node:zlib, which is faster but returns everything or
@@ -21,10 +21,6 @@ distanceBase.push(3073, 4097, 6145, 8193, 12_289, 16_385, 24_577)
 /** The order in which a dynamic block lists the lengths of its code-length alphabet (RFC 1951, 3.2.7). */
 const codeLengthOrder = [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15]
 
-function corrupt(what: string): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid gzip data: ${what}`)
-}
-
 /** A prefix code. `entries[next bits]` is `symbol << 4 | code length`, or 0 for an invalid code. */
 interface Code {
   readonly entries: Uint16Array
@@ -43,11 +39,11 @@ function buildCode(lengths: Uint8Array, mayBeIncomplete: boolean): Code {
   let unused = 1
   for (let bits = 1; bits <= CODE_BITS_MAX; bits++) {
     unused = unused * 2 - counts[bits]!
-    if (unused < 0) throw corrupt('a code has too many symbols')
+    if (unused < 0) throw corrupt('gzip', 'a code has too many symbols')
     next[bits] = code
     code = (code + counts[bits]!) << 1
   }
-  if (unused > 0 && !(mayBeIncomplete && bitsMax <= 1)) throw corrupt('a code is incomplete')
+  if (unused > 0 && !(mayBeIncomplete && bitsMax <= 1)) throw corrupt('gzip', 'a code is incomplete')
   const size = 1 << bitsMax
   const entries = new Uint16Array(size)
   for (let symbol = 0; symbol < lengths.length; symbol++) {
@@ -111,7 +107,7 @@ export class Inflater {
       } else this.#readBlockHeader()
       if (this.#isCut) {
         if (this.#to > from) break
-        throw corrupt('unexpected end of file')
+        throw corrupt('gzip', 'unexpected end of file')
       }
     }
     return this.#to > from ? window.subarray(from, this.#to) : null
@@ -151,7 +147,7 @@ export class Inflater {
   #symbol(code: Code): number {
     this.#need(CODE_BITS_MAX)
     const entry = code.entries[this.#bits & code.mask]!
-    if (entry === 0) throw corrupt('an unknown code')
+    if (entry === 0) throw corrupt('gzip', 'an unknown code')
     this.#bits >>>= entry & 15
     this.#bitCount -= entry & 15
     return entry >> 4
@@ -163,7 +159,8 @@ export class Inflater {
     if (type === 0) {
       this.#take(this.#bitCount & 7)
       const length = this.#take(16)
-      if (length !== (~this.#take(16) & 0xffff) && !this.#isCut) throw corrupt('a stored block with a wrong length')
+      if (length !== (~this.#take(16) & 0xffff) && !this.#isCut)
+        throw corrupt('gzip', 'a stored block with a wrong length')
       this.#at -= this.#bitCount >> 3
       this.#bits = 0
       this.#bitCount = 0
@@ -172,14 +169,14 @@ export class Inflater {
       fixed ??= fixedCodes()
       this.#codes = fixed
     } else if (type === 2) this.#codes = this.#readCodes()
-    else throw corrupt('an unknown type of block')
+    else throw corrupt('gzip', 'an unknown type of block')
   }
 
   #readCodes(): readonly [Code, Code] {
     const literals = this.#take(5) + 257
     const distances = this.#take(5) + 1
     const lengthsGiven = this.#take(4) + 4
-    if (literals > 286 || distances > 30) throw corrupt('too many symbols')
+    if (literals > 286 || distances > 30) throw corrupt('gzip', 'too many symbols')
     const ofLengths = new Uint8Array(19)
     for (let index = 0; index < lengthsGiven; index++) ofLengths[codeLengthOrder[index]!] = this.#take(3)
     const code = buildCode(ofLengths, false)
@@ -190,14 +187,14 @@ export class Inflater {
         lengths[at++] = symbol
         continue
       }
-      if (symbol === 16 && at === 0) throw corrupt('a repeated length without one before it')
+      if (symbol === 16 && at === 0) throw corrupt('gzip', 'a repeated length without one before it')
       const value = symbol === 16 ? lengths[at - 1]! : 0
       const count = symbol === 16 ? 3 + this.#take(2) : symbol === 17 ? 3 + this.#take(3) : 11 + this.#take(7)
-      if (at + count > lengths.length) throw corrupt('too many code lengths')
+      if (at + count > lengths.length) throw corrupt('gzip', 'too many code lengths')
       lengths.fill(value, at, at + count)
       at += count
     }
-    if (lengths[256] === 0) throw corrupt('a block without an end')
+    if (lengths[256] === 0) throw corrupt('gzip', 'a block without an end')
     return [buildCode(lengths.subarray(0, literals), true), buildCode(lengths.subarray(literals), true)]
   }
 
@@ -226,12 +223,12 @@ export class Inflater {
         return
       }
       const length = lengthBase[symbol - 257]
-      if (length === undefined) throw corrupt('an unknown length')
+      if (length === undefined) throw corrupt('gzip', 'an unknown length')
       const bytes = length + this.#take(lengthExtraBits[symbol - 257]!)
       const code = this.#symbol(distances)
-      if (code > 29) throw corrupt('an unknown distance')
+      if (code > 29) throw corrupt('gzip', 'an unknown distance')
       const distance = distanceBase[code]! + this.#take(code < 4 ? 0 : (code >> 1) - 1)
-      if (distance > this.#to - this.#historyStart) throw corrupt('a distance that is too far back')
+      if (distance > this.#to - this.#historyStart) throw corrupt('gzip', 'a distance that is too far back')
       if (this.#isCut) return
       for (let stop = this.#to + bytes; this.#to < stop; this.#to++) window[this.#to] = window[this.#to - distance]!
     }

@@ -1,6 +1,6 @@
 import { xxhash32 } from '../checksum/xxhash32.js'
-import { InvalidRecordError, tooLarge } from '../error.js'
-import { copyLiteral, copyMatch, viewOf } from './copy.js'
+import { corrupt, type InvalidRecordError, tooLarge } from '../error.js'
+import { copyLiteral, copyMatch, type Views, viewOf } from './copy.js'
 import { chooseMatches } from './lz4-high.js'
 import { inflateBlockInWasm, takeScratch } from './scratch.js'
 
@@ -22,10 +22,6 @@ const STORED_FLAG = 0x8000_0000
 /** The highest possible compression ratio of a block. */
 const BLOCK_RATIO_MAX = 255
 
-function corrupt(what: string): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid lz4 data: ${what}`)
-}
-
 function uint32At(source: Uint8Array, at: number): number {
   return (source[at]! | (source[at + 1]! << 8) | (source[at + 2]! << 16) | (source[at + 3]! << 24)) >>> 0
 }
@@ -37,18 +33,18 @@ interface FrameHeader {
 }
 
 function readFrameHeader(source: Uint8Array, ignoreHeaderChecksum: boolean): FrameHeader {
-  if (source.length < 7) throw corrupt('Stream ended prematurely')
-  if (uint32At(source, 0) !== FRAME_MAGIC) throw corrupt('Stream unsupported (invalid magic bytes)')
+  if (source.length < 7) throw corrupt('lz4', 'Stream ended prematurely')
+  if (uint32At(source, 0) !== FRAME_MAGIC) throw corrupt('lz4', 'Stream unsupported (invalid magic bytes)')
   const flags = source[4]!
   const blockCode = (source[5]! >> 4) & 7
   if (flags >> 6 !== 1 || (source[5]! & 0x8f) !== 0 || blockCode < 4 || (flags & (DICTIONARY_FLAG | 2)) !== 0) {
-    throw corrupt('Stream frame descriptor corrupted')
+    throw corrupt('lz4', 'Stream frame descriptor corrupted')
   }
-  if ((flags & INDEPENDENT_BLOCKS_FLAG) === 0) throw corrupt('Dependent block stream is unsupported')
+  if ((flags & INDEPENDENT_BLOCKS_FLAG) === 0) throw corrupt('lz4', 'Dependent block stream is unsupported')
   const checksumAt = flags & CONTENT_SIZE_FLAG ? 14 : 6
-  if (source.length <= checksumAt) throw corrupt('Stream ended prematurely')
+  if (source.length <= checksumAt) throw corrupt('lz4', 'Stream ended prematurely')
   if (!ignoreHeaderChecksum && ((xxhash32(source, 4, checksumAt) >>> 8) & 0xff) !== source[checksumAt]) {
-    throw corrupt('Stream frame descriptor corrupted')
+    throw corrupt('lz4', 'Stream frame descriptor corrupted')
   }
   return {
     blocksStart: checksumAt + 1,
@@ -66,19 +62,20 @@ function eachBlock(
 ): void {
   let at = header.blocksStart
   for (;;) {
-    if (source.length - at < 4) throw corrupt('Stream ended prematurely')
+    if (source.length - at < 4) throw corrupt('lz4', 'Stream ended prematurely')
     const word = uint32At(source, at)
     at += 4
     if (word === 0) return
     const stored = word >= STORED_FLAG
     const size = stored ? word - STORED_FLAG : word
-    if (size > header.blockBytesMax) throw corrupt(`Block size ${size} exceeded max: ${header.blockBytesMax}`)
-    if (size > source.length - at) throw corrupt('Stream ended prematurely')
+    if (size > header.blockBytesMax) throw corrupt('lz4', `Block size ${size} exceeded max: ${header.blockBytesMax}`)
+    if (size > source.length - at) throw corrupt('lz4', 'Stream ended prematurely')
     visit(at, at + size, stored)
     at += size
     if (header.hasBlockChecksums) {
-      if (source.length - at < 4) throw corrupt('Stream ended prematurely')
-      if (verify && uint32At(source, at) !== xxhash32(source, at - size, at)) throw corrupt('Block checksum mismatch')
+      if (source.length - at < 4) throw corrupt('lz4', 'Stream ended prematurely')
+      if (verify && uint32At(source, at) !== xxhash32(source, at - size, at))
+        throw corrupt('lz4', 'Block checksum mismatch')
       at += 4
     }
   }
@@ -132,11 +129,6 @@ export function* lz4Pieces(source: Uint8Array): Generator<Uint8Array, void, void
   if (failure !== null) throw failure
 }
 
-interface Views {
-  readonly source: DataView
-  readonly target: DataView
-}
-
 /** Decompresses one block to `target[targetStart, targetEnd)` and returns its decompressed length. */
 function inflateBlock(
   source: Uint8Array,
@@ -159,7 +151,7 @@ function inflateBlock(
       let byte = 255
       while (byte === 255 && at < end) length += byte = source[at++]!
     }
-    if (length > end - at) throw corrupt('literals exceed the block')
+    if (length > end - at) throw corrupt('lz4', 'literals exceed the block')
     if (length > targetEnd - to) throw overrun(targetEnd, bytesMax)
     copyLiteral(views.source, at, views.target, to, length)
     to += length
@@ -172,16 +164,19 @@ function inflateBlock(
       let byte = 255
       while (byte === 255 && at < end) length += byte = source[at++]!
     }
-    if (at >= end || distance === 0 || distance > to - targetStart) throw corrupt('a match starts before the block')
+    if (at >= end || distance === 0 || distance > to - targetStart)
+      throw corrupt('lz4', 'a match starts before the block')
     if (length > targetEnd - to) throw overrun(targetEnd, bytesMax)
     copyMatch(views.target, to, distance, length)
     to += length
   }
-  throw corrupt('a block does not end with literals')
+  throw corrupt('lz4', 'a block does not end with literals')
 }
 
 function overrun(targetEnd: number, bytesMax: number): InvalidRecordError {
-  return targetEnd === bytesMax ? tooLarge('lz4', bytesMax) : corrupt('a block inflates to more than the maximum')
+  return targetEnd === bytesMax
+    ? tooLarge('lz4', bytesMax)
+    : corrupt('lz4', 'a block inflates to more than the maximum')
 }
 
 const WRITTEN_BLOCK_BYTES = 64 * 1024

@@ -1,6 +1,6 @@
 import { Decompress as ZstdPieces } from 'fzstd'
 import { continueCrc32 } from '../checksum/crc32.js'
-import { InvalidRecordError } from '../error.js'
+import { corrupt, type InvalidRecordError } from '../error.js'
 import type { CompressionType } from './compression.js'
 import { Inflater } from './inflate.js'
 import { lz4Pieces } from './lz4.js'
@@ -28,10 +28,6 @@ export function decompressInPieces(type: CompressionType, source: Uint8Array): G
     case 'zstd':
       return zstdPieces(source)
   }
-}
-
-function corrupt(codec: string, what: string): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid ${codec} data: ${what}`)
 }
 
 const TRAILER_BYTES = 8

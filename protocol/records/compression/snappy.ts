@@ -1,5 +1,6 @@
-import { InvalidRecordError } from '../error.js'
-import { copyLiteral, copyMatch, viewOf } from './copy.js'
+import { readInt32, writeInt32 } from '../batch.js'
+import { corrupt } from '../error.js'
+import { copyLiteral, copyMatch, type Views, viewOf } from './copy.js'
 import { inflateBlockInWasm } from './scratch.js'
 
 /*
@@ -18,23 +19,15 @@ const STREAM_VERSION = 1
 /** The size of the blocks that we write, as in the Java library. */
 const BLOCK_PLAIN_BYTES = 32 * 1024
 
-function corrupt(what: string): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid snappy data: ${what}`)
-}
-
 function isStream(source: Uint8Array, at: number): boolean {
   if (source.length - at < STREAM_HEADER_BYTES) return false
   for (let index = 0; index < streamMagic.length; index++) if (source[at + index] !== streamMagic[index]) return false
   return true
 }
 
-function int32At(source: Uint8Array, at: number): number {
-  return (source[at]! << 24) | (source[at + 1]! << 16) | (source[at + 2]! << 8) | source[at + 3]!
-}
-
 /** Calls `visit` with the bounds of each raw block and returns the sum of the results. */
 function eachBlock(source: Uint8Array, visit: (start: number, end: number, sum: number) => number): number {
-  if (source.length === 0) throw corrupt('no data')
+  if (source.length === 0) throw corrupt('snappy', 'no data')
   if (!isStream(source, 0)) return visit(0, source.length, 0)
   let at = 0
   let sum = 0
@@ -43,11 +36,11 @@ function eachBlock(source: Uint8Array, visit: (start: number, end: number, sum: 
       at += STREAM_HEADER_BYTES
       continue
     }
-    if (source.length - at < 4) throw corrupt('a block is incomplete')
-    const length = int32At(source, at)
+    if (source.length - at < 4) throw corrupt('snappy', 'a block is incomplete')
+    const length = readInt32(source, at)
     at += 4
     if (length < 0 || length > source.length - at)
-      throw corrupt(`a block has ${length} bytes, but only ${source.length - at} are left`)
+      throw corrupt('snappy', `a block has ${length} bytes, but only ${source.length - at} are left`)
     sum += visit(at, at + length, sum)
     at += length
   }
@@ -64,7 +57,7 @@ function declaredLength(source: Uint8Array, start: number, end: number): number 
     if (byte < 0x80) return value
     scale *= 0x80
   }
-  throw corrupt('a length has no end')
+  throw corrupt('snappy', 'a length has no end')
 }
 
 /** The decompressed length that snappy data declares. */
@@ -95,7 +88,8 @@ export function* snappyPieces(source: Uint8Array): Generator<Uint8Array, void, v
   for (let index = 0; index < blocks.length; index += 2) {
     const [start, end] = [blocks[index]!, blocks[index + 1]!]
     const bytes = declaredLength(source, start, end)
-    if (bytes > (end - start) * BLOCK_RATIO_MAX) throw corrupt('a block announces more than it can inflate to')
+    if (bytes > (end - start) * BLOCK_RATIO_MAX)
+      throw corrupt('snappy', 'a block announces more than it can inflate to')
     const target = new Uint8Array(bytes)
     inflateBlock(source, start, end, target, 0)
     yield target
@@ -103,16 +97,11 @@ export function* snappyPieces(source: Uint8Array): Generator<Uint8Array, void, v
   if (failure !== null) throw failure
 }
 
-interface Views {
-  readonly source: DataView
-  readonly target: DataView
-}
-
 /** Decompresses one raw block to `target[targetStart...]` and returns its decompressed length. */
 function inflateBlock(source: Uint8Array, start: number, end: number, target: Uint8Array, targetStart: number): number {
   const plain = declaredLength(source, start, end)
   const targetEnd = targetStart + plain
-  if (targetEnd > target.length) throw corrupt('a block inflates to more than announced')
+  if (targetEnd > target.length) throw corrupt('snappy', 'a block inflates to more than announced')
   let at = start + 1
   while (source[at - 1]! > 0x7f) at++
   if (inflateBlockInWasm('snappy', source, at, end, target, targetStart, targetEnd) === plain) return plain
@@ -124,12 +113,12 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
     if ((tag & 3) === 0) {
       if (length > 60) {
         const bytes = length - 60
-        if (at + bytes > end) throw corrupt('a literal is incomplete')
+        if (at + bytes > end) throw corrupt('snappy', 'a literal is incomplete')
         length = 1
         for (let index = 0; index < bytes; index++) length += source[at + index]! * 2 ** (8 * index)
         at += bytes
       }
-      if (length > end - at || length > targetEnd - to) throw corrupt('a literal exceeds the block')
+      if (length > end - at || length > targetEnd - to) throw corrupt('snappy', 'a literal exceeds the block')
       copyLiteral(views.source, at, views.target, to, length)
       to += length
       at += length
@@ -148,12 +137,12 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
       at += 4
     }
     if (at > end || distance === 0 || distance > to - targetStart || length > targetEnd - to) {
-      throw corrupt('a copy starts before the block')
+      throw corrupt('snappy', 'a copy starts before the block')
     }
     copyMatch(views.target, to, distance, length)
     to += length
   }
-  if (to !== targetEnd) throw corrupt('a block inflates to less than announced')
+  if (to !== targetEnd) throw corrupt('snappy', 'a block inflates to less than announced')
   return plain
 }
 
@@ -181,13 +170,6 @@ export function snappyDeflate(source: Uint8Array, target: Uint8Array, targetStar
     to += 4 + size
   }
   return to - targetStart
-}
-
-function writeInt32(target: Uint8Array, at: number, value: number): void {
-  target[at] = value >> 24
-  target[at + 1] = value >> 16
-  target[at + 2] = value >> 8
-  target[at + 3] = value
 }
 
 /** Compresses one block greedily and returns its size. */

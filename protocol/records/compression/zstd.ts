@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { InvalidRecordError, tooLarge } from '../error.js'
+import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { webAssembly } from '../wasm.js'
 import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
 import { isScratch, takeScratch } from './scratch.js'
@@ -155,10 +155,6 @@ export function loadZstd(): Promise<void> {
 
 const missingZstd = `zstd needs the package ${zstdPackage} (npm install ${zstdPackage}) or Node 22.15 and later`
 
-function corrupt(what: string): InvalidRecordError {
-  return new InvalidRecordError('CORRUPT_MESSAGE', `Invalid zstd data: ${what}`)
-}
-
 interface Frame {
   readonly start: number
   readonly end: number
@@ -172,7 +168,7 @@ interface Frame {
 }
 
 function uintAt(source: Uint8Array, at: number, bytes: number): number {
-  if (at + bytes > source.length) throw corrupt('a frame is incomplete')
+  if (at + bytes > source.length) throw corrupt('zstd', 'a frame is incomplete')
   let value = 0
   for (let index = 0; index < bytes; index++) value += source[at + index]! * 2 ** (8 * index)
   return value
@@ -186,12 +182,12 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   const word = uintAt(source, start, 4)
   if (word - (word % 16) === SKIPPABLE_MAGIC) {
     const end = start + 8 + uintAt(source, start + 4, 4)
-    if (end > source.length) throw corrupt('a skippable frame is incomplete')
+    if (end > source.length) throw corrupt('zstd', 'a skippable frame is incomplete')
     return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null }
   }
-  if (word !== FRAME_MAGIC) throw corrupt('no frame header')
+  if (word !== FRAME_MAGIC) throw corrupt('zstd', 'no frame header')
   const descriptor = uintAt(source, start + 4, 1)
-  if (descriptor & 8) throw corrupt('a reserved bit of the frame header is set')
+  if (descriptor & 8) throw corrupt('zstd', 'a reserved bit of the frame header is set')
   const isSingleSegment = (descriptor & 0x20) !== 0
   let at = start + 5
   let window = 0
@@ -200,7 +196,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
     window = 2 ** (10 + (code >> 3)) * (1 + (code & 7) / 8)
   }
   const idBytes = dictionaryIdBytes[descriptor & 3]!
-  if (uintAt(source, at, idBytes) !== 0) throw corrupt('it needs a dictionary')
+  if (uintAt(source, at, idBytes) !== 0) throw corrupt('zstd', 'it needs a dictionary')
   at += idBytes
   const sizeBytes = descriptor >> 6 === 0 && isSingleSegment ? 1 : contentSizeBytes[descriptor >> 6]!
   const isSizeKnown = sizeBytes !== 0
@@ -212,16 +208,16 @@ function walkFrame(source: Uint8Array, start: number): Frame {
     const block = uintAt(source, at, 3)
     const type = (block >> 1) & 3
     const size = block >>> 3
-    if (type === 3 || size > BLOCK_BYTES_MAX) throw corrupt('unknown block type or size')
+    if (type === 3 || size > BLOCK_BYTES_MAX) throw corrupt('zstd', 'unknown block type or size')
     // Reject an empty compressed block here, because some decoders skip it and others refuse it.
-    if (type === 2 && size === 0) throw corrupt('a compressed block is empty')
+    if (type === 2 && size === 0) throw corrupt('zstd', 'a compressed block is empty')
     last = (block & 1) === 1
     bound += type === 2 ? blockMax : size
     at += 3 + (type === 1 ? 1 : size)
   }
   const end = at + (descriptor & 4 ? 4 : 0)
-  if (end > source.length) throw corrupt('a frame is incomplete')
-  if (isSizeKnown && declared > bound) throw corrupt('a frame announces more than it can inflate to')
+  if (end > source.length) throw corrupt('zstd', 'a frame is incomplete')
+  if (isSizeKnown && declared > bound) throw corrupt('zstd', 'a frame announces more than it can inflate to')
   const windowBytes = isSizeKnown ? null : window
   return { start, end, isSkippable: false, bound: isSizeKnown ? declared : bound, isSizeKnown, windowBytes }
 }
@@ -274,7 +270,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
     return builtIn.zstdDecompressSync!(bytes, { maxOutputLength: target })
   } catch (error) {
     if (frame.bound > room) throw tooLarge('zstd', bytesMax)
-    throw corrupt(error instanceof Error ? error.message : String(error))
+    throw corrupt('zstd', error instanceof Error ? error.message : String(error))
   }
 }
 
