@@ -5,7 +5,7 @@ import {
   type AlterPartitionReassignmentsResponse,
 } from '#protocol/messages/alter-partition-reassignments.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { alterPartitionReassignments as alterPartitionReassignmentsCommand } from '../controller/partitions/reassignment.js'
+import { alterPartitionReassignments as reassignCommand } from '../controller/partitions/reassignment.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**
@@ -21,7 +21,7 @@ export const alterPartitionReassignments = clusterHandler(
   async ({ controller }: { readonly controller: ControllerRequests }, request) => {
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }
-      return await controller.run(alterPartitionReassignmentsCommand(request), options)
+      return await controller.run(reassignCommand(request), options)
     } catch (error) {
       if (error instanceof ApiError) return failed(request, error)
       throw error

@@ -1,6 +1,6 @@
 import { AssignReplicasToDirs } from '#protocol/messages/assign-replicas-to-dirs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
-import { assignReplicasToDirs as assignReplicasToDirsCommand } from '../controller/partitions/assign-replicas-to-dirs.js'
+import { assignReplicasToDirs as assignCommand } from '../controller/partitions/assign-replicas-to-dirs.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**
@@ -11,6 +11,5 @@ import { clusterHandler } from '../request/handler.js'
 export const assignReplicasToDirs = clusterHandler(
   AssignReplicasToDirs,
   'CLUSTER_ACTION',
-  ({ controller }: { readonly controller: ControllerRequests }, request) =>
-    controller.run(assignReplicasToDirsCommand(request)),
+  ({ controller }: { readonly controller: ControllerRequests }, request) => controller.run(assignCommand(request)),
 )

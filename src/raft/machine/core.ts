@@ -29,13 +29,13 @@ import type { FetchResult, OutboundCall, OutboundResult, QuorumHint } from './ra
 import type { RaftConfig } from './raft-config.js'
 import type { DiskState, RaftControlRecord, RaftEffect } from './raft-events.js'
 import type {
-  CandidateState,
-  FollowerState,
-  LeaderState,
-  ProspectiveState,
+  CandidateRole,
+  FollowerRole,
+  LeaderRole,
+  ProspectiveRole,
   RaftRole,
-  ResignedState,
-  UnattachedState,
+  ResignedRole,
+  UnattachedRole,
 } from './roles.js'
 import { comingElection, leaderEndpointsOf, leaderOf } from './roles.js'
 
@@ -234,7 +234,7 @@ export class RaftCore {
     const found = this.#persisted ?? { epoch: 0, leaderId: -1, voted: null }
     const { nodeId } = this.config
     this.#epoch = Math.max(found.epoch, this.lastEpoch)
-    const unattached = (leaderId: number, voted: ReplicaKey | null): UnattachedState => ({
+    const unattached = (leaderId: number, voted: ReplicaKey | null): UnattachedRole => ({
       name: 'unattached',
       leaderId,
       voted,
@@ -308,7 +308,7 @@ export class RaftCore {
     this.afterVote()
   }
 
-  #candidateRole(): CandidateState {
+  #candidateRole(): CandidateRole {
     const election = new Election(this.history.voters, this.config.nodeId)
     return { name: 'candidate', election, electionDeadline: this.randomElectionDeadline() }
   }
@@ -327,7 +327,7 @@ export class RaftCore {
   }
 
   /** The pre-vote failed: follows the previous leader again if its address is known. */
-  loseProspective(role: ProspectiveState): void {
+  loseProspective(role: ProspectiveRole): void {
     if (role.leaderId !== -1 && role.leaderId !== this.config.nodeId && role.leaderEndpoints.length > 0) {
       const follower = this.#followerRole(role.leaderId, role.leaderEndpoints, role.voted)
       // The voters that refused had not heard of the resignation yet, so try again soon.
@@ -338,7 +338,7 @@ export class RaftCore {
     }
   }
 
-  #becomeLeader(candidate: CandidateState): void {
+  #becomeLeader(candidate: CandidateRole): void {
     const voters = this.history.voters
     const epochStartOffset = this.endOffset
     const progress = new LeaderProgress(this.local, voters, epochStartOffset, this.config.fetchTimeoutMs, this.#now)
@@ -374,7 +374,7 @@ export class RaftCore {
     this.#enter(this.#followerRole(leaderId, endpoints, voted), epoch)
   }
 
-  #followerRole(leaderId: number, leaderEndpoints: readonly RaftEndpoint[], voted: ReplicaKey | null): FollowerState {
+  #followerRole(leaderId: number, leaderEndpoints: readonly RaftEndpoint[], voted: ReplicaKey | null): FollowerRole {
     const { fetchTimeoutMs, quickElections } = this.config
     const reportAfterMs = quickElections ? Math.min(REPORT_MS, 2 * fetchTimeoutMs) : 2 * fetchTimeoutMs
     return {
@@ -399,7 +399,7 @@ export class RaftCore {
     this.#enter(this.#resignedRole(role.progress.successors), this.#epoch)
   }
 
-  #resignedRole(preferredCandidates: readonly ReplicaKey[]): ResignedState {
+  #resignedRole(preferredCandidates: readonly ReplicaKey[]): ResignedRole {
     const { nodeId } = this.config
     const others = this.history.voters.map(voter => voter.key.id).filter(id => id !== nodeId)
     const electionDeadline = this.randomElectionDeadline()
@@ -438,7 +438,7 @@ export class RaftCore {
   }
 
   /** Rejects the requests that wait for this node as a leader. */
-  #closeLeader(leader: LeaderState): void {
+  #closeLeader(leader: LeaderRole): void {
     for (const { ticket } of leader.parked.values())
       this.response(ticket, this.fetchError(ErrorCode.NOT_LEADER_OR_FOLLOWER))
     leader.parked.clear()
@@ -499,7 +499,7 @@ export class RaftCore {
   }
 
   /** Replaces a follower's leader endpoints with those that the leader itself sent, which are always current. */
-  correctLeaderEndpoints(follower: FollowerState, endpoints: readonly RaftEndpoint[]): void {
+  correctLeaderEndpoints(follower: FollowerRole, endpoints: readonly RaftEndpoint[]): void {
     const address = this.addressOf(endpoints)
     if (address !== null && !sameAddress(address, this.addressOf(follower.leaderEndpoints)))
       follower.leaderEndpoints = endpoints

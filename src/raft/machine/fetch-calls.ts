@@ -14,7 +14,7 @@ import type {
   FetchSnapshotCall,
   FetchSnapshotResult,
 } from './raft-calls.js'
-import type { FollowerState, LeaderState } from './roles.js'
+import type { FollowerRole, LeaderRole } from './roles.js'
 
 /** The snapshot written by `format`. It is never sent to other nodes. */
 const bootstrapSnapshotId: SnapshotId = { endOffset: 0, epoch: 0 }
@@ -93,7 +93,7 @@ function validate(
   return { diverging: end.epoch !== epoch || end.endOffset < offset ? end : null, snapshotId: null }
 }
 
-function park(core: RaftCore, leader: LeaderState, ticket: Ticket, call: FetchCall): void {
+function park(core: RaftCore, leader: LeaderRole, ticket: Ticket, call: FetchCall): void {
   // Limit the waiting fetches per replica, since older ones are usually abandoned. Allow more than one, so that two
   // nodes with the same id do not keep cancelling each other's fetches.
   const own = [...leader.parked.values()].filter(parked => sameReplica(parked.call.replica, call.replica))
@@ -102,7 +102,7 @@ function park(core: RaftCore, leader: LeaderState, ticket: Ticket, call: FetchCa
   leader.parked.set(ticket, { ticket, call, deadline: core.now + call.waitMsMax })
 }
 
-function unpark(core: RaftCore, leader: LeaderState, ticket: Ticket): void {
+function unpark(core: RaftCore, leader: LeaderRole, ticket: Ticket): void {
   const parked = leader.parked.get(ticket)
   if (parked === undefined) return
   leader.parked.delete(ticket)
@@ -120,7 +120,7 @@ export function serveParked(core: RaftCore): void {
 }
 
 /** Raises the high watermark if a majority has more records. */
-export function advanceLeader(core: RaftCore, leader: LeaderState): void {
+export function advanceLeader(core: RaftCore, leader: LeaderRole): void {
   if (leader.progress.advance()) core.positions.raiseHighWatermark(leader.progress.highWatermark)
 }
 
@@ -152,7 +152,7 @@ export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): Fe
 /** The next request to the leader: a fetch, or a part of a snapshot. */
 export function nextFetch(
   core: RaftCore,
-  follower: FollowerState | null,
+  follower: FollowerRole | null,
   isAnonymous = core.isAnonymous,
 ): FetchCall | FetchSnapshotCall {
   const { config, epoch } = core
@@ -219,7 +219,7 @@ function truncateTo(core: RaftCore, leaderEnd: EpochEndOffset): void {
   core.truncate(own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset)
 }
 
-function appendFetched(core: RaftCore, follower: FollowerState, response: FetchedResult): boolean {
+function appendFetched(core: RaftCore, follower: FollowerRole, response: FetchedResult): boolean {
   let endOffset = core.endOffset
   let lastEpoch = core.lastEpoch
   const taken: FetchedBatch[] = []
@@ -298,7 +298,7 @@ export function endSnapshot(core: RaftCore, id: SnapshotId): void {
   }
 }
 
-function noteSuccess(core: RaftCore, follower: FollowerState): void {
+function noteSuccess(core: RaftCore, follower: FollowerRole): void {
   follower.hasFetched = true
   follower.fetchDeadline = core.now + core.config.fetchTimeoutMs
 }

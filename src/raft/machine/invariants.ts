@@ -1,7 +1,7 @@
 /** Checks for role changes. A violation is a bug, and the process must stop. */
 import { strict as assert } from 'node:assert'
 import type { RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
-import type { ProspectiveState, RaftRole, UnattachedState } from './roles.js'
+import type { ProspectiveRole, RaftRole, UnattachedRole } from './roles.js'
 
 /** A node's own view of its epoch. */
 interface Known {
@@ -33,7 +33,7 @@ export function expectOneVote(
   role: RaftRole,
   epoch: number,
   candidate: ReplicaKey,
-): asserts role is UnattachedState | ProspectiveState {
+): asserts role is UnattachedRole | ProspectiveRole {
   assert(role.name === 'unattached' || role.name === 'prospective', `a ${role.name} cannot vote`)
   const { voted } = role
   const isOther = voted !== null && voted.id !== candidate.id

@@ -4,7 +4,7 @@ import { type Address, addressOn, endpointsOf, findVoter, sameAddress } from '..
 import type { Millis } from '../../runtime/ports.js'
 import type { RaftCore } from './core.js'
 import { nextFetch, serveParked } from './fetch-calls.js'
-import type { FollowerState, LeaderState, ResignedState } from './roles.js'
+import type { FollowerRole, LeaderRole, ResignedRole } from './roles.js'
 import { ownVoterCall, settleChange } from './voter-calls.js'
 
 /** Limits the role changes in one step. One change can cause another, but never this many. */
@@ -64,7 +64,7 @@ function finishShutdown(core: RaftCore): Millis {
   return Infinity
 }
 
-function pollLeader(core: RaftCore, leader: LeaderState): Millis {
+function pollLeader(core: RaftCore, leader: LeaderRole): Millis {
   const { progress } = leader
   const mustResign = settleChange(core, leader) || progress.checkQuorumDeadline <= core.now
   if (mustResign || core.shutdownDeadline !== null) {
@@ -96,7 +96,7 @@ function retryAt(core: RaftCore, nodeId: number): Millis {
   return at > core.now ? at : Infinity
 }
 
-function pollResigned(core: RaftCore, role: ResignedState): Millis {
+function pollResigned(core: RaftCore, role: ResignedRole): Millis {
   const { config, epoch, history } = core
   const isStopping = core.shutdownDeadline !== null
   if (isStopping && (role.unacknowledged.size === 0 || core.shutdownDeadline! <= core.now)) return finishShutdown(core)
@@ -148,7 +148,7 @@ function sendVotes(core: RaftCore, missing: readonly number[], preVote: boolean)
   return next
 }
 
-function pollFollower(core: RaftCore, follower: FollowerState): Millis {
+function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
   if (core.mayLead && follower.fetchDeadline <= core.now) {
     core.becomeProspective()
     if (core.role.name === 'prospective' && !follower.leaderHasResigned) askBootstrapServers(core)
@@ -186,7 +186,7 @@ function pollFollower(core: RaftCore, follower: FollowerState): Millis {
  * Sends a fetch without a replica id, and returns the time of the next one. These fetches do not wait at the leader,
  * because that would delay the first acknowledgement after the disk has recovered.
  */
-function fetchAnonymously(core: RaftCore, follower: FollowerState, address: Address | null): Millis {
+function fetchAnonymously(core: RaftCore, follower: FollowerRole, address: Address | null): Millis {
   if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt
   if (core.call(follower.leaderId, address, nextFetch(core, follower))) {
     follower.anonymousFetchAt = core.now + core.config.fetchWaitMsMax / 5

@@ -25,7 +25,7 @@ import type {
 } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
 import type { DiskState, RaftEffect, RaftEvent } from './raft-events.js'
-import type { FollowerState, RaftRole } from './roles.js'
+import type { FollowerRole, RaftRole } from './roles.js'
 import {
   handleBeginQuorumEpoch,
   handleEndQuorumEpoch,
@@ -341,7 +341,7 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
   }
 
   /** Schedules an early pre-vote, because the leader refuses connections and is probably down. */
-  #leaderRefused(follower: FollowerState): void {
+  #leaderRefused(follower: FollowerRole): void {
     const core = this.#core
     if (!core.config.electWhenLeaderRefuses || !core.mayLead) return
     // A random delay avoids split votes.

@@ -9,7 +9,7 @@ import type { LeaderProgress } from './progress.js'
 import type { FetchCall, UpdateVoterCall } from './raft-calls.js'
 
 /** No leader is known, or its address is unknown. */
-export interface UnattachedState {
+export interface UnattachedRole {
   readonly name: 'unattached'
   readonly leaderId: number
   readonly voted: ReplicaKey | null
@@ -17,7 +17,7 @@ export interface UnattachedState {
 }
 
 /** Sends pre-votes, to find out whether it would win an election. */
-export interface ProspectiveState {
+export interface ProspectiveRole {
   readonly name: 'prospective'
   readonly leaderId: number
   readonly leaderEndpoints: readonly RaftEndpoint[]
@@ -27,7 +27,7 @@ export interface ProspectiveState {
   readonly leaderHasResigned: boolean
 }
 
-export interface CandidateState {
+export interface CandidateRole {
   readonly name: 'candidate'
   readonly election: Election
   electionDeadline: Millis
@@ -55,7 +55,7 @@ export interface PendingChange {
   readonly offset: number
 }
 
-export interface LeaderState {
+export interface LeaderRole {
   readonly name: 'leader'
   readonly epochStartOffset: number
   readonly progress: LeaderProgress
@@ -66,7 +66,7 @@ export interface LeaderState {
   readonly reported: Map<number, UpdateVoterCall>
 }
 
-export interface FollowerState {
+export interface FollowerRole {
   readonly name: 'follower'
   readonly leaderId: number
   leaderEndpoints: readonly RaftEndpoint[]
@@ -87,14 +87,14 @@ export interface FollowerState {
 }
 
 /** A former leader: sends EndQuorumEpoch and waits for the next epoch. */
-export interface ResignedState {
+export interface ResignedRole {
   readonly name: 'resigned'
   readonly unacknowledged: Set<number>
   readonly preferredCandidates: readonly ReplicaKey[]
   readonly electionDeadline: Millis
 }
 
-export type RaftRole = UnattachedState | ProspectiveState | CandidateState | LeaderState | FollowerState | ResignedState
+export type RaftRole = UnattachedRole | ProspectiveRole | CandidateRole | LeaderRole | FollowerRole | ResignedRole
 
 /** The leader that a node in this role knows; -1 if unknown. */
 export function leaderOf(role: RaftRole, nodeId: number): number {

@@ -26,12 +26,12 @@ import type {
   UpdateVoterResult,
   UpgradeKRaftVersionCall,
 } from './raft-calls.js'
-import type { LeaderState, PendingChange } from './roles.js'
+import type { LeaderRole, PendingChange } from './roles.js'
 
 type Refusal = { readonly error: ErrorCode; readonly message: string }
 
 /** Returns why the voters cannot be changed now; null if they can. */
-function refusal(core: RaftCore, leader: LeaderState, verb: 'adding' | 'removing' | 'updating'): Refusal | null {
+function refusal(core: RaftCore, leader: LeaderRole, verb: 'adding' | 'removing' | 'updating'): Refusal | null {
   const timedOut = (message: string): Refusal => ({ error: ErrorCode.REQUEST_TIMED_OUT, message })
   if (leader.pending !== null) {
     return timedOut('Request timed out waiting for leader to handle previous voter change request')
@@ -259,7 +259,7 @@ export function handleUpgradeKRaftVersion(core: RaftCore, call: UpgradeKRaftVers
  * Completes a pending voter change that is committed or has timed out. Returns whether the leader must resign because
  * it was removed.
  */
-export function settleChange(core: RaftCore, leader: LeaderState): boolean {
+export function settleChange(core: RaftCore, leader: LeaderRole): boolean {
   const { pending } = leader
   if (pending !== null) {
     const isCommitted = pending.offset !== -1 && leader.progress.highWatermark > pending.offset
@@ -271,7 +271,7 @@ export function settleChange(core: RaftCore, leader: LeaderState): boolean {
   return isSetCommitted && !isVoter(voters, core.local)
 }
 
-function end(core: RaftCore, leader: LeaderState, pending: PendingChange, error: ErrorCode): void {
+function end(core: RaftCore, leader: LeaderRole, pending: PendingChange, error: ErrorCode): void {
   leader.pending = null
   core.response(pending.ticket, { api: pending.kind, error, message: null })
 }
