@@ -3,27 +3,27 @@ import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CompiledScripts } from './cli/compiled-scripts.js'
 
-/** The exit status of Node.js if nothing is left that could end a top-level `await`. */
+/** The exit status if the event loop empties before the command ends. Node.js uses it for an unsettled `await`. */
 const UNFINISHED = 13
 
 /**
- * The threads of the pool of Node.js for a node: enough for a busy log directory beside name lookups, crypto and zlib.
- * Each further thread would delay the start, and workers take over when a stalled directory holds the pool.
+ * The size of libuv's thread pool: enough for a busy log directory plus name lookups, crypto and zlib. More threads
+ * would slow the start. If a stalled directory blocks the pool, worker threads take over.
  */
 const POOL_THREADS = '16'
-/** Backups get them too, so that a folder is written while other files are synced. */
+/** The commands that get the larger pool. Backups and restores use it to write files while others are synced. */
 const POOL_COMMANDS = ['start', 'docker-start', 'backup', 'restore']
 
-/** A function, because the bundled command is CommonJS: the loader of ES modules takes 6 ms of a start. */
+/** Runs the command. There is no top-level `await`, because the bundle is CommonJS, which starts faster. */
 async function main(): Promise<void> {
-  // The size counts only before the pool starts. The loader of ES modules has started the pool of this process, but
-  // the nodes of `cluster` inherit the variable.
+  // UV_THREADPOOL_SIZE works only before the pool starts, and the ES module loader starts it early. So set it only in
+  // the CommonJS bundle, and for `cluster`, whose child processes inherit it.
   const command = process.argv[2] ?? ''
   if (command === 'cluster' || (POOL_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
     process.env.UV_THREADPOOL_SIZE ??= POOL_THREADS
   }
   const scripts = new CompiledScripts(dirname(fileURLToPath(import.meta.url)))
-  // Sources that were not bundled have no script.
+  // Load the bundled script if there is one, and otherwise the unbundled module.
   const program = (
     scripts.has('program.cjs') ? scripts.load('program.cjs') : await import('./cli/program.js')
   ) as typeof import('./cli/program.js')

@@ -8,7 +8,7 @@ import { say } from './say.js'
 
 export interface CertificatesOptions {
   readonly out: string
-  /** NAME or NAME=HOST,HOST */
+  /** The values of --node, each as NAME or NAME=HOST,HOST. */
   readonly node?: readonly string[]
   readonly client?: readonly string[]
   readonly days?: string
@@ -45,7 +45,7 @@ export function certificates(options: CertificatesOptions): number {
   }
 }
 
-/** Returns the messages for the user. Checks all arguments and existing files before it writes anything. */
+/** Writes the certificates, after checking all arguments and existing files. Returns messages for the user. */
 export function writeCertificates(options: CertificatesOptions, now: number): string[] {
   const { out } = options
   const days = daysOf(options.days)
@@ -97,7 +97,7 @@ function daysOf(text = String(DAYS_DEFAULT)): number {
 function holdersOf({ node = [], client = [] }: CertificatesOptions): Holder[] {
   const nodes = node.length + client.length === 0 ? ['localhost'] : node
   const holders = [...nodes.map(nodeOf), ...client.map(name => ({ name, hosts: [] }))]
-  // Some file systems ignore case.
+  // Compare names in lower case, because they become file names, and some file systems ignore case.
   const taken = new Set(['ca'])
   for (const { name } of holders) {
     if (!/^\w[\w.@-]*$/.test(name)) throw usage(`invalid name '${name}': allowed are letters, digits and . _ - @`)
@@ -122,7 +122,7 @@ function readAuthority(path: string, keyPath: string): CertificateAuthority | nu
   }
 }
 
-/** Why the existing certificate cannot serve instead of the wanted one, or null. */
+/** Returns why the existing certificate cannot be kept, or null if it can. */
 function keepProblem(wanted: NewFile, authority: CertificateAuthority, now: number): string | null {
   const hostsOf = ({ subjectAltName = '' }: X509Certificate) => subjectAltName.split(', ').sort().join()
   try {
@@ -135,7 +135,7 @@ function keepProblem(wanted: NewFile, authority: CertificateAuthority, now: numb
   }
 }
 
-/** A running node sees the old or the new file, never a part. */
+/** Replaces a file atomically, so that a running node never reads half of it. */
 function replaceFile({ path, text, mode }: NewFile): void {
   const temporary = `${path}.${process.pid}.tmp`
   try {

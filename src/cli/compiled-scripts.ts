@@ -15,7 +15,7 @@ import vm from 'node:vm'
 
 export interface CompiledScript {
   readonly script: vm.Script
-  /** Where its bytecode is, or should be. */
+  /** The path of the script's bytecode file, which may not exist. */
   readonly cachePath: string
   /** Whether V8 took the bytecode: false if there is none, or another V8 made it. */
   readonly isFromCache: boolean
@@ -27,7 +27,7 @@ type Exports = Readonly<Record<string, unknown>>
 const ID_PREFIX = '// '
 const ID_LENGTH = 16
 
-/** This goes on the first line of the script, so that the line numbers in a stack trace are those of the file. */
+/** The CommonJS wrapper. It has no line break, so that line numbers in stack traces match the file. */
 const OPENING = Buffer.from('(function(exports,require,module,__filename,__dirname){')
 const CLOSING = Buffer.from('\n})')
 
@@ -39,9 +39,9 @@ export class CompiledScripts {
   readonly #modules = new Map<string, { exports: Exports }>()
 
   /**
-   * `shownFolder` is what stack traces say. Node.js 20 takes it from the bytecode, so the bytecode must not have the
-   * folder of the build. `onCompiled` gets each script before it runs. Nothing else keeps it, because it would keep its
-   * bytecode in memory.
+   * `shownFolder` is the folder that stack traces show. Node.js 20 reads it from the bytecode, so the build passes a
+   * neutral name. `onCompiled` receives each script before it runs. This class keeps no reference to a script, so that
+   * the bytecode can be freed.
    */
   constructor(folder: string, shownFolder = folder, onCompiled: (script: CompiledScript) => void = () => {}) {
     this.#folder = folder
@@ -49,7 +49,7 @@ export class CompiledScripts {
     this.#onCompiled = onCompiled
   }
 
-  /** False for sources that were not bundled. */
+  /** Whether the script exists. It does not when Ottla runs from unbundled sources. */
   has(name: string): boolean {
     return existsSync(join(this.#folder, name))
   }

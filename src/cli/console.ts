@@ -51,7 +51,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }
   const identity: Identity = { name: null, isValid: async () => true, node: () => null, connect: async () => access }
   await expectCluster(identity)
-  // Other users of this machine reach loopback, too, and must not get the credentials of the file or of AWS.
+  // With credentials from a file or AWS, require a token even on loopback, which other local users can reach.
   const needsToken = !isLoopback(address.host) || commandConfig !== undefined || flags.mskIam !== undefined
   const chosen = process.env.OTTLA_CONSOLE_TOKEN?.trim() || null
   const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
@@ -65,7 +65,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   await server.close()
 }
 
-/** A wrong address or login ends the command, instead of showing in every view. */
+/** Connects once, so that a wrong address or login ends the command instead of failing in every view. */
 async function expectCluster(identity: Identity): Promise<void> {
   const user = new User(identity)
   const { client } = await user.context()

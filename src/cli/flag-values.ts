@@ -93,7 +93,7 @@ function durationOf(text: string): number {
 /** Parses an ISO date or time to ms since 1970. Returns NaN for invalid text. */
 function timeOf(text: string): number {
   const [, day = '', time = '00:00', zone = 'Z'] = TIME.exec(text) ?? []
-  // Date.parse takes February 30 for a day in March.
+  // Check that the day exists, because Date.parse turns February 30 into a day in March.
   const isDay = dateOf(day).getUTCDate() === Number(day.slice(-2))
   return isDay ? dateOf(`${day}T${time}${zone}`).getTime() : Number.NaN
 }

@@ -2,5 +2,5 @@ import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CompiledScripts } from './compiled-scripts.js'
 
-/** The library as `import` and `require` of the package get it: once per process, from bytecode if there is some. */
+/** The library's exports, shared by `import` and `require`. Loaded once per process, from bytecode if possible. */
 export const library = new CompiledScripts(dirname(fileURLToPath(import.meta.url))).load('library.cjs')

@@ -16,7 +16,7 @@ import { suggestion, usage } from '../kafka-client/failure.js'
 import type { Environment } from './target.js'
 
 const EXTENSION = '.properties'
-/** These are file names on each system. Windows reserves some names for devices, whatever their extension. */
+/** Valid profile names, which must be file names on every system. Windows reserves device names such as con. */
 const NAME = /^(?!(con|prn|aux|nul|com\d|lpt\d)(\.|$))[a-z\d][\w.-]{0,63}$/i
 
 export function configFolderOf(env: Environment, platform: NodeJS.Platform = process.platform): string {
@@ -49,14 +49,14 @@ export class Profiles {
     return existsSync(this.pathOf(name))
   }
 
-  /** The file of a profile that must exist. Names are compared here, because some file systems ignore case. */
+  /** Returns the file of a profile, or throws. The name must match exactly, even if the file system ignores case. */
   existing(name: string): string {
     const [path, names] = [this.pathOf(name), this.names()]
     if (names.includes(name)) return path
     throw usage(`profile '${name}' does not exist${suggestion(name, names) || '; see `ottla profiles list`'}`)
   }
 
-  /** Null if the file is invalid. The parser's messages are dropped, because they quote lines. */
+  /** Reads a profile; null if the file is invalid. The parser's messages are dropped, as they may quote passwords. */
   read(name: string): ConfigMap | null {
     const file = parseProperties(decodeText(readFileSync(this.existing(name))), name)
     return file.ok ? file.properties : null
@@ -85,7 +85,7 @@ export class Profiles {
   }
 }
 
-/** The user of a container often has no home folder, or may not enter it. Such a user has no profiles. */
+/** Calls `read`, and returns null if the path is missing or inaccessible, as a container's home folder often is. */
 function unlessAbsent<T>(read: () => T): T | null {
   try {
     return read()
@@ -97,7 +97,7 @@ function unlessAbsent<T>(read: () => T): T | null {
   }
 }
 
-/** Readers see the old file or the new one, and only the user may read it from its first byte on. */
+/** Replaces a file atomically. Only its owner can read it, even while it is being written. */
 function replaceFile(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`

@@ -59,7 +59,7 @@ function portNumber(text: string): number {
   return port
 }
 
-/** The host as it stands in `listeners`: an IPv6 address has brackets. */
+/** Parses --host to the form that `listeners` uses, in which an IPv6 address has brackets. */
 function hostName(text: string): string {
   const host = text.replace(/^\[(.*)\]$/, '$1')
   if (/^[\w.-]+$/.test(host)) return host
@@ -68,7 +68,7 @@ function hostName(text: string): string {
   return `[${host}]`
 }
 
-/** An empty address turns the server off. */
+/** Returns the validator for a flag with an HTTP address. An empty address is valid, and turns the server off. */
 function httpAddress(option: string): (text: string) => string {
   return text => {
     if (text.trim() === '' || parseAddress(text.trim(), '') !== null) return text
@@ -94,7 +94,7 @@ export function createProgram(around: Surroundings): { program: Command; cluster
     .description('A broker compatible with Apache Kafka: same protocol, same files')
     .version(version(around.root))
     .showHelpAfterError()
-    // Subcommands inherit this.
+    // Subcommands inherit this exit status for usage errors.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : USAGE_STATUS))
   addStart(program, around)
   const cluster = addCluster(program, around)
@@ -109,9 +109,9 @@ export function createProgram(around: Surroundings): { program: Command; cluster
 /** Runs a command line, and sets the exit status of the process. */
 export async function run(args: readonly string[], around: Surroundings): Promise<void> {
   const { program, cluster } = createProgram(around)
-  // Nodes and health checks start without the script of the other commands.
+  // Load the admin commands only if needed, so that nodes and health checks start faster.
   const isOwn = program.commands.some(command => command !== cluster && command.name() === args[0])
-  // That script also has the examples of all commands.
+  // The help needs the admin module too, because it holds the examples of all commands.
   if (!isOwn || args.includes('--help') || args.includes('-h')) {
     const { addAdminCommands } = await import('./admin/commands.js')
     addAdminCommands(program, cluster, process)
@@ -122,7 +122,7 @@ export async function run(args: readonly string[], around: Surroundings): Promis
   if (hasFolderCalls()) setTimeout(endDespiteHungFolder, HUNG_FOLDER_MS).unref()
 }
 
-/** Node.js does not exit while one of its threads waits for a mount, not even with `process.exit`. */
+/** Kills the process if a call to a folder store still hangs. Even `process.exit` would wait for that call. */
 function endDespiteHungFolder(): void {
   if (!hasFolderCalls()) return
   process.stderr.write('ottla: the folder of the object store does not answer, so the process kills itself\n')
@@ -214,7 +214,7 @@ function addContainer(program: Command): void {
       process.exitCode = await dockerStart(assignments)
     })
 
-  // The links in the image that have the names of Kafka's scripts call this command.
+  // In the container image, kafka-topics.sh and Kafka's other scripts are links that call this command.
   program.command('kafka-tool <name> [words...]', { hidden: true }).action(async (name: string, words: string[]) => {
     const { runTool } = await import('./kafka-tools/run-tool.js')
     process.exitCode = await runTool(name, words, process)
@@ -254,7 +254,7 @@ function addConsole(program: Command): void {
     })
 }
 
-/** Other commands. */
+/** Adds the commands doctor, format, certificates and random-uuid. */
 function addTools(program: Command): void {
   program
     .command('doctor')

@@ -8,7 +8,7 @@ import type { RemoteRegistry } from '../serde/registry/remote-registry.js'
 
 const PREFIX = 'schema.registry.'
 
-/** `given` replaces the URLs of the properties. Null if neither names a registry. */
+/** Reads the registry settings. `given` overrides the URLs in the properties. Returns null if there is no URL. */
 export async function registryOf(
   given: string | undefined,
   properties: ConfigMap,
@@ -28,7 +28,7 @@ export async function registryOf(
   }
 }
 
-/** `source` names the text in messages, which do not quote it, because it may contain a password. */
+/** Parses comma-separated URLs. Errors name `source` instead of quoting the text, which may contain a password. */
 export function registryUrlsOf(text: string, source: string): string[] {
   return text.split(',').map(part => {
     const full = part.includes('://') ? part.trim() : `http://${part.trim()}`

@@ -24,7 +24,7 @@ export interface TargetFlags {
   readonly bootstrapServer?: string | undefined
   readonly commandConfig?: string | undefined
   readonly mskIam?: string | undefined
-  /** False for --no-registry. */
+  /** The value of --registry; false for --no-registry. */
   readonly registry?: string | false | undefined
 }
 
@@ -32,14 +32,14 @@ export interface Target {
   readonly settings: ClientSettings
   readonly properties: ConfigMap
   readonly profile: string | null
-  /** The file of the properties, which is that of the profile if there is one. */
+  /** The path of the file from which `properties` came: the profile's file, or the command config. */
   readonly commandConfig: string | undefined
   /**
-   * Whether the user has named a registry for Ottla. `schema.registry.url` of a command config does not count: the file
-   * is often an application's, and scripts that use it expect the bytes of records.
+   * Whether a flag, variable or profile names a registry, which turns decoding on. `schema.registry.url` in a command
+   * config does not count: that file often belongs to an application, and scripts that use it expect raw bytes.
    */
   readonly namesRegistry: boolean
-  /** The settings are read only now, so that a mistake in them stops no command that needs no registry. */
+  /** Reads the registry settings on demand, so that a mistake in them affects only commands that use the registry. */
   registry(): Promise<RemoteRegistry | null>
 }
 
@@ -55,7 +55,7 @@ export async function targetOf(flags: TargetFlags, env: Environment, timeoutMs: 
     mskIam: flags.mskIam,
     timeout: timeoutMs,
   })
-  // The ids of one cluster's registry mean other schemas in another cluster.
+  // Ignore OTTLA_REGISTRY if -b names another cluster than the variables: its schema ids would mean other schemas.
   const isOtherCluster = bootstrapServer !== (env.OTTLA_BOOTSTRAP_SERVER ?? bootstrapServer)
   const urls = flags.registry ?? ((!isOtherCluster && env.OTTLA_REGISTRY) || undefined)
   const source = flags.registry === undefined ? 'OTTLA_REGISTRY' : '--registry'
@@ -73,7 +73,7 @@ export async function targetOf(flags: TargetFlags, env: Environment, timeoutMs: 
 function profileOf(flags: TargetFlags, env: Environment): string | null {
   if (flags.profile !== undefined) return flags.profile
   if (flags.bootstrapServer !== undefined || flags.commandConfig !== undefined) return null
-  // An empty OTTLA_BOOTSTRAP_SERVER is a mistake in a script, which must not go on with another cluster.
+  // An empty OTTLA_BOOTSTRAP_SERVER counts as set, so that a faulty script fails instead of using the active profile.
   const variable =
     env.OTTLA_BOOTSTRAP_SERVER === undefined
       ? ['OTTLA_COMMAND_CONFIG', 'OTTLA_REGISTRY'].find(name => env[name])
@@ -84,7 +84,7 @@ function profileOf(flags: TargetFlags, env: Environment): string | null {
   return new Profiles(env).chosen()
 }
 
-/** `console` and `doctor` take an address from the variables only if their command line names no cluster. */
+/** Returns the environment for `console` and `doctor`: an empty one if their command line names a cluster. */
 export function withoutVariablesIfNamed(flags: TargetFlags, env: Environment): Environment {
   const isNamed = flags.profile === undefined && (flags.bootstrapServer ?? flags.commandConfig) !== undefined
   return isNamed ? {} : env

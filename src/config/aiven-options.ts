@@ -1,4 +1,4 @@
-/** The store that the options of Aiven's storage plugin name. */
+/** Derives the object store's location from the options of Aiven's tiered storage plugin for Kafka. */
 import type { PluginOptions } from './plugin-options.js'
 import {
   type BucketLocation,
@@ -14,7 +14,7 @@ import {
 export const AIVEN_PLUGIN = 'io.aiven.kafka.tieredstorage.RemoteStorageManager'
 export const BACKEND_OPTION = 'storage.backend.class'
 
-/** The providers of the AWS SDK whose sources are searched anyway. */
+/** The credential providers of the AWS SDK that Ottla's default search for credentials already covers. */
 const SEARCHED_PROVIDERS = /\.(Default|EnvironmentVariable|Profile|WebIdentityTokenFile|Container)CredentialsProvider$/
 
 const NO_EFFECT: readonly (readonly [RegExp, string])[] = [
@@ -28,12 +28,12 @@ const NO_EFFECT: readonly (readonly [RegExp, string])[] = [
   [/^storage\.s3\.storage\.class$/, "objects get the bucket's default storage class"],
 ]
 
-/** Why an option of the plugin, without its prefix, has no effect. */
+/** Explains why an option of the plugin has no effect. `name` is without the plugin's prefix. */
 export function whyUnused(name: string): string {
   return NO_EFFECT.find(([pattern]) => pattern.test(name))?.[1] ?? 'Ottla does not use it'
 }
 
-/** Throws UnusableOption for options that ask for objects which Ottla does not write. */
+/** Throws UnusableOption if the options ask for encrypted segments, or for a format other than Kafka's. */
 export function expectPlainSegments(options: PluginOptions): void {
   if (options.boolean('encryption.enabled') === true) {
     options.refuse('encryption.enabled', 'is true, but Ottla neither reads nor writes encrypted segments')
@@ -41,11 +41,11 @@ export function expectPlainSegments(options: PluginOptions): void {
   if ((options.text('segment.format') ?? 'kafka').toLowerCase() !== 'kafka') {
     options.refuse('segment.format', 'must be kafka')
   }
-  // The plugin requires this option. It does not change an object that is neither compressed nor encrypted.
+  // Validate chunk.size, which the plugin requires. It has no effect on uncompressed, unencrypted objects.
   options.integer('chunk.size', 1)
 }
 
-/** Throws UnusableOption. */
+/** Returns the folder or bucket that the plugin's options describe. Throws UnusableOption. */
 export function aivenLocationOf(options: PluginOptions): StoreLocation {
   const backend = options.required(BACKEND_OPTION).replace(/^.*\./, '')
   const prefix = checked(options, 'key.prefix', expectPrefix) ?? ''

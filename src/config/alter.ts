@@ -56,13 +56,13 @@ export interface AlterTarget {
   readonly current: ConfigMap
   /** The configuration of the broker that validates the change. */
   readonly broker: BrokerConfig
-  /** The options belong to another broker. Only that broker can compare them with its static configuration. */
+  /** Whether the options belong to another broker. If so, they cannot be checked against its static configuration. */
   readonly isOfOtherBroker?: boolean
   /** Whether eligible leader replicas are enabled. Then min.insync.replicas can be set only for the cluster. */
   readonly eligibleLeaderReplicas: boolean
 }
 
-/** The error, with INVALID_REQUEST, for each mention of a resource that a request names twice. */
+/** The INVALID_REQUEST message for a resource that occurs more than once in a request. */
 export const DUPLICATE_RESOURCE = 'Each resource must appear at most once.'
 
 /** The longest value in bytes, as in Kafka. */
@@ -186,7 +186,7 @@ export function applyIncremental(
   return { ok: true, config, changes }
 }
 
-/** A broker option that is set to its current value is a change too: brokers then reload their certificates. */
+/** Whether a value counts as changed. Broker options always do, so that setting one again reloads certificates. */
 function isChange(scope: OptionScope, before: string | undefined, after: string | null): boolean {
   return scope === 'broker' || (before ?? null) !== after
 }
@@ -229,7 +229,7 @@ function listProblem(scope: OptionScope, name: string, operation: 'append' | 'su
   return invalidConfig(`Can't ${operation.toUpperCase()} to key ${name} because its type is not LIST.`)
 }
 
-/** As in Java, trailing commas add no entries. */
+/** Splits at commas like Java's String.split, in which trailing commas add no entries. */
 function javaSplit(text: string): string[] {
   return text === '' ? [''] : text.replace(/,+$/, '').split(',')
 }
@@ -239,7 +239,7 @@ function splitParts(text: string): string[] {
 }
 
 function appended(scope: OptionScope, before: readonly string[], parts: readonly string[]): readonly string[] {
-  // A broker option keeps duplicates within the request, and the validation then refuses them. Other options drop them.
+  // For a broker option, keep duplicates in the request so that validation refuses them. Other scopes drop them.
   if (scope === 'broker') return [...before, ...parts.filter(part => !before.includes(part))]
   const result = [...before]
   for (const part of parts) if (!result.includes(part)) result.push(part)
@@ -257,7 +257,7 @@ function subtracted(before: readonly string[], parts: readonly string[]): readon
 
 function tooLongProblem(config: ConfigMap): string | null {
   for (const value of config.values()) {
-    // A character has at most three bytes, so short values need no counting.
+    // Encode only long values to count their bytes: a UTF-16 code unit takes at most three bytes in UTF-8.
     if (value.length * 3 <= VALUE_BYTES_MAX || new TextEncoder().encode(value).length <= VALUE_BYTES_MAX) continue
     return (
       'The configuration value cannot be added because it exceeds the maximum value size of ' +

@@ -1,6 +1,6 @@
 /** The parser of amounts with units, such as 1h30min or 1.5GiB. Options, flags, test controls and filters use it. */
 
-/** The size of each unit, in the smallest one. */
+/** Maps the name of each unit to its size, as a multiple of the smallest unit. */
 export type Units = ReadonlyMap<string, number>
 
 /** One number with its unit: 1h30min has two terms. */
@@ -23,7 +23,7 @@ const CALENDAR_DAYS: Units = new Map([
   ...['y', 'Y', 'yr', 'year', 'years'].map(unit => [unit, 365] as const),
 ])
 
-/** Returns null unless the whole text consists of terms with these units. */
+/** Splits a text such as 1h30min into terms. Returns null unless the whole text consists of terms with these units. */
 export function parseTerms(text: string, units: Units): Term[] | null {
   const terms: Term[] = []
   let length = 0
@@ -36,7 +36,7 @@ export function parseTerms(text: string, units: Units): Term[] | null {
   return length > 0 && length === text.length ? terms : null
 }
 
-/** Whether `billionthsOf` takes the term: it has at most 20 digits before the point, and 9 after it. */
+/** Whether `billionthsOf` can convert the term: it may have up to 20 digits before the point, and 9 after it. */
 export function isExact({ amount }: Term): boolean {
   return /^\d{1,20}(\.\d{1,9})?$/.test(amount)
 }

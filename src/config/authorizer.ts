@@ -5,10 +5,7 @@ import { type Problem, problem } from './problem.js'
 /** The only value of `authorizer.class.name` that turns authorization on. */
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 
-/**
- * Kafka accepts dynamic values for these options, as it does for any unknown name. Such a value has no effect, and the
- * node logs that.
- */
+/** Static options of the authorizer. As in Kafka, setting them dynamically is accepted, but has no effect. */
 export const AUTHORIZER_OPTIONS: readonly string[] = ['super.users', 'allow.everyone.if.no.acl.found']
 
 /** The principals in `super.users`. Semicolons separate them, because names from certificates contain commas. */

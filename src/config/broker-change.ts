@@ -59,7 +59,7 @@ function typesProblem(proposed: ConfigMap): string | null {
     const option = brokerOptionOf(name)
     if (option === null) continue
     if (option.rule?.rule === 'list') {
-      // Properties files and topic options allow duplicates.
+      // Refuse duplicate list entries here, although properties files and topic options allow them.
       const entries = splitList(trimText(text))
       if (new Set(entries).size < entries.length) return `Configuration '${base(name)}' values must not be duplicated.`
     }
@@ -75,7 +75,7 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
     ? overlay(broker.staticConfig, broker.clusterConfig, proposed)
     : overlay(broker.staticConfig, proposed, broker.brokerConfig)
   const values = brokerValuesOf(effective)
-  // Another node may have stored listeners that this one cannot use. They must not prevent other changes.
+  // Report only new problems. Unusable listeners that another node has stored must not block unrelated changes.
   const known = readNode(broker.values, broker.effective).problems.map(clientMessage)
   const problems = [...checkBrokerValues(values), ...readNode(values, effective).problems].map(clientMessage)
   const problem = problems.find(message => !known.includes(message))
@@ -111,7 +111,7 @@ function connectionsProblem(broker: BrokerConfig, values: BrokerValues, effectiv
   return null
 }
 
-/** A thread pool can at most double or halve at a time. */
+/** The sizes of thread pools. As in Kafka, one change can at most double or halve them. */
 const THREAD_OPTIONS: readonly BrokerOptionName[] = [
   'num.io.threads',
   'num.replica.fetchers',

@@ -26,12 +26,12 @@ export interface NodeConfig {
   readonly advertisedListeners: readonly Endpoint[]
   /** The addresses that a controller registers. */
   readonly advertisedControllerListeners: readonly Endpoint[]
-  /** By listener name, also for listeners that only other nodes have. */
+  /** The security protocol of each listener name, including listeners that only other nodes have. */
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>
   readonly interBrokerListenerName: string
-  /** This node uses the first one to reach controllers. */
+  /** The names of the controller listeners. This node uses the first to reach controllers. */
   readonly controllerListenerNames: readonly string[]
-  /** Empty for a dynamic quorum, whose voters are in the metadata log. */
+  /** The voters of a static quorum. Empty for a dynamic quorum, whose voters are in the metadata log. */
   readonly quorumVoters: readonly QuorumVoter[]
   readonly quorumBootstrapServers: readonly HostPort[]
   readonly logDirs: readonly string[]
@@ -50,10 +50,7 @@ type ValueTable = Record<string, OptionValue>
 
 let defaults: ValueTable | null = null
 
-/**
- * V8 stores an object without a prototype as a hash table. It would otherwise create a shape for each of the many
- * options.
- */
+/** Creates an object without a prototype. V8 stores it as a hash table, instead of making a hidden class per option. */
 const newTable = (): ValueTable => Object.create(null)
 
 function defaultValues(): ValueTable {
@@ -104,7 +101,7 @@ export class BrokerConfig {
     this.values = brokerValuesOf(this.effective)
   }
 
-  /** `staticConfig` must be valid. */
+  /** Creates a configuration without dynamic options. `staticConfig` must already be validated. */
   static ofStatic(node: NodeConfig, staticConfig: ConfigMap): BrokerConfig {
     return new BrokerConfig(node, staticConfig, EMPTY_CONFIG, EMPTY_CONFIG)
   }
@@ -157,8 +154,8 @@ export class BrokerConfig {
   }
 
   /**
-   * Begins with the current values, which are consistent, and makes the changes towards `next` one at a time. A change
-   * may need another one, so those that fail are tried again until none succeeds.
+   * Applies as many of the changes in `next` as keep the options consistent, one change at a time. A change may depend
+   * on another, so refused changes are retried until a round makes no progress.
    */
   #withConsistentPartOf(next: BrokerConfig): AppliedConfig {
     const cluster = new Map(next.clusterConfig)

@@ -1,4 +1,4 @@
-/** A missing first or last part of a name counts as this many typing mistakes. */
+/** If the user typed only the beginning or the end of a name, that counts as at most this many typing mistakes. */
 const MISSING_PART_DISTANCE = 2
 
 /** The name that the user probably meant, or null if none is similar. */

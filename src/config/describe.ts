@@ -74,7 +74,7 @@ export function undescribable(resourceType: number, resourceName: string, nodeId
 
 const NO_SYNONYMS: readonly DescribedSynonym[] = []
 
-/** An unknown option may be a secret, so it is treated as one. */
+/** Whether an option's value must be hidden. An unknown option may be a secret, so it is treated as one. */
 function isSecret(option: AnyOption | null): boolean {
   return option === null || option.type === 'PASSWORD'
 }
@@ -95,7 +95,7 @@ function shownNames(scope: OptionScope): readonly string[] {
   return inHashOrder(names.map(([name]) => name))
 }
 
-/** Options that are shown only because they are set. They come first, in the hash order of all set names. */
+/** Returns the set options that are not always shown, such as unknown ones, in the order of Kafka's hash table. */
 function extraNames(set: Iterable<string>, shown: ReadonlySet<string>): readonly string[] {
   return inHashOrder([...set]).filter(name => !shown.has(name))
 }
@@ -122,9 +122,8 @@ function requested(entries: readonly DescribedConfig[], question: DescribeQuesti
 }
 
 /**
- * All places where a broker option is set, with the highest precedence first: each layer with each synonym. Places
- * before the first one with exactly this name are omitted: they set the option of a listener, or the same option in
- * another unit.
+ * Returns the synonyms that DescribeConfigs reports for a broker option: every layer and name that sets it, highest
+ * precedence first. As in Kafka, the list begins with the first entry that has exactly this name.
  */
 function brokerMentions(broker: BrokerConfig, name: string, secret: boolean): readonly DescribedSynonym[] {
   const names = brokerSynonyms(name)
@@ -285,7 +284,7 @@ function groupDefaultText(broker: BrokerConfig, name: string): string | null {
   if (text === null || serverOption === null) return null
   const parsed = parseValue(serverName, serverOption, text)
   if (!parsed.ok) return null
-  // The default of a group is the first assignor of the broker.
+  // If the broker option is a list, as with assignors, the group's default is its first entry.
   return option?.type === 'STRING' && Array.isArray(parsed.value) ? (parsed.value[0] ?? null) : parsed.text
 }
 
@@ -351,13 +350,13 @@ function givenInBroker(broker: BrokerConfig, option: AnyOption): { value: string
 interface Remembered {
   readonly names: ReadonlySet<string>
   readonly full: readonly DescribedConfig[]
-  /** The same options with only the requested fields. */
+  /** The entries of `full`, reduced to the requested fields. */
   readonly cut: readonly DescribedConfig[]
 }
 
 const memory = new WeakMap<BrokerConfig, Map<string, Remembered>>()
 
-/** Caches descriptions, because a BrokerConfig never changes. There are at most four for each kind of resource. */
+/** Caches descriptions for each BrokerConfig, which is immutable, and for each combination of requested fields. */
 function remembered(
   broker: BrokerConfig,
   what: 'broker' | 'topic',

@@ -30,10 +30,7 @@ const DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[fFdD]
 
 const HEXADECIMAL_DOUBLE = /^([+-]?)0[xX](?=\.?[\da-fA-F])([\da-fA-F]*)\.?([\da-fA-F]*)[pP]([+-]?\d+)[fFdD]?$/
 
-/**
- * Parses a double like Java, or returns null. Exponents, hexadecimal digits, a final f or d, NaN and Infinity are
- * valid.
- */
+/** Parses a double like Java, or returns null. It accepts exponents, hex digits, a final f or d, NaN and Infinity. */
 export function parseDouble(text: string): number | null {
   if (DOUBLE.test(text)) return Number(text.replace(/(?<=[\d.])[fFdD]$/, ''))
   const match = HEXADECIMAL_DOUBLE.exec(text)

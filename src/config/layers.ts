@@ -21,7 +21,7 @@ export function overlay(...layers: readonly ConfigMap[]): ConfigMap {
   const result = new Map(first)
   for (const layer of rest) {
     for (const [name, value] of layer) {
-      // The option of one listener does not replace the broker's, which other listeners may use.
+      // Remove the synonyms of the option, unless it is for one listener: other listeners still need the general value.
       if (listenerBaseName(name) === null) for (const synonym of brokerSynonyms(name)) result.delete(synonym)
       result.set(name, value)
     }
@@ -43,7 +43,7 @@ const SECURITY_OPTIONS = new Set([
   'ssl.truststore.type',
 ])
 
-/** The read-only options. Unknown names can be set dynamically, because plugins may use them. */
+/** Returns the names in `config` that cannot be set dynamically. Unknown names can, as plugins may use them. */
 export function readOnlyNames(config: ConfigMap): readonly string[] {
   return [...config.keys()].filter(name => findOption('broker', name)?.mode === 'read-only')
 }

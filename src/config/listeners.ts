@@ -14,7 +14,7 @@ export function usesSasl(protocol: SecurityProtocol): boolean {
 
 /** One entry of `listeners` or `advertised.listeners`. */
 export interface Endpoint {
-  /** In upper case, as in Kafka. */
+  /** The listener's name, in upper case as in Kafka. */
   readonly name: string
   /** Null for all interfaces. */
   readonly host: string | null
@@ -49,7 +49,7 @@ export function securityProtocolOf(name: string): SecurityProtocol | null {
 }
 
 export interface ListenerMapSource {
-  /** listener.security.protocol.map */
+  /** The value of listener.security.protocol.map. */
   readonly map: string
   /** Whether the map was set explicitly. */
   readonly mapIsSet: boolean

@@ -11,7 +11,7 @@ export type OptionScope = 'broker' | 'topic' | 'group' | 'client-metrics'
 /** How a broker option can change while the broker runs. A cluster-wide option can also be set for one broker. */
 export type DynamicMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
-/** The condition for a value of the right type. */
+/** A validation rule, which is checked after a value has been parsed to its type. */
 export type Rule =
   | { readonly rule: 'range'; readonly min: number; readonly max: number | null }
   | { readonly rule: 'one-of'; readonly values: readonly string[]; readonly ignoreCase: boolean }
@@ -23,9 +23,7 @@ export type Rule =
   | { readonly rule: 'bootstrap-servers' }
   | { readonly rule: 'share-offset-reset' }
 
-/**
- * A parsed value. Integers are numbers, and the largest LONG, 2^63-1, is Infinity. Passwords and classes are strings.
- */
+/** A parsed value. Integers are numbers, with Infinity for 2^63-1. Passwords and class names are strings. */
 export type OptionValue = boolean | string | number | readonly string[] | null
 
 /** The definition of an option. `T` is the type of its parsed value. */
@@ -43,8 +41,8 @@ export interface Option<T extends OptionValue> {
   /** The option can be set dynamically, but not in a properties file. */
   readonly dynamicOnly: boolean
   /**
-   * Broker options: the names of the same option in other units and this one, with the highest precedence first; empty
-   * if there are no others. Topic and group options: the broker option with the default; empty if there is none.
+   * For a broker option: all its names in different units, such as log.roll.ms and log.roll.hours, highest precedence
+   * first. For a topic or group option: the broker option that supplies its default. May be empty.
    */
   readonly synonyms: readonly string[]
   /** Whether the option is effective in this broker. For 'partly', `note` says how far. */
@@ -52,7 +50,7 @@ export interface Option<T extends OptionValue> {
   readonly note: string | null
   /** One sentence for the reference page and for DescribeConfigs. */
   readonly doc: string
-  /** Never set. Carries the type of the value. */
+  /** Exists only so that TypeScript can infer the type of the value. It is never set. */
   readonly valueType?: T
 }
 
@@ -146,7 +144,7 @@ export function short<D extends Default<number>>(
   return option('SHORT', byDefault, doc, details)
 }
 
-/** A default of Infinity is 2^63-1. */
+/** Declares a LONG option. A default of Infinity stands for 2^63-1. */
 export function long<D extends Default<number>>(byDefault: D, doc: string, details: Details): Option<Value<D, number>> {
   return option('LONG', byDefault, doc, details)
 }
@@ -159,7 +157,7 @@ export function double<D extends Default<number>>(
   return option('DOUBLE', byDefault, doc, details)
 }
 
-/** The default has the notation of a properties file, with commas. */
+/** Declares a LIST option. Its default is comma-separated text, as in a properties file. */
 export function list<D extends Default<string>>(
   byDefault: D,
   doc: string,

@@ -107,8 +107,8 @@ export function listenerBaseName(name: string): string | null {
 }
 
 /**
- * All names that set a broker option, with the highest precedence first: its units (log.retention.ms, .minutes,
- * .hours), or for a listener option also the broker's option.
+ * Returns all names that set a broker option, highest precedence first. These are its variants in other units
+ * (log.retention.ms, .minutes, .hours), or a listener's option followed by the general one.
  */
 export function brokerSynonyms(name: string): readonly string[] {
   const synonyms = findOption('broker', name)?.synonyms
@@ -126,7 +126,7 @@ export function brokerOptionOf(name: string): AnyOption | null {
     const option = findOption('broker', synonym)
     if (option !== null) return option
   }
-  // Any option of SASL can be set for one mechanism.
+  // Also strip a mechanism from the name, as in listener.name.x.plain.sasl.*: any SASL option may have one.
   const ofMechanism = /^[^.]+\.(sasl\..*)$/.exec(listenerBaseName(name) ?? '')
   return ofMechanism === null ? null : findOption('broker', ofMechanism[1]!)
 }

@@ -1,6 +1,6 @@
 import type { ConfigMap } from './layers.js'
 
-/** An option with which tiered storage cannot work. The message completes "NAME …". */
+/** An option that keeps tiered storage from working. The message is printed after the option's name. */
 export class UnusableOption extends Error {
   readonly option: string
 
@@ -10,7 +10,7 @@ export class UnusableOption extends Error {
   }
 }
 
-/** The options with the prefix of one of Kafka's plugins. It notes which of them were asked for. */
+/** Reads the options under a plugin's prefix, and tracks which were read so that the rest can be reported. */
 export class PluginOptions {
   readonly prefix: string
   readonly #all: ConfigMap
@@ -21,7 +21,7 @@ export class PluginOptions {
     this.prefix = prefix
   }
 
-  /** The full names of the options that are set and that nothing has asked for. */
+  /** The full names of the options that are set but were never read. */
   get unused(): string[] {
     return [...this.#all.keys()].filter(name => name.startsWith(this.prefix) && !this.#asked.has(name))
   }

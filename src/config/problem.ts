@@ -6,7 +6,7 @@ export interface Problem {
   readonly value: string | null
   /** The reason, with Kafka's message if it has one. */
   readonly message: string
-  /** Kafka has two kinds of errors. A client sees 'requirement' with the prefix "requirement failed". */
+  /** For the kind 'requirement', the message to clients begins with "requirement failed", as in Kafka. */
   readonly kind: 'plain' | 'requirement'
 }
 

@@ -54,10 +54,7 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   ...noWaitingProfile,
 }
 
-/**
- * The options of one of several nodes inside a test. `replicas` is the default replication factor, and that of internal
- * topics.
- */
+/** The defaults of a node in an embedded cluster. `replicas` is the replication factor of all new topics. */
 export function clusterProfile(replicas: number): Readonly<Record<string, string>> {
   const { 'controller.quorum.voters': _, ...profile } = embeddedProfile
   const minInsyncReplicas = String(Math.max(1, replicas - 1))

@@ -138,7 +138,7 @@ export function parseProperties(text: string, fileName: string): PropertiesFile 
   return problems.length === 0 ? { ok: true, properties, lines, warnings } : { ok: false, problems }
 }
 
-/** The beginning of a line, enough to find it. */
+/** Shortens a line for an error message. */
 function shown(content: string): string {
   return content.length <= 60 ? content : `${content.slice(0, 60)}...`
 }

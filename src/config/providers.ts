@@ -15,12 +15,12 @@ interface Lookup {
   readonly path: string
   readonly key: string
   readonly sources: ProviderSources
-  /** `config.providers.<name>.param.<parameter>`. */
+  /** Returns the option `config.providers.<provider>.param.<name>`. */
   parameter(name: string): string | undefined
 }
 
 const PACKAGE = 'org.apache.kafka.common.config.provider.'
-/** A provider's name, an optional path, and a key. The only colon in a path is that of a drive of Windows. */
+/** Matches ${provider:path:key}, where the path is optional. A path may have a colon only after a Windows drive. */
 const VARIABLE = /\$\{([^{}:]*):(?:((?:[A-Za-z]:[\\/])?[^{}:]*):)?([^{}]*)\}/g
 
 /** Kafka's own providers by class. They return undefined if there is no value. */
@@ -31,8 +31,8 @@ const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string | undefined> = n
 ])
 
 /**
- * Replaces the variables of `config.providers` in the values of options (KIP-421). A variable without a value is an
- * error. Kafka leaves it in place, where its text can become a password.
+ * Replaces the variables of `config.providers` in option values (KIP-421). A variable without a value is an error.
+ * Kafka keeps the placeholder instead, which could then silently serve as a password.
  */
 export function resolveVariables(
   given: ConfigMap,

@@ -1,4 +1,4 @@
-/** The only record of which segments an object store has. Metadata does not flag this topic as internal. */
+/** The topic that records which segments are in the object store. Metadata responses do not mark it as internal. */
 export const REMOTE_METADATA_TOPIC = '__remote_log_metadata'
 
 export const REMOTE_METADATA_WARNING =

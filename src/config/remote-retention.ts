@@ -8,10 +8,10 @@ import { invalidValue } from './values.js'
 
 type Unit = 'ms' | 'bytes'
 
-/** The options in one unit. A local retention of -2 stands for the total one. */
+/** The retention and copy lag options, either by time or by size. A `local` of -2 means "the same as `total`". */
 interface Limits {
   readonly unit: Unit
-  /** Stands before the names of the options. */
+  /** The prefix of the option names: 'log.' for broker options, and empty for topic options. */
   readonly prefix: '' | 'log.'
   readonly total: number
   readonly local: number
@@ -86,7 +86,7 @@ function localProblem({ unit, prefix, total, local }: Limits): string | null {
   return invalidValue(`${prefix}local.retention.${unit}`, longText(local), reason)
 }
 
-/** A segment must be copied before it may be deleted locally. */
+/** Refuses a copy lag above the local retention, because a segment must be copied before it is deleted locally. */
 function lagProblem(limits: Limits): string | null {
   const { unit, prefix, lag } = limits
   const local = effectiveLocal(limits)

@@ -51,7 +51,7 @@ export function validateTopicConfigs(config: ConfigMap, broker: BrokerConfig): s
   return `Node ${broker.node.nodeId} has no store for tiered storage: ${reason}. ${refusal}`
 }
 
-/** Kafka's error for a change that would abandon the remote records of a topic that it has tiered, or null. */
+/** Returns Kafka's error if a change turns tiering off without `remote.log.delete.on.disable`; otherwise null. */
 export function untieringProblem(current: ConfigMap, next: ConfigMap): string | null {
   const isOn = (config: ConfigMap, name: string): boolean => config.get(name)?.trim().toLowerCase() === 'true'
   const isTurnedOff = isOn(current, 'remote.storage.enable') && !isOn(next, 'remote.storage.enable')
@@ -182,7 +182,6 @@ function isMatchPattern(pattern: string): boolean {
     new RegExp(expression.trim())
     return true
   } catch {
-    // The expression is invalid, so the client receives an error.
     return false
   }
 }

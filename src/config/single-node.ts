@@ -5,18 +5,18 @@ type Options = Readonly<Record<string, string>>
 /** An entry of `listeners`. */
 interface Endpoint {
   readonly name: string
-  /** May be empty: every interface. */
+  /** Empty if the listener binds to every interface. */
   readonly host: string
   readonly port: string
 }
 
 const ENDPOINT = /^([^:/]+):\/\/(.*):(\d+)$/
 const EVERY_INTERFACE: readonly string[] = ['', '0.0.0.0', '[::]']
-/** Names of listeners that say which security protocol they use. */
+/** The standard listener names, each mapped to the security protocol of the same name. */
 const PROTOCOL_MAP = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL'
 
 export interface NodeOptions {
-  /** What the user set. */
+  /** The options that the user has set. */
   readonly properties: ConfigMap
   /** The defaults of the other options. */
   readonly profile: Options
@@ -63,7 +63,7 @@ export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptio
   return { properties, profile: Object.fromEntries(defaults) }
 }
 
-/** The listeners of the profile that these roles need. The port for controllers is the one that the voters know. */
+/** Returns the profile's listeners that these roles need. The controller gets its port from the list of voters. */
 function defaultListeners(given: ConfigMap, profile: Options, roles: readonly string[], nodeId: string): string {
   const [controllerName = ''] = listOf(given.get('controller.listener.names') ?? '')
   const voters = listOf(given.get('controller.quorum.voters') ?? '')

@@ -29,7 +29,7 @@ export interface StartInput {
   readonly properties: ConfigMap
   /** The source of each option, for messages: 'server.properties:12', '--override'. */
   readonly origins?: ReadonlyMap<string, string>
-  /** For `config.providers`. */
+  /** The environment and files from which `config.providers` read values. */
   readonly sources?: ProviderSources
   /** Defaults that `properties` overrides. They cause no warnings. */
   readonly profile?: Readonly<Record<string, string>>
@@ -37,7 +37,7 @@ export interface StartInput {
 
 /** Validates all options of a node that starts, and reports all errors at once. */
 export function brokerConfigFrom(input: StartInput): StartConfig {
-  // Defaults of the profile may be derived from options that have variables.
+  // Merge before resolving variables, because the profile's defaults may be derived from values with variables.
   const profile = new Map(Object.entries(input.profile ?? {}))
   const merged = new Map([...withNodeIdSynonyms(profile), ...withNodeIdSynonyms(input.properties)])
   const { config: staticConfig, problems: unresolved } =
@@ -344,7 +344,7 @@ function advertisedProblems(node: NodeConfig, values: BrokerValues): readonly Pr
   return [requirement('advertised.listeners', text, message)]
 }
 
-/** Errors for unreachable addresses and unsupported security protocols. */
+/** Refuses 0.0.0.0 as an advertised address. */
 function reachabilityProblems(node: NodeConfig, _addresses: Addresses): readonly Problem[] {
   const found: Problem[] = []
   const told = [...node.advertisedListeners, ...node.advertisedControllerListeners]

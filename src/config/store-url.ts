@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 export interface FolderLocation {
   readonly kind: 'folder'
   readonly path: string
-  /** It stands before each key, without a slash in between. */
+  /** The text that is prepended to each key. No slash is added. */
   readonly prefix: string
 }
 
@@ -13,32 +13,32 @@ export interface AccessKey {
   readonly sessionToken?: string | undefined
 }
 
-/** What is missing here comes from the AWS variables and files. */
+/** An S3 bucket. Settings that are left out come from AWS's environment variables and configuration files. */
 export interface BucketLocation {
   readonly kind: 'bucket'
   readonly bucket: string
-  /** It stands before each key, without a slash in between. */
+  /** The text that is prepended to each key. No slash is added. */
   readonly prefix: string
   readonly endpoint?: string | undefined
   readonly region?: string | undefined
   readonly profile?: string | undefined
   readonly isPathStyle?: boolean | undefined
   readonly partBytes?: number | undefined
-  /** 'instance' allows requests to the instance metadata service. */
+  /** A fixed access key, or 'instance' to allow fetching credentials from the instance metadata service. */
   readonly credentials?: AccessKey | 'instance' | undefined
   /** The encryption that the server is asked for. Without it, the default of the bucket applies. */
   readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
   readonly kmsKeyId?: string | undefined
-  /** 'off' ignores the variables for proxies, and 'always' applies them to the local network too. */
+  /** 'off' ignores the proxy environment variables. 'always' uses the proxy even for the local network. */
   readonly proxy?: 'off' | 'always' | undefined
 }
 
 export type StoreLocation = FolderLocation | BucketLocation
 
-/** The message says what is wrong. It never repeats a part of the URL that may be a secret. */
+/** An invalid store location. The message never quotes a part of the URL that may be a secret. */
 export class StoreUrlError extends Error {}
 
-/** S3's limits for a part of an upload are 5 MiB and 5 GiB. Parts are held in memory, so the upper one is lower. */
+/** The size limits for a part of a multipart upload. S3 allows up to 5 GiB, but parts are held in memory. */
 export const PART_BYTES = { min: 5 * 2 ** 20, max: 2 ** 30 } as const
 const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
 const KMS_KEY = 'sse-kms-key-id'
@@ -49,7 +49,7 @@ const NO_SECRETS = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead'
 /** Reads `s3://BUCKET/PREFIX?PARAMETERS`, `file:///PATH` or a path. Throws StoreUrlError. */
 export function parseStoreUrl(text: string): StoreLocation {
   if (text.trim() === '') throw new StoreUrlError(`the location is empty; ${FORMS}`)
-  // A single letter is a drive of Windows.
+  // A scheme needs at least two characters, because a single letter is a Windows drive.
   const scheme = /^\s*([a-z][a-z0-9+.-]+):\//i.exec(text)?.[1]?.toLowerCase()
   if (scheme === 's3' || /^\s*s3:/i.test(text)) return parseBucketUrl(text.trim())
   if (scheme === undefined) return { kind: 'folder', path: checkedPath(text), prefix: '' }
@@ -60,7 +60,7 @@ export function parseStoreUrl(text: string): StoreLocation {
   throw new StoreUrlError(`${scheme}:// is not supported; ${FORMS}${hint}`)
 }
 
-/** A mistyped location must not become a new folder, which would then get the only copy of records. */
+/** Refuses a path that looks like a typo. It would become a new folder that holds the only copy of records. */
 function checkedPath(text: string): string {
   if (/^\s*["']/.test(text)) throw new StoreUrlError('the location begins with a quote; only a shell removes quotes')
   if (/^~([\\/]|$)/.test(text)) throw new StoreUrlError('only a shell replaces ~; write the whole path')
@@ -117,7 +117,7 @@ function parametersOf(query: string): Map<string, string> {
   const parameters = new Map<string, string>()
   for (const pair of query.split('&').filter(pair => pair !== '')) {
     const [, name = '', value = ''] = /^([\w.-]{1,40})=(.*)$/s.exec(pair) ?? []
-    // The id of a KMS key is no secret.
+    // Refuse parameters that look like secrets. The id of a KMS key is not a secret.
     if (/secret|key|token|password/i.test(name) && !/kms/i.test(name))
       throw new StoreUrlError(`a URL must not have secrets; ${NO_SECRETS}`)
     if (!PARAMETERS.includes(name)) {
@@ -139,7 +139,7 @@ function decoded(text: string): string {
   }
 }
 
-/** Returns the location, or throws StoreUrlError. */
+/** Validates a bucket location and returns it. Throws StoreUrlError. */
 export function checkedBucket(location: BucketLocation): BucketLocation {
   const { bucket, prefix, endpoint, region, partBytes, encryption, kmsKeyId } = location
   if (!/^[a-z0-9][\w.-]{0,254}$/i.test(bucket)) {

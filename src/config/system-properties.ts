@@ -35,15 +35,15 @@ export function systemPropertiesOf(
   return new Map(matches.filter(match => match !== null).map(match => [match[1]!, match[2]!]))
 }
 
-/** In Java's own variables, quotes may stand anywhere in a word. They keep spaces, and are removed. */
+/** Splits a variable into words as the JVM does. Quotes anywhere in a word protect spaces, and are removed. */
 function wordsOfJava(text: string): string[] {
   const words = text.match(/(?:"[^"]*"|'[^']*'|[^ \t-\r])+/g) ?? []
   return words.map(word => word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2'))
 }
 
 /**
- * Kafka's scripts split at spaces and pass quotes on, so a quote inside of a password is part of it. Only quotes around
- * a whole word or a whole value are removed here, which allows a path with spaces.
+ * Splits a variable into words like Kafka's shell scripts, which keep quotes, such as one inside a password. Unlike
+ * those scripts, it removes quotes around a whole word or value, so that a path may have spaces.
  */
 function wordsOfScript(text: string): string[] {
   const words = text.matchAll(/(-D[^ \t-\r=]+==?)?(?:"([^"]*)"|'([^']*)')(?![^ \t-\r])|[^ \t-\r]+/g)

@@ -14,7 +14,7 @@ export { REMOTE_METADATA_TOPIC }
 const ENABLE = 'remote.log.storage.system.enable'
 const URL_OPTION = 'remote.log.storage.url'
 
-/** The options of tiered storage that are spread over several names or have a prefix. They are fixed at the start. */
+/** The tiered storage settings that are derived from several options or from plugin options. They are static. */
 export interface TieringSettings {
   readonly location: StoreLocation
   readonly metadataTopic: {
@@ -23,18 +23,18 @@ export interface TieringSettings {
     readonly minInsyncReplicas: number
     readonly retentionMs: number
   }
-  /** How long a broker waits until it has read back a record that it has written to that topic. */
+  /** How long a broker waits to read back a record that it has written to the metadata topic. */
   readonly consumeWaitMs: number
-  /** How long the topic may be out of reach after the start. */
+  /** How long the metadata topic may be unreachable after the start. */
   readonly initializationTimeoutMs: number
-  /** -1 if there is no sweep. */
+  /** The interval between searches for orphaned objects; -1 turns them off. */
   readonly sweepIntervalMs: number
   readonly sweepMinAgeMs: number
 }
 
 interface Reading {
   readonly settings: TieringSettings | null
-  /** Why there are no settings although tiered storage is enabled. */
+  /** The option that keeps tiered storage from working although it is enabled, if any. */
   readonly unusable: UnusableOption | null
   /** The full names of the options of the plugins that have no effect. */
   readonly unused: readonly string[]
@@ -43,7 +43,7 @@ interface Reading {
 const OFF: Reading = { settings: null, unusable: null, unused: [] }
 const readings = new WeakMap<ConfigMap, Reading>()
 
-/** Null unless tiered storage is enabled and the options name a store that Ottla can use. */
+/** Returns the settings of tiered storage; null if it is disabled, or if Ottla cannot use the configured store. */
 export function tieringSettingsOf(config: BrokerConfig): TieringSettings | null {
   return readingOf(config).settings
 }
@@ -70,7 +70,7 @@ function read(config: BrokerConfig): Reading {
   const [storage, metadata] = prefixesOf(config).map(prefix => new PluginOptions(config.staticConfig, prefix))
   try {
     if (!config.get(ENABLE)) {
-      // DescribeConfigs shows the URL even if it has no effect, so it must have no secrets.
+      // Validate the URL even though it is unused: DescribeConfigs shows it, so it must not contain secrets.
       locationOfUrl(config.get(URL_OPTION)!)
       return OFF
     }
@@ -123,7 +123,7 @@ function metadataSettingsOf(config: BrokerConfig, options: PluginOptions) {
     throw new UnusableOption(pluginOption, `names a Java class, but Ottla knows only ${REMOTE_METADATA_TOPIC}`)
   }
   const integer = (name: string, min: number, max?: number) => options.integer(`remote.log.metadata.${name}`, min, max)
-  // Kafka's defaults are 3 and 2. A cluster with fewer brokers has already said so for the offsets of groups.
+  // Default to Kafka's 3 replicas, or to fewer if offsets.topic.replication.factor shows that the cluster is small.
   const replicationFactor =
     integer('topic.replication.factor', 1, 2 ** 15 - 1) ?? Math.min(3, config.get('offsets.topic.replication.factor'))
   return {
@@ -139,8 +139,8 @@ function metadataSettingsOf(config: BrokerConfig, options: PluginOptions) {
 }
 
 /**
- * The errors that prevent the start. Earlier releases have started with any options of Kafka's plugins, so a store that
- * cannot be used is an error only if it is named by the URL.
+ * Returns the tiering errors that prevent the start. An unusable store is an error only if remote.log.storage.url is
+ * set. Unusable plugin options only cause a warning, so that existing Kafka configurations still start.
  */
 export function tieringProblems(config: BrokerConfig): readonly Problem[] {
   const { settings, unusable } = readingOf(config)

@@ -18,14 +18,14 @@ export interface TopicConfig extends LogConfig {
   readonly followerReplicationThrottledReplicas: readonly string[]
   readonly remoteStorageEnable: boolean
   readonly remoteLogDeleteOnDisable: boolean
-  /** Null unless the topic asks for tiered storage and this node has a store. */
+  /** The local retention and copy settings; null unless the topic is tiered and this node has an object store. */
   readonly tiering: LogTiering | null
   readonly errorsDeadletterqueueGroupEnable: boolean
-  /** Null if the topic validates neither keys nor values. */
+  /** How the schema ids of produced records are validated; null if they are not. */
   readonly schemaValidation: SchemaValidation | null
 }
 
-/** Null for a part of the records that is not validated. */
+/** The subject name strategy for validating keys and for validating values; null turns that validation off. */
 export type SchemaValidation = Readonly<Record<'key' | 'value', SubjectNameStrategy | null>>
 
 /** A value and its text in DescribeConfigs. */
@@ -55,7 +55,7 @@ function baseOf(broker: BrokerConfig): TopicBase {
   return base
 }
 
-/** The options of a topic without overrides. They come from the broker if it has such an option. */
+/** Returns the default of each topic option, taken from the matching broker option if there is one. */
 export function topicDefaults(broker: BrokerConfig): ReadonlyMap<TopicOptionName, TopicDefault> {
   return baseOf(broker).defaults
 }
@@ -84,7 +84,7 @@ function textDefault(name: TopicOptionName, text: string | null): TopicDefault {
   return parsed?.ok ? { value: parsed.value, text: parsed.text } : { value: null, text: null }
 }
 
-/** The default of an option with several units. The text is the number of ms, as it was set if it was set in ms. */
+/** Returns the default for a duration that the broker may set in ms, minutes or hours. Its text is always in ms. */
 function durationDefault(broker: BrokerConfig, serverName: string, ms: number): TopicDefault {
   const given = broker.effective.get(serverName)
   const option = brokerOptionOf(serverName)
@@ -117,7 +117,7 @@ export function topicValuesOf(broker: BrokerConfig, overrides: ConfigMap): Topic
 function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
   const policy = values['cleanup.policy']
   const isTiered = values['remote.storage.enable'] && tieringSettingsOf(broker) !== null
-  // A tiered topic can only inherit compaction from a new default of the broker. That must not cost its remote records.
+  // Never compact a tiered topic, even if the broker's default policy changes: it would lose its remote records.
   const compact = policy.includes('compact') && !isTiered
   return Object.freeze({
     segmentBytes: values['internal.segment.bytes'] ?? values['segment.bytes'],

@@ -22,7 +22,7 @@ const SIZE: Quantity = {
   allowed: 'B, KiB, MiB, GiB and TiB',
 }
 
-/** The name of an option tells what it counts, also for options that only Apache Kafka has. */
+/** Infers an option's unit from its name, which also works for options that only Apache Kafka has. */
 const MEASURES: readonly (readonly [name: RegExp, quantity: Quantity, unit: string, word: string])[] = [
   [/\.(ms|millis|time\.before\.relogin)$/, TIME, 'ms', 'milliseconds'],
   [/\.(seconds|secs)$/, TIME, 's', 'seconds'],
@@ -33,7 +33,7 @@ const MEASURES: readonly (readonly [name: RegExp, quantity: Quantity, unit: stri
 const RATE = /(rate|\.per\.second)$/
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
 
-/** The value in the option's own unit. A plain number, and any value of another kind of option, stays as it is. */
+/** Converts a value such as 7d to a number in the option's own unit. Values without a unit are returned unchanged. */
 export function withoutUnit(name: string, given: string): { readonly ok: true; readonly text: string } | RefusedValue {
   const measure = MEASURES.find(([pattern]) => pattern.test(name))
   const text = RATE.test(name) ? given.trim().replace(/B\/s$/, 'B') : given.trim()
@@ -43,7 +43,7 @@ export function withoutUnit(name: string, given: string): { readonly ok: true; r
   const doubt = ambiguityOf(name, text, units === SIZE.units)
   if (doubt !== null) return refuse(doubt)
   const terms = parseTerms(text, units)
-  // The units must fall, so that a typo such as 7d7d is not added up.
+  // Each unit must be smaller than the one before, so that a typo such as 7d7d is refused.
   if (!terms?.every((term, at) => isExact(term) && term.unitSize < (terms[at - 1]?.unitSize ?? Infinity))) {
     return refuse(`allowed is a number of ${word}, or one with the units ${allowed}`)
   }
@@ -57,6 +57,6 @@ function ambiguityOf(name: string, text: string, isSize: boolean): string | null
   if (isSize && /^[kmgt]b?$/i.test(unit)) {
     return `${unit} may count in steps of 1000 or of 1024; write ${amount}${unit[0]!.toUpperCase()}iB, or the bytes`
   }
-  // Whoever means six months would lose all records that are older than six minutes.
+  // Refuse 6m for a retention: a user who means six months would lose all records older than six minutes.
   return isSize || (unit === 'm' && !name.includes('retention')) ? null : calendarAdvice(text)
 }

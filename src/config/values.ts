@@ -85,7 +85,7 @@ export function splitList(trimmed: string): readonly string[] {
   return trimmed === '' ? [] : trimmed.split(/[ \t\n\v\f\r]*,[ \t\n\v\f\r]*/)
 }
 
-/** This broker cannot load Java classes. It accepts the names of Kafka's own classes, which Kafka could load. */
+/** Whether a class name is accepted. Ottla cannot load Java classes, so it accepts only those of Kafka itself. */
 export function isKnownClass(name: string): boolean {
   return /^org\.apache\.kafka\.[\w.$]+$/.test(name)
 }

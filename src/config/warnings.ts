@@ -76,7 +76,7 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
   const reason = whyInapplicable(listenerBaseName(name) ?? name)
   if (reason !== null) return `option ${name} has no effect: ${reason}`
   if (option.acts === false) return `option ${name} has no effect yet`
-  // Warn about a partly effective option only if the value needs the missing part.
+  // Warn about a partly supported option only if this value is unsupported.
   return isServedPart(name, parsed.text) ? null : `option ${name} is only partly supported: ${option.note}`
 }
 

@@ -14,7 +14,7 @@ export interface ClusterFile {
 export interface KeptNode {
   readonly nodeId: number
   readonly roles: Roles
-  /** The port that the voters use; 0 for a node that is only a broker. */
+  /** The port of the controller listener; 0 for a node that is only a broker. */
   readonly controllerPort: number
 }
 

@@ -43,7 +43,7 @@ export class Cluster {
   readonly #temporary: TemporaryDirectory | null
   readonly #store: EmbeddedStore
   readonly #directory: string
-  /** The cluster whose data was in the directory; null for a new one. */
+  /** The cluster.json that an earlier run left in the data directory; null for a new cluster. */
   readonly #kept: ClusterFile | null
   readonly #hasStaticVoters: boolean
   readonly #ports: Omit<BrokerPorts, 'logger'>
@@ -106,7 +106,7 @@ export class Cluster {
     },
   }
 
-  /** Prefers a node that serves clients. */
+  /** Returns the schema registry of one node, preferably of a node that serves clients. */
   readonly #registry = (): RegistryAccess | null => {
     const nodes = this.nodes.filter(node => node.registry !== null)
     return (nodes.find(node => node.running?.isServing) ?? nodes[0])?.registry ?? null
@@ -224,7 +224,7 @@ export class Cluster {
     if (roles !== 'broker' && this.#hasStaticVoters)
       throw new OperationError('cannot add a controller to a cluster with static voters')
     const controllerPort = roles === 'broker' ? 0 : await this.#network.hold()
-    // Another call may have added a node meanwhile.
+    // Choose the id after the last `await`, because a concurrent call may have added a node.
     const nodeId = Math.max(0, ...this.nodes.map(node => node.nodeId)) + 1
     const node = new EmbeddedNode(nodeId, roles, controllerPort, this.#ports.random.uuid())
     this.nodes.push(node)
@@ -319,7 +319,7 @@ export class Cluster {
     this.#format(node, this.#prepare(node, options), this.#quorumOfJoining(node), node.directoryId)
   }
 
-  /** Formats the directories of a node that are new. */
+  /** Formats those directories of a node that are not formatted yet. */
   #format(node: EmbeddedNode, config: BrokerConfig, quorum: InitialQuorum, directoryId: string): void {
     formatNode(config, this.clusterId, directoryId, quorum, this.#portsOf(node, config))
   }
@@ -402,7 +402,7 @@ function formatNode(
 ): void {
   const options = buildFormatOptions(config, { clusterId, quorum, ignoreFormatted: true })
   let left = options.directories.filter(path => !disk.exists(join(path, 'meta.properties'))).length
-  // The metadata directory is formatted last, and gets the id of the node.
+  // Give `directoryId` to the last directory that is formatted, which is the metadata directory.
   const uuid = (): string => (--left === 0 ? directoryId : random.uuid())
   format(options, {
     disk,

@@ -1,45 +1,48 @@
 import type { SeedOptions } from './controls/data/data-types.js'
 import type { ClockOptions } from './controls/lifecycle/lifecycle-types.js'
 
-/** The arguments of the test controls, the HTTP servers and tiered storage. */
+/** The options for initial data, the clock, HTTP servers and tiered storage, shared by brokers and clusters. */
 export interface ControlOptions extends SeedOptions, ClockOptions {
   /**
-   * Serves health, metrics and the test controls over HTTP on 127.0.0.1: true for any free port, or a port. In a
-   * cluster, each node has a server, and the port is that of node 1.
+   * Serves health checks, metrics and the test controls over HTTP at `httpUrl`. Pass true for any free port, or a port
+   * number. In a cluster, every node has a server, and the number applies to node 1. Default: false.
    */
   readonly http?: boolean | number
-  /** Serves a schema registry with Confluent's API. The values are those of `http`. `schemas` turns it on. */
-  readonly registry?: boolean | number
-  /** Serves the web console. The values are those of `http`. */
-  readonly console?: boolean | number
   /**
-   * Starts with the topics, groups and schemas of a backup. A text is its folder or URL. See docs/operate/restore.md.
+   * Serves a Confluent-compatible schema registry at `registryUrl`. Pass true for any free port, or a port number.
+   * Default: true if `schemas` is set, otherwise false.
    */
+  readonly registry?: boolean | number
+  /** Serves the web console at `consoleUrl`. Pass true for any free port, or a port number. Default: false. */
+  readonly console?: boolean | number
+  /** Starts with the topics, groups and schemas of a backup from `ottla backup`. A string is its folder or URL. */
   readonly restore?: string | RestoreArgument
   /**
-   * Turns tiered storage on for the topics that have `remote.storage.enable`: true for a temporary folder, which
-   * `close` deletes, or the path of a folder or the URL of a bucket. Segments are copied and deleted every 100 ms.
+   * Enables tiered storage for topics with `remote.storage.enable`. Pass true for a temporary folder that `close`
+   * deletes, or the path of a folder, or the URL of a bucket. Uploads and deletions run every 100 ms.
    */
   readonly tieredStorage?: boolean | string
 }
 
+/** Selects the backup from which a broker or cluster starts, and the parts to restore. */
 export interface RestoreArgument {
   /** The folder or URL to which `ottla backup` has written. */
   readonly source: string
   /** The id of a backup; by default the newest. */
   readonly backup?: string
-  /** As `--at` of `ottla restore`: a Date, or ms since 1970. */
+  /** Restores the state at this time, like `ottla restore --at`: a Date, or milliseconds since 1970. */
   readonly at?: { valueOf(): number }
-  /** Only these topics. `*` stands for any text. */
+  /** Restores only these topics. `*` in a name matches any text. */
   readonly topics?: readonly string[]
 }
 
-/** Each URL is 'http://127.0.0.1:port' if the argument for its server is set, and null otherwise. */
+/** The addresses of a node's HTTP servers, such as 'http://127.0.0.1:8081'. */
 export interface ServerUrls {
+  /** The URL for health checks, metrics and the test controls; null if the HTTP server is off. */
   readonly httpUrl: string | null
-  /** Begins with https if clients use TLS. */
+  /** The URL of the schema registry; null if it is off. It begins with https if clients use TLS. */
   readonly registryUrl: string | null
-  /** Begins with https if clients use TLS. */
+  /** The URL of the web console; null if it is off. It begins with https if clients use TLS. */
   readonly consoleUrl: string | null
 }
 
@@ -57,7 +60,7 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
 
 const PORT_MAX = 65535
 
-/** The options that the arguments for servers stand for. Throws TypeError if one is invalid. */
+/** Converts `http`, `registry` and `console` to broker options. Throws TypeError if one is invalid. */
 export function httpProfile(options: ControlOptions, nodeId = 1): Readonly<Record<string, string>> {
   const profile: Record<string, string> = {}
   for (const name of ['http', 'registry', 'console'] as const) {

@@ -15,12 +15,12 @@ import type { ClusterNode } from './start-cluster.js'
 
 export const HOST = '127.0.0.1'
 
-/** What a node gets from its cluster. */
+/** The settings and callbacks that a cluster gives to each of its nodes. */
 export interface NodeSetup {
   readonly configOf: (brokerPort: number) => BrokerConfig
   readonly ports: BrokerPorts
   readonly controls: Controls
-  /** Resolves when the cluster has the topics and records of its arguments. */
+  /** Resolves when the cluster's initial topics and records have been written. */
   readonly seeded: Promise<void>
   readonly fail: (error: Error) => void
   readonly replaceDisk: () => void
@@ -37,10 +37,10 @@ export class EmbeddedNode implements ClusterNode {
   httpUrl: string | null = null
   registryUrl: string | null = null
   consoleUrl: string | null = null
-  /** With all permissions. */
+  /** Unrestricted access to this node's schema registry, if it has one. */
   registry: RegistryAccess | null = null
   #brokerPort = 0
-  /** Set from the start of the node until it is told to stop. */
+  /** The current broker, from the start of the node until it is told to stop. */
   #broker: Broker | null = null
   #disk: RunDisk | null = null
   #starting: NodeStart | null = null
@@ -106,13 +106,13 @@ export class EmbeddedNode implements ClusterNode {
       ports.logger.info({}, readyLine(broker, now() - startedAt))
       this.#brokerPort = broker.listeners.find(({ kind }) => kind === 'broker')?.port ?? 0
     } catch (error) {
-      // If another call has aborted this start, the node may already be starting again.
+      // Clean up only if this start is still the current one. After an abort, the node may be starting again.
       if (this.#starting === own) await this.stop().catch(() => {})
       throw toStartError(error)
     }
   }
 
-  /** The HTTP servers run while the node belongs to the cluster, also when the node is stopped. */
+  /** Starts the HTTP servers. They keep running while the node is stopped, until it leaves the cluster. */
   async #startServers(config: BrokerConfig): Promise<NodeServers> {
     const { ports, controls, seeded } = this.#expectSetup()
     const options = { config, logger: ports.logger, broker: () => this.#broker }
@@ -125,7 +125,7 @@ export class EmbeddedNode implements ClusterNode {
   }
 
   async closeServers(): Promise<void> {
-    // `start` has reported the error.
+    // Ignore a failed start of the servers, which `start` has already reported.
     const servers = this.#servers?.catch(() => null)
     this.#servers = null
     await (await servers)?.close()

@@ -1,4 +1,4 @@
-/** The argument `restore`. Only brokers that have it load this file. */
+/** Implements the option `restore` of embedded brokers. This file is loaded only if that option is set. */
 import type { Disk } from '#storage/disk.js'
 import type { Broker } from '../broker/create-broker.js'
 import { openStore } from '../object-store/open-store.js'
@@ -20,7 +20,7 @@ export interface EmbeddedTarget {
   readonly clusterId?: string
 }
 
-/** Old records are kept: a test must find the same data however old its backup is. */
+/** Restores a backup with retention turned off, so that a test finds the same data however old the backup is. */
 export async function restoreEmbedded(given: string | RestoreArgument, target: EmbeddedTarget): Promise<void> {
   const { source, backup, at, topics } = checked(given)
   const brokers = target.nodes.map(({ config }) => ({ id: config.node.nodeId, rack: config.get('broker.rack') }))
@@ -35,7 +35,7 @@ export async function restoreEmbedded(given: string | RestoreArgument, target: E
   }
 }
 
-/** Followers join their leaders a moment after the start. A test that stops a node at once must not be faster. */
+/** Waits until all replicas are in sync, so that a test can stop a node right after the start. */
 export function untilInSync(brokers: () => readonly Broker[]): Promise<void> {
   return new Operation('restoring', brokers, { timeoutMs: IN_SYNC_TIMEOUT_MS }).run(async operation => {
     await operation.retry(() => {

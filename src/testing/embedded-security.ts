@@ -18,10 +18,7 @@ import type { ClientCertificate, EmbeddedTls, SecurityOptions } from './security
 const NODE_LISTENER = 'NODES'
 const NODE_USER = 'ottla-node'
 const CERTIFICATE_DAYS = 365
-/**
- * These options must not be overridden: with other listeners, clients could get past the protection that the arguments
- * ask for.
- */
+/** Options that cannot be combined with `tls`, `users` or `acls`, because other listeners could bypass them. */
 const LISTENER_OPTIONS = ['listeners', 'listener.security.protocol.map', 'controller.listener.names']
 
 /** Turns the arguments `tls`, `users`, `acls` and `superUsers` into Kafka's options and metadata. */
@@ -29,7 +26,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
   readonly #hasTls: boolean
   readonly #users: readonly (readonly [name: string, password: string])[] | null
   readonly #acls: CreateAclsRequest['creations']
-  /** Null without an authorizer. */
+  /** The users who need no ACLs; null if the authorizer is off. */
   readonly #superUsers: readonly string[] | null
   #authority: CertificateAuthority | null = null
   #options: Readonly<Record<string, string>> = {}
@@ -51,12 +48,12 @@ export class EmbeddedSecurity implements EmbeddedTls {
     return this.#hasTls || this.#users !== null || this.#superUsers !== null
   }
 
-  /** The listener for clients has the name of its protocol. */
+  /** The security protocol for clients. It is also the name of their listener. */
   get #clientProtocol(): string {
     return `${this.#users === null ? '' : 'SASL_'}${this.#hasTls ? 'SSL' : 'PLAINTEXT'}`
   }
 
-  /** Creates the certificates and the password of the nodes. Call it first. */
+  /** Creates the certificates and the password of the nodes. Call it before the other methods. */
   async prepare(): Promise<void> {
     if (!this.#isUsed) return
     const password = randomUUID()
@@ -113,7 +110,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     return { cert: certificate, key }
   }
 
-  /** The entries of `listeners` for the role broker. The one for clients comes first. */
+  /** Returns a broker's entries for the option `listeners`. The listener for clients comes first. */
   brokerListeners(host: string, port: number): string {
     return `${this.#clientProtocol}://${host}:${port}${this.#isUsed ? `,${NODE_LISTENER}://${host}:0` : ''}`
   }
@@ -122,7 +119,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     return !this.#isUsed || listenerName !== NODE_LISTENER
   }
 
-  /** The options of a node: those for security, overridden by the given ones. */
+  /** Returns the security options of a node, overridden by the user's `options`. */
   optionsWith(options: BrokerOptions | undefined): ConfigMap {
     const given = new Map(optionTexts(options))
     if (!this.#isUsed) return given

@@ -2,13 +2,13 @@ import { storeOptionsOf } from '../config/tiering-settings.js'
 import { folderCallsEnded } from '../runtime/node/folder-calls.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 
-/** With Kafka's defaults, a test would wait half a minute for the first record that is only in the store. */
+/** Options that speed up tiering. With Kafka's defaults, a test would wait 30 s for the first upload. */
 const QUICK_TIERING = {
   'remote.log.manager.task.interval.ms': '100',
   'rlmm.config.remote.log.metadata.topic.num.partitions': '4',
 }
 
-/** What the argument `tieredStorage` stands for. */
+/** The object store of an embedded broker or cluster, as chosen by the option `tieredStorage`. */
 export class EmbeddedStore {
   readonly #url: string | null
   readonly #temporary: TemporaryDirectory | null

@@ -2,7 +2,7 @@ import type { Connection, Listener, ListenOptions, Network } from '../runtime/po
 
 const HOST = '127.0.0.1'
 const BACKLOG = 128
-/** Connections to a reserved port that wait for its node. */
+/** The most connections that may wait at a reserved port until its node starts. */
 const WAITING_MAX = 100
 
 interface HeldPort {
@@ -54,7 +54,7 @@ export class HeldListeners implements Network {
 
   addressOf: Network['addressOf'] = host => this.#network.addressOf(host)
 
-  /** Closes these reserved ports, or all, unless a node has taken them over. */
+  /** Closes the given reserved ports, or all if none is given. Ports that a node has taken over stay open. */
   async release(...ports: readonly number[]): Promise<void> {
     const held = [...this.#held].filter(([port]) => ports.length === 0 || ports.includes(port))
     for (const [port, { waiting }] of held) {

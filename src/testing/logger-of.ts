@@ -9,7 +9,7 @@ export interface ConsoleLogger {
   error(message: string, ...details: unknown[]): void
 }
 
-/** Converts the `logger` argument. A console gets no lines of the levels trace and debug. */
+/** Converts the option `logger` to a Logger. For a console, trace and debug lines are dropped. */
 export function loggerOf(given: Logger | ConsoleLogger | undefined): Logger {
   if (given === undefined) return silentLogger
   return 'child' in given ? given : consoleLogger(given, {})

@@ -13,7 +13,7 @@ import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { createNodeWeb } from '../runtime/node/web.js'
 
-/** The ports of an embedded broker. */
+/** Creates the clock, network, disk and other system interfaces of an embedded broker. */
 export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
   loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
   return {

@@ -1,4 +1,4 @@
-/** The value of an option of server.properties: its text, or the number, boolean or list that the text stands for. */
+/** The value of a broker option. Numbers, booleans and lists are converted to the text of server.properties. */
 export type OptionValue = string | number | boolean | readonly (string | number | boolean)[]
 
 /** Options of server.properties by name, for example `{ 'num.partitions': 3 }`. */

@@ -1,7 +1,8 @@
 import type { AclRule } from './controls/control-types.js'
 
+/** Turns on TLS, logins and ACLs. By default there is no encryption, and every client may do everything. */
 export interface SecurityOptions {
-  /** Encrypts all connections, with a new certificate authority. Clients must trust `ca`. */
+  /** Encrypts all connections with TLS, using a new certificate authority. Clients must trust the broker's `ca`. */
   readonly tls?: boolean
   /** Passwords by user name. Clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. */
   readonly users?: Readonly<Record<string, string>>
@@ -24,10 +25,10 @@ export interface ClientCertificate {
   readonly key: string
 }
 
-/** What clients need for `tls: true`. */
+/** The certificates that clients need if the broker was started with `tls: true`. */
 export interface EmbeddedTls {
   /** The certificate that clients must trust, as PEM text; '' without `tls`. */
   readonly ca: string
-  /** Issues a certificate that identifies a client as this user, if there are no `users`. Throws without `tls`. */
+  /** Issues a client certificate for mutual TLS as this user. With `users`, SASL decides instead. Needs `tls`. */
   clientCertificate(user: string): ClientCertificate
 }

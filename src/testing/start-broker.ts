@@ -27,14 +27,15 @@ import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './se
 import { isInTestRunner } from './test-runner.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
 
+/** The options of `startBroker`. All are optional. */
 export interface StartBrokerOptions extends SecurityOptions, ControlOptions {
   /** The port for clients on 127.0.0.1. By default any free port. */
   readonly port?: number
-  /** The directory of the data, which `close` keeps. By default a temporary directory, which `close` deletes. */
+  /** Stores the data in this directory, and keeps it after `close`. Default: a temporary one that `close` deletes. */
   readonly dataDirectory?: string
   /** Options of server.properties, for example `{ 'num.partitions': 3 }`. */
   readonly options?: BrokerOptions
-  /** `console`, or a logger with pino's methods. By default nothing is logged. */
+  /** Where the broker logs: `console`, or a logger with pino's methods. By default nothing is logged. */
   readonly logger?: Logger | ConsoleLogger
   /**
    * Whether the broker keeps the process running until it is closed. True by default, except in a test runner,
@@ -53,24 +54,25 @@ const ARGUMENTS: Readonly<Record<keyof StartBrokerOptions, true>> = {
   keepAlive: true,
 }
 
-/** A broker in this process. */
+/** A Kafka broker in this process, as returned by `startBroker`. */
 export interface EmbeddedBroker<Content = string>
   extends AsyncDisposable,
     EmbeddedTls,
     NodeSwitch,
     ServerUrls,
     TestControls<Content> {
-  /** 'host:port' of each listener for clients, separated by commas: the `bootstrap.servers` of clients. */
+  /** The value for a client's `bootstrap.servers`: 'host:port', comma-separated if there are several listeners. */
   readonly bootstrapServers: string
-  /** 'host:port' of each listener for clients, for `new Kafka({ brokers })` of kafkajs. */
+  /** The addresses of `bootstrapServers` as an array, for `new Kafka({ brokers })` of KafkaJS. */
   readonly brokers: string[]
+  /** The port for clients on 127.0.0.1. It stays the same after `reset`, and after `stop` and `start`. */
   readonly port: number
   readonly clusterId: string
-  /** False after `stop` and `close`. */
+  /** Whether the broker runs. It is false after `stop` and `close`. */
   readonly isRunning: boolean
-  /** Resolves with the error if the broker fails. */
+  /** Resolves with the error if the broker fails while it runs. Otherwise it stays pending. */
   readonly failed: Promise<Error>
-  /** Stops the broker for good, and deletes its temporary directory. May be called again. */
+  /** Stops the broker for good, and deletes its temporary directory. Calling it again is harmless. */
   close(): Promise<void>
 }
 

@@ -13,6 +13,7 @@ import type { Roles } from './roles.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warnOfUnknownArguments } from './warnings.js'
 
+/** The options of `startCluster`. All are optional. */
 export interface StartClusterOptions extends SecurityOptions, ControlOptions {
   /**
    * The number of nodes, each a broker and a controller, with the ids 1, 2, 3 … By default 3, or the number of nodes in
@@ -22,16 +23,16 @@ export interface StartClusterOptions extends SecurityOptions, ControlOptions {
   /** Whether the voters are configured in `controller.quorum.voters` and cannot change. By default they are dynamic. */
   readonly hasStaticVoters?: boolean
   /**
-   * The directory of the data, with a folder for each node. `close` keeps it, and a later cluster continues with all of
-   * its nodes. The controllers need their previous ports for that. By default a temporary directory, which `close`
-   * deletes.
+   * Stores the data in this directory, with a folder for each node, and keeps it after `close`. A later cluster in the
+   * same directory continues with the same nodes; their controller ports must then be free. Default: a temporary
+   * directory that `close` deletes.
    */
   readonly dataDirectory?: string
   /** Options of server.properties for all nodes, for example `{ 'num.partitions': 3 }`. */
   readonly options?: BrokerOptions
-  /** Options of single nodes. They override `options`. */
+  /** Returns additional options for the node with this id. They override `options`. */
   readonly nodeOptions?: (nodeId: number) => BrokerOptions
-  /** `console`, or a logger with pino's methods. By default nothing is logged. */
+  /** Where the nodes log: `console`, or a logger with pino's methods. By default nothing is logged. */
   readonly logger?: Logger | ConsoleLogger
   /**
    * Whether the cluster keeps the process running until it is closed. True by default, except in a test runner,
@@ -41,9 +42,9 @@ export interface StartClusterOptions extends SecurityOptions, ControlOptions {
 }
 
 export interface AddNodeOptions {
-  /** `process.roles`; 'broker' by default. */
+  /** The node's `process.roles`. Default: 'broker'. */
   readonly roles?: Roles
-  /** Options of server.properties. They override those of the cluster, and are not stored in its `dataDirectory`. */
+  /** Options of server.properties for this node. They override the cluster's, and are not saved in `dataDirectory`. */
   readonly options?: BrokerOptions
 }
 
@@ -62,10 +63,11 @@ const CLUSTER_ARGUMENTS: Readonly<Record<keyof StartClusterOptions, true>> = {
 /** A node of a cluster in this process. */
 export interface ClusterNode extends ServerUrls {
   readonly nodeId: number
-  /** 'host:port' of the listener for clients, also after a restart; '' for a node that is only a controller. */
+  /** The node's 'host:port' for clients, which survives restarts; '' for a node that is only a controller. */
   readonly bootstrapServers: string
   /** 'host:port' of the controller listener; '' for a node that is only a broker. */
   readonly bootstrapControllers: string
+  /** The path of the node's data directory. */
   readonly directory: string
   readonly isRunning: boolean
   /** Stops the node with a controlled shutdown, which moves leadership to other nodes. */
@@ -78,36 +80,37 @@ export interface ClusterNode extends ServerUrls {
   replaceDisk(): void
 }
 
-/** A cluster in this process. */
+/** A Kafka cluster in this process, as returned by `startCluster`. */
 export interface EmbeddedCluster<Content = string>
   extends AsyncDisposable,
     EmbeddedTls,
     TestControls<Content>,
     PartitionControls {
-  /** 'host:port' of each broker, separated by commas: the `bootstrap.servers` of clients. */
+  /** The value for a client's `bootstrap.servers`: 'host:port' of each broker, separated by commas. */
   readonly bootstrapServers: string
   /** 'host:port' of each broker, for `new Kafka({ brokers })` of kafkajs. */
   readonly brokers: string[]
   /** 'host:port' of each controller, separated by commas, for admin tools. */
   readonly bootstrapControllers: string
-  /** The `httpUrl` of the first node. Its test controls work on the whole cluster. */
+  /** The URL of the first node's HTTP server, whose test controls act on the whole cluster; null if it is off. */
   readonly httpUrl: string | null
-  /** The `registryUrl` of the first broker. All brokers serve the same schemas. */
+  /** The URL of the first broker's schema registry; null if it is off. All brokers serve the same schemas. */
   readonly registryUrl: string | null
-  /** The `consoleUrl` of the first broker. */
+  /** The URL of the first broker's web console; null if it is off. */
   readonly consoleUrl: string | null
   readonly clusterId: string
+  /** All nodes in the order of their ids, including stopped ones. `nodes[0]` is node 1. */
   readonly nodes: readonly ClusterNode[]
   /** The id of the active controller; -1 if the running nodes know none. */
   readonly activeControllerId: number
-  /** Resolves with the error if a node fails. */
+  /** Resolves with the error if a node fails while it runs. Otherwise it stays pending. */
   readonly failed: Promise<Error>
   /**
-   * Adds a node. A new controller becomes a voter by an AddRaftVoter request, or by itself with
-   * `controller.quorum.auto.join.enable`.
+   * Adds a node with the next free id, and resolves when it has started. A new controller becomes a voter only after an
+   * AddRaftVoter request, or by itself with `controller.quorum.auto.join.enable`.
    */
   addNode(options?: AddNodeOptions): Promise<ClusterNode>
-  /** Stops all nodes and deletes the temporary directory. May be called again. */
+  /** Stops all nodes and deletes the temporary directory. Calling it again is harmless. */
   close(): Promise<void>
 }
 

@@ -1,17 +1,14 @@
 /** Programs that run test files in their own process or in child processes. */
 const RUNNER_PROGRAM = /[\\/](\.bin|node_modules)[\\/](@cucumber[\\/])?(ava|cucumber|jasmine|jest|mocha|tap|vitest)\b/
 
-/** What test runners leave in the global object of a test file. */
+/** Global properties by which Vitest, Jest and tap can be recognized. */
 const GLOBAL_MARKS: readonly PropertyKey[] = [
   '__vitest_worker__',
   Symbol.for('jest-native-promise'),
   Symbol.for('TAP private constructor'),
 ]
 
-/**
- * Whether this process runs tests. The environment variables of test runners do not answer this: a program that a test
- * starts inherits them.
- */
+/** Whether this process runs tests. Environment variables cannot tell, as programs that a test starts inherit them. */
 export function isInTestRunner(): boolean {
   return hasNodeTest() || hasTestGlobals() || RUNNER_PROGRAM.test(process.argv[1] ?? '')
 }

@@ -1,7 +1,7 @@
 import { closestName } from '../config/closest-name.js'
 import { brokerOptionOf } from '../config/options.js'
 
-/** Printed warnings. A test file may start many brokers with the same options. */
+/** The warnings printed so far. Each is printed once, although a test file may start many brokers. */
 const warned = new Set<string>()
 
 /** Emits a process warning, which Node.js prints on standard error. The same text is printed only once. */
@@ -11,7 +11,7 @@ export function warn(text: string): void {
   process.emitWarning(text, 'OttlaWarning')
 }
 
-/** Warns about unknown arguments of a function. `known`: its arguments. */
+/** Warns about each key of `given` that is not in `known`, and suggests the closest name. */
 export function warnOfUnknownArguments(
   functionName: string,
   given: object,

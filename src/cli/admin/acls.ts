@@ -41,7 +41,7 @@ interface AclOptions {
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER } = AclResourceType
 const { READ, WRITE, DESCRIBE, CREATE } = AclOperation
-/** The operations of the roles by resource type, as in kafka-acls. */
+/** The operations that --producer and --consumer grant on each resource type, as in kafka-acls. */
 const ROLES: Readonly<Record<'producer' | 'consumer', Readonly<Record<number, readonly number[]>>>> = {
   producer: { [TOPIC]: [WRITE, DESCRIBE, CREATE], [TRANSACTIONAL_ID]: [WRITE, DESCRIBE] },
   consumer: { [TOPIC]: [READ, DESCRIBE], [GROUP]: [READ] },
@@ -113,7 +113,7 @@ function patternsOf({ topic, group, transactionalId, cluster, prefixed }: AclOpt
   return [...of(TOPIC, topic), ...of(GROUP, group), ...of(TRANSACTIONAL_ID, transactionalId), ...whole]
 }
 
-/** Accepts describe-configs, DescribeConfigs and DESCRIBE_CONFIGS. */
+/** Parses the name of an ACL operation in any spelling: describe-configs, DescribeConfigs or DESCRIBE_CONFIGS. */
 function operationOf(text: string): number {
   const letters = (name: string) => name.toLowerCase().replace(/[-_]/g, '')
   const found = Object.entries(AclOperation).find(([name]) => letters(name) === letters(text))

@@ -33,7 +33,7 @@ import * as topics from './topics.js'
 import { addTransactions, listTransactions } from './transactions/commands.js'
 import * as users from './users.js'
 
-/** What commands use of `process`. */
+/** The parts of `process` that commands use. Tests pass a fake. */
 export interface Host extends Stdio {
   readonly env: Environment
   exitCode?: number | string | null | undefined
@@ -45,7 +45,7 @@ const TIMEOUT_MS = 30_000
 const INT16_MAX = 32767
 const names = repeated(nonEmpty)
 
-/** `cluster` is the command that starts nodes. It gets subcommands. */
+/** Adds the admin commands to `program`, and the admin subcommands to the existing command `ottla cluster`. */
 export function addAdminCommands(program: Command, cluster: Command, host: Host): void {
   const runIn =
     (env: Environment): Run =>
@@ -80,7 +80,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addUsers(family('users', 'list, set and delete SCRAM passwords', users.list), run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
   const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
-  // Its subcommands use no cluster, except with --against, so no profile or variable may apply to them.
+  // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.
   addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
   addProfiles(printing(bare('profiles', 'name the clusters that you work with'), host), host)
   const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
@@ -101,7 +101,7 @@ function refuseNodeOptions(cluster: Command, subcommand: Command): void {
   if (given) subcommand.error(`error: ${given.long} is for starting nodes; choose a cluster with --bootstrap-server`)
 }
 
-/** `place` names what the command talks to: by default the brokers. */
+/** Adds the connection and output flags to a command. `place` is the flag with the server's address. */
 function connecting(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
   command
     .addOption(place)

@@ -43,8 +43,8 @@ complete -c ottla -f -a '(__ottla_complete)'`,
 
 const LOOKUP_MS = 2000
 /**
- * Only names that match this are offered: anyone can name a group, and bash inserts a candidate into the command line
- * as it is.
+ * The names that are safe to offer as completions. Anyone can choose the name of a group, and bash inserts a completion
+ * into the command line without quoting it.
  */
 const PLAIN_WORD = /^[\w.:@/+][\w.:@/+-]*$/
 
@@ -113,7 +113,7 @@ async function candidates(place: Place, current: string): Promise<readonly strin
   return argument?.argChoices ?? valuesFor(argument?.name(), place)
 }
 
-/** The values for a placeholder of the help, such as <topic>. */
+/** Looks up the completions for a placeholder of the help text, such as the topic names for <topic>. */
 async function valuesFor(placeholder: string | undefined, { values, env }: Place): Promise<string[]> {
   if (placeholder === 'position') return ['earliest', 'latest']
   const lookUp = LOOKUPS.get(placeholder ?? '')
@@ -125,7 +125,7 @@ async function valuesFor(placeholder: string | undefined, { values, env }: Place
     const names = await lookUp(await targetOf(flags, env, LOOKUP_MS), end.signal)
     return names.filter(name => PLAIN_WORD.test(name))
   } catch {
-    // The command itself will say what is wrong.
+    // Offer no completions. The user sees the error when running the command.
     return []
   } finally {
     end.abort()

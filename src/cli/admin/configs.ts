@@ -84,8 +84,9 @@ async function change(session: Session, options: ResourceOptions, changes: reado
 }
 
 /**
- * Brokers store options of any name, because plugins may read them. They do not list their internal options, such as
- * those of automatic balancing, but they refuse an invalid value for them.
+ * Warns of option names that the brokers do not know. Brokers accept any name, because a plugin may read it. They do
+ * not list their internal options, so an unlisted name is tested with an invalid value: if the broker refuses that
+ * value, it knows the option.
  */
 async function warnOfUnknown(
   { client, terminal }: Session,

@@ -1,18 +1,18 @@
-/** What the definitions of the commands share. */
+/** Types and flags that the definitions of the admin commands share. */
 import { type Command, Option } from 'commander'
 import { integer, listed, nonEmpty, once, repeated } from '../flag-values.js'
 import type { Session } from './session.js'
 
-/** Commander gives options and arguments no types, so each task declares those that it reads. */
+/** The work of one command. Commander's options and arguments are untyped, so each task declares its own types. */
 export type Task = (session: Session, options: never, ...args: never[]) => Promise<void>
 export type Run = (task: Task) => (this: Command) => Promise<void>
-/** Adds a command with the options for a cluster. `json` describes its option --json. */
+/** Adds a command that has the connection flags. `json` is the help text of its --json flag. */
 export type Add = (syntax: string, about: string, json?: string) => Command
 
 export const POSITIONS = 'earliest, latest, an offset, -10 (before the end), 2h (ago) or a time'
 export const numbers = listed(integer(0))
 
-/** For a task that needs the codec or the formats, which all other commands would otherwise load too. */
+/** Wraps a task whose code is imported only when it runs, so that other commands do not load that code. */
 export function lazy(load: () => Promise<Task>): Task {
   return async (...args) => (await load())(...args)
 }

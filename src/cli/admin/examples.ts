@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 
 /**
- * What follows the name of each command in the examples of its help. A command with subcommands also shows the first
- * example of each of them. A test parses all examples.
+ * The examples in the help of each command, without the command's name. A command with subcommands also shows the first
+ * example of each subcommand. A test parses all examples.
  */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   '': ['start --dev --console --registry', 'topics create orders', 'consume orders --follow', 'consume --help'],

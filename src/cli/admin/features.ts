@@ -104,7 +104,7 @@ async function change(session: Session, verb: keyof typeof UPGRADE_TYPES, change
   await session.show(rows, [...lines, `Changed ${what}.`])
 }
 
-/** A node stays registered after its last stop, with the levels that it supported then. */
+/** Adds advice if a node blocks an upgrade. A node that is gone stays registered with its old feature levels. */
 function withRemovalHint(error: unknown): never {
   const { message } = error as Error
   const node = /\b(?:Broker|Controller) (\d+) (?:only supports|does not support)/.exec(message)?.[1]

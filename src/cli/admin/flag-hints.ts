@@ -1,7 +1,7 @@
-/** Tells people who type the flags of Kafka's tools or of kcat what the command is in Ottla. */
+/** Hints that show Ottla's equivalent when a user types a flag of Kafka's tools or of kcat. */
 import type { Command } from 'commander'
 
-/** By flags, which spaces separate. Text in backticks is Ottla's form, and a test checks its flags. */
+/** Maps a space-separated list of foreign flags to their hint. A test checks the Ottla flags in backticks. */
 type Hints = Readonly<Record<string, string>>
 
 const ANYWHERE: Hints = {
@@ -16,7 +16,7 @@ const ANYWHERE: Hints = {
 const FORMATS = '`--key-format long`, `--value-format json` or `--registry URL`'
 const CONSUME = 'ottla consume TOPIC'
 
-/** By the first word of the command. The empty word is for `ottla` itself. */
+/** The hints for each top-level command. The empty key holds the hints for `ottla` without a command. */
 export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
   '': {
     '-C': `use \`${CONSUME}\``,
@@ -136,22 +136,22 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
   },
 }
 
-/** Adds the hints to each complaint about a command line. */
+/** Makes a command and its subcommands append the matching hints to their usage errors. */
 export function addFlagHints(command: Command, family = ''): void {
   const { outputError } = command.configureOutput()
   command.configureOutput({
     outputError: (text, write) => {
       const hints = hintsFor(command, FLAG_HINTS[family] ?? {})
-      // Commander guesses by spelling, which only distracts from a hint.
+      // If there is a hint, drop Commander's "Did you mean" line, which only guesses by spelling.
       outputError!(hints.length > 0 ? text.replace(/^\(Did you mean .*\n/m, '') + hints.join('') : text, write)
     },
   })
   for (const subcommand of command.commands) addFlagHints(subcommand, family || subcommand.name())
 }
 
-/** After parsing, `args` has the words that the command does not know. */
+/** Returns the hints for the unknown flags, which Commander leaves in `command.args`. */
 function hintsFor(command: Command, hints: Hints): string[] {
-  // A later entry replaces one of ANYWHERE.
+  // A command's own hint comes later in the table, so it overrides the hint of ANYWHERE for the same flag.
   const byFlag = new Map(Object.entries(hints).flatMap(([flags, hint]) => flags.split(' ').map(flag => [flag, hint])))
   const flags = new Set(command.args.map(word => (word.startsWith('--') ? word.split('=')[0]! : word.slice(0, 2))))
   const lines = [...flags].filter(flag => byFlag.has(flag)).map(flag => `  ${flag}: ${byFlag.get(flag)}\n`)

@@ -25,7 +25,7 @@ const GROUPS_AT_ONCE = 50
 
 export async function list(session: Session, options: { readonly topic?: string }): Promise<void> {
   const { client, terminal } = session
-  // An empty list for a misspelled name would say that nobody reads the topic.
+  // Fail if the topic does not exist. For a misspelled name, an empty list would suggest that nobody reads it.
   if (options.topic !== undefined) await getTopics(client, [options.topic])
   const names = await groupNames(client)
   const find = (name: string) =>
@@ -97,7 +97,7 @@ async function readLags({ client, terminal }: Session, groups: readonly GroupWit
       return consumedPartitions(group, committed).filter(({ topic }) => topic === (onlyTopic ?? topic))
     }),
   )
-  // Only topics that the user may describe have committed offsets here. Asking for others would fail.
+  // Request end offsets only for partitions with a committed offset. The user may lack Describe on other topics.
   const withOffset = consumed.flat().filter(({ offset }) => offset !== null)
   const [ends] = await listKnownOffsets(client, withOffset, [LATEST], line => terminal.note(line))
   return groups.map((group, at) => withLag(group, consumed[at]!, ends!))

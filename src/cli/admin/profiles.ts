@@ -8,7 +8,7 @@ import type { Profiles } from '../profile-store.js'
 import { registryOf } from '../registry-settings.js'
 import { table } from './table.js'
 
-/** What a command prints: `data` with --json, or else `lines`. */
+/** The output of a command: `data` is printed with --json, and `lines` otherwise. */
 export interface Output {
   readonly data: unknown
   readonly lines: readonly string[]
@@ -26,7 +26,7 @@ interface AddOptions {
 /** Only the values of these options are shown. Any other may be a secret. */
 const SHOWN =
   /^(bootstrap\.servers|schema\.registry\.url|client\.id|sasl\.mechanism)$|\.(protocol|location|type|file|region)$/
-/** If a line break has split a password, the parser takes its end for a name. */
+/** The option names that may be shown. Any other name could be the second line of a wrapped password. */
 const OPTION_NAME = /^(ssl|sasl|security|bootstrap|client|schema|basic|bearer)(\.[a-z\d]+)+$/
 const PATH_OPTION = /(ssl|sasl)\..*\.(location|file)$/
 
@@ -60,12 +60,12 @@ export function show(profiles: Profiles, _options: unknown, given?: string): Out
 
 function shown(properties: ConfigMap): Record<string, string> {
   const known = [...properties].filter(([name]) => OPTION_NAME.test(name))
-  // A URL that someone has edited into the file may contain a password.
+  // Hide everything before an '@', because a URL in a hand-edited file may contain a password.
   const textOf = (name: string, value: string) => (SHOWN.test(name) ? value.replace(/^.*@/s, '...@') : '(hidden)')
   return Object.fromEntries(known.map(([name, value]) => [name, textOf(name, value)]))
 }
 
-/** The settings are copied, so a later change of the file cannot point the profile to another cluster. */
+/** Saves a profile. It copies the settings, so later edits of the source file cannot point it to another cluster. */
 export async function add(profiles: Profiles, options: AddOptions, name: string): Promise<Output> {
   const { bootstrapServer, commandConfig, mskIam, replace = false, use = false } = options
   const exists = profiles.has(name)
@@ -75,7 +75,7 @@ export async function add(profiles: Profiles, options: AddOptions, name: string)
     throw usage('a profile needs --bootstrap-server')
   const registry = await registryOf(options.registry, given)
   const properties = new Map(given)
-  // The profile is used from other folders, too.
+  // Make paths absolute, because the profile is also used from other working directories.
   for (const [option, value] of given) {
     if (PATH_OPTION.test(option) && value.trim() !== '') properties.set(option, resolve(value.trim()))
   }

@@ -2,7 +2,7 @@ import { sortedBy } from '../../base/lists.js'
 import { allQuotas, DEFAULT_NAME } from '../../kafka-client/admin/quotas.js'
 import type { Session } from './session.js'
 
-/** The names are those that `ottla configs` takes. */
+/** Lists all quotas. Users, clients and quotas are named as in the arguments of `ottla configs`. */
 export async function list(session: Session): Promise<void> {
   const all = (await allQuotas(session.client)).flatMap(({ entity, values }) => {
     const [user = null, client = null, ip = null] = ['user', 'client-id', 'ip'].map(type =>

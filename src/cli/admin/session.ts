@@ -11,14 +11,14 @@ import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
 
 export interface SessionOptions extends TargetFlags {
-  /** In ms. */
+  /** The timeout of a request, in ms. */
   readonly timeout: number
   readonly json?: boolean
   readonly yes?: boolean
   readonly dryRun?: boolean
 }
 
-/** One run of a command: its cluster and its user. */
+/** The context of one run of a command: the client for its cluster, and the terminal of its user. */
 export class Session {
   readonly client: Client
   readonly terminal: Terminal
@@ -35,7 +35,7 @@ export class Session {
     setMaxListeners(0, this.#end.signal)
   }
 
-  /** Null if neither the options nor the command config name a schema registry. */
+  /** Returns the schema registry, or null if neither the flags nor the command config name one. */
   registry(): Promise<RegistryAccess | null> {
     const { target } = this
     this.#registry ??= target
@@ -59,8 +59,8 @@ export class Session {
   }
 
   /**
-   * Comes before each change that cannot be undone. `data` and `lines` describe the change. Resolves with false after a
-   * dry run, and rejects unless the user agrees.
+   * Asks the user to confirm a change that cannot be undone. `data` and `lines` describe the change. Resolves with true
+   * if the user agrees or gave --yes, and with false for --dry-run. Otherwise it rejects.
    */
   confirm(action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
     return this.#confirm(this.client.address, action, data, lines)
@@ -79,7 +79,7 @@ export class Session {
   async #confirm(address: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
     const { terminal } = this
     const { profile } = this.target
-    // The command line need not show which profile applies, so it is named also if there is no question.
+    // Always name the profile, even with --yes, because the command line may not show which cluster is changed.
     if (profile !== null) terminal.note(`Profile ${profile}: ${address}`)
     if (this.#options.dryRun) {
       await this.show(data, [...lines, `Dry run: would ${action}.`])
@@ -93,7 +93,7 @@ export class Session {
     return true
   }
 
-  /** Changes one item after the other until one fails, and shows those that were changed in any case. */
+  /** Changes the items in order and stops at the first failure. The completed changes are printed either way. */
   async changeEach<T, R>(items: readonly T[], change: (item: T) => Promise<R>, lineOf: (done: R) => string) {
     const done: R[] = []
     try {
@@ -107,7 +107,7 @@ export class Session {
   }
 }
 
-/** Lets `work` finish in order after Ctrl-C. A second Ctrl-C ends the process. */
+/** Runs `work` with a signal that Ctrl-C aborts, so that it can clean up. A second Ctrl-C ends the process. */
 export async function interruptible(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
   const stop = new AbortController()
   const forget = onSignals(['SIGINT', 'SIGTERM'], () => {
@@ -156,7 +156,7 @@ export async function runSession(
   }
 }
 
-/** Returns the exit status. An HttpError is from the schema registry. */
+/** Prints an error and returns the exit status for it. An HttpError always comes from the schema registry. */
 export function reportFailure(terminal: Terminal, error: unknown): number {
   const source = error instanceof HttpError && error.status === 403 ? 'the schema registry refuses this user: ' : ''
   terminal.note(`ottla: ${source}${(error as Error).message}`)

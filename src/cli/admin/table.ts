@@ -4,10 +4,10 @@ import { printable } from '../../runtime/text.js'
 export { counted } from '../../runtime/text.js'
 
 export type Cell = string | number | null | readonly (string | number)[]
-/** The cell of a row for each heading. */
+/** Maps each column heading to a function that returns the column's cell for a row. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>
 
-/** A longer cell is printed in full, but does not widen the other rows. */
+/** The widest that a column is padded. A longer cell is printed in full, but does not widen the other rows. */
 const WIDTH_MAX = 80
 
 /** The lines of a table. Numbers are aligned to the right, and '-' stands for nothing. */
@@ -36,13 +36,13 @@ export function sizeText(bytes: number): string {
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
 }
 
-/** '45 s', '12 min', '3.5 h' */
+/** Formats a duration, such as '45 s', '12 min' or '3.5 h'. */
 export function durationText(ms: number): string {
   if (ms < 120_000) return `${Math.round(ms / 1000)} s`
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`
 }
 
-/** A producer may have given a record any timestamp, also one that is no date. */
+/** Formats a timestamp as an ISO time, or as a number if it is negative or too large for a date. */
 export function instantText(timestamp: number): string {
   const date = dateOf(timestamp)
   return timestamp < 0 || Number.isNaN(date.getTime()) ? String(timestamp) : date.toISOString()

@@ -4,7 +4,7 @@ import { type Readable, Writable } from 'node:stream'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
 
-/** What commands use of `process`. */
+/** The standard streams of `process`. Tests pass their own. */
 export interface Stdio {
   readonly stdin: Readable & { readonly isTTY?: boolean }
   readonly stdout: Writable & { readonly isTTY?: boolean }
@@ -14,7 +14,7 @@ export interface Stdio {
 const PROGRESS_INTERVAL_MS = 200
 const ERASE_LINE = '\r\x1b[K'
 
-/** Results go to standard output. Progress, questions and errors go to standard error. */
+/** A command's input and output. Results go to standard output; progress, questions and errors to standard error. */
 export class Terminal {
   readonly stdio: Stdio
   #isClosed = false
@@ -24,7 +24,7 @@ export class Terminal {
 
   constructor(stdio: Stdio) {
     this.stdio = stdio
-    // `write` gets the error through its callback. Errors of standard error cannot be reported.
+    // Ignore 'error' events: `write` handles errors of stdout, and errors of stderr cannot be reported anywhere.
     for (const stream of [stdio.stdout, stdio.stderr]) stream.on('error', () => {})
   }
 
@@ -33,13 +33,13 @@ export class Terminal {
     return this.#isClosed
   }
 
-  /** Whether another program reads the output. It may write to the terminal, where progress would mix with that. */
+  /** Whether standard output is piped to another program, whose own output could mix with the progress line. */
   get isPiped(): boolean {
     const { stdout } = this.stdio
     return !stdout.isTTY && stdout instanceof Socket
   }
 
-  /** Resolves when the system has taken the bytes, so a slow reader slows the command down. */
+  /** Writes to standard output and waits until the bytes are accepted, so that a slow reader slows the command. */
   async write(data: string | Uint8Array): Promise<void> {
     if (this.#isClosed || data.length === 0) return
     if (this.stdio.stdout.isTTY || this.isPiped) this.endProgress()
@@ -59,7 +59,7 @@ export class Terminal {
     this.stdio.stderr.write(`${printable(line)}\n`)
   }
 
-  /** Replaces the line of progress. Only terminals get one, and only when a command takes a while. */
+  /** Replaces the progress line. It appears only on a terminal, and only if the command takes a while. */
   progress(text: string): void {
     const { stderr } = this.stdio
     if (!stderr.isTTY) return
@@ -81,7 +81,7 @@ export class Terminal {
   /** Reads one line from the user; empty at the end of the input. */
   async ask(question: string, isSecret = false): Promise<string> {
     const { stdin: input, stderr } = this.stdio
-    // For a secret, readline takes over the echo from the terminal, and writes it nowhere.
+    // Hide a secret as it is typed: readline turns off the terminal's echo, and its own echo is discarded here.
     const output = new Writable({ write: (_chunk, _encoding, done) => done() })
     const lines = createInterface({ input, output, terminal: isSecret })
     try {

@@ -21,7 +21,7 @@ import type { Session } from './session.js'
 import { type Columns, counted, durationText, sizeText } from './table.js'
 
 export interface TierFlags {
-  /** False for --no-tiered. */
+  /** True for --tiered, and false for --no-tiered. */
   readonly tiered?: boolean
   readonly localRetention?: readonly string[]
   readonly dryRun?: boolean
@@ -30,7 +30,7 @@ export interface TierFlags {
 const POLL_MS = 50
 const DAY_MS = 86_400_000
 
-/** The tiers of the partitions of those topics that are tiered, by `nameOf` the partitions. */
+/** Reads the local and remote state of each partition of the tiered topics. The keys are partition names. */
 export async function readTiers({ client, terminal }: Session, topics: readonly Topic[]): Promise<Map<string, Tiers>> {
   const tiered = await tieredTopics(client, topics)
   const partitions = topics.flatMap(topic => (tiered.has(topic.name) ? topic.partitions : []))
@@ -50,7 +50,7 @@ function knownSize(bytes: number | null | undefined): string | null {
   return typeof bytes === 'number' ? sizeText(bytes) : null
 }
 
-/** What is wrong with the uploads of a topic. */
+/** Describes the late and failed uploads of a topic. */
 export function uploadProblems({ failure, waitingMs }: TierTotals): string[] {
   const isLate = waitingMs !== null && waitingMs >= 60_000
   return [
@@ -77,7 +77,7 @@ export async function alterTiering(session: Session, flags: TierFlags, name: str
   if (!tiered && !(await session.confirm(await lossOf(session, topics[0]!), result, []))) return
   if (tiered && flags.dryRun && !(await session.confirm(`tier ${name}`, result, []))) return
   await change(false)
-  // A broker may describe the old options for a moment.
+  // Wait until the change is visible, because a broker may still describe the old options for a moment.
   await poll(client.timeoutMs, POLL_MS, async () => {
     const entries = await resource.read()
     return changes.every(one => one.value === null || entries.some(e => e.name === one.name && e.value === one.value))
@@ -96,7 +96,7 @@ async function lossOf(session: Session, topic: Topic): Promise<string> {
   return `turn tiering off for ${topic.name}, which deletes ${records} that only the object store has`
 }
 
-/** Says how long records stay in each tier, because the total retention is easily forgotten. */
+/** Describes a tiered topic's local and total retention. Users easily forget that the total retention still applies. */
 export async function tieringText({ client }: Session, name: string): Promise<string> {
   const tiering = (await tieredTopics(client, [{ name }])).get(name)
   return `Topic ${name} is tiered.${tiering === undefined ? '' : retentionSentences(tiering)}`

@@ -111,7 +111,7 @@ export async function describe(session: Session, options: { readonly unhealthy?:
   await session.show(described, lines.length > 0 ? lines.slice(1) : [nothing])
 }
 
-/** Returns a lookup for the offsets of a partition. An offset is null if no leader tells it. */
+/** Reads the start and end offsets, and returns a lookup by partition. An offset is null if no leader reported it. */
 async function readRanges({ client, terminal }: Session, topics: readonly Topic[]) {
   const partitions = topics.flatMap(topic => topic.partitions)
   const [starts, ends] = await listKnownOffsets(client, partitions, [EARLIEST, LATEST], line => terminal.note(line))
@@ -155,8 +155,8 @@ interface Forceable {
 }
 
 /**
- * The cluster protects the topic of its own schema registry. It does not know of other registries, so this check
- * recognizes their topic by its name.
+ * Throws for internal topics. `_schemas` is recognized by its name, because the cluster protects only the topic of its
+ * own schema registry. --force allows `_schemas` and the metadata topic of tiered storage.
  */
 function expectChangeable(topics: readonly Topic[], { force }: Forceable): void {
   const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC
@@ -177,7 +177,7 @@ async function changeableTopic(client: Client, name: string, options: Forceable)
 export async function alter(session: Session, options: Forceable & { readonly partitions: number }, topic: string) {
   const { client } = session
   const { partitions } = options
-  // The number of partitions decides where a coordinator looks for a group or transaction.
+  // Refuse internal topics: their partition count decides which coordinator has a group or transaction.
   await changeableTopic(client, topic, options)
   const previous = (await getPartitions(client, [topic])).length
   const result = { topic, previous, partitions }

@@ -44,7 +44,7 @@ export async function remove(session: Session, options: { readonly mechanism?: s
   await session.changeEach(rows, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
 }
 
-/** A password never comes from an argument, because other users of the machine can see those, and shells store them. */
+/** Reads a password from a prompt or standard input. An argument would show in process lists and shell history. */
 async function readPassword(terminal: Terminal): Promise<string> {
   const { stdin } = terminal.stdio
   const password = stdin.isTTY

@@ -51,14 +51,14 @@ export async function advertisedHostName(
 }
 
 /**
- * As in Java's `getCanonicalHostName`, this is the name of the machine's address if that name leads back to the
- * address, and otherwise the address itself. Java prefers IPv4.
+ * Finds this machine's canonical name like Java's `getCanonicalHostName`: it resolves the host name, preferring IPv4,
+ * and looks up the name of that address. Returns the address itself unless that name resolves back to it.
  */
 async function canonicalName(service: NameService): Promise<string> {
   const addresses = await service.lookup(service.ownName, { all: true })
   const { address } = addresses.find(({ family }) => family === 4) ?? addresses[0]!
   const name = await confirmedNameOf(address, service).catch(() => null)
-  // Java would advertise localhost, which leads every other machine to itself. The own name may work for them.
+  // Unlike Java, never advertise localhost, which is useless to other machines. They may resolve the host name.
   if (/^(127\.|::1$)/.test(address) && (name === null || /^(ip6-)?localhost\b/.test(name))) return service.ownName
   return name ?? address
 }

@@ -20,15 +20,15 @@ export function loadImageConfig(
 ): { readonly ok: true; readonly config: ImageConfig } | { readonly ok: false; readonly lines: readonly string[] } {
   const options = readImageOptions(environment, assignments, { read: readIfThere })
   if (!options.ok) return options
-  // As in the apache/kafka image, any option of Kafka replaces all defaults of the image.
+  // As in the apache/kafka image, the image's defaults apply only if the user sets no Kafka option at all.
   const profile = options.sources.every(isOnlyForServers) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
   const loaded = configOf(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
   return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
 }
 
 /**
- * Returns the options of the node that already runs in this container. Its start script may have set
- * KAFKA_ADVERTISED_LISTENERS for the node alone, as Testcontainers do. Without it, listeners on 0.0.0.0 are invalid.
+ * Returns the options of the node that already runs in this container. KAFKA_ADVERTISED_LISTENERS may be visible only
+ * to the node's process, as with Testcontainers. A stand-in is then used, because listeners on 0.0.0.0 require it.
  */
 export function loadRunningConfig(environment: Environment): ReturnType<typeof loadImageConfig> {
   const { KAFKA_LISTENERS: listeners = '', KAFKA_ADVERTISED_LISTENERS: advertised = '' } = environment
@@ -50,7 +50,7 @@ function readIfThere(path: string): string | null {
     return decodeText(readFileSync(path))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    // Report a file that exists but cannot be read.
+    // A missing file is normal. Any other error is reported.
     if (code === 'ENOENT' || code === 'ENOTDIR') return null
     throw new Error(`cannot read ${path}: ${(error as Error).message}`, { cause: error })
   }

@@ -24,7 +24,7 @@ const MOUNTED_PROPERTIES = `${MOUNTED_DIRECTORY}/server.properties`
 /** Variables for Java and its logging that hold no system properties. They are ignored with a warning. */
 const WITHOUT_EFFECT = ['KAFKA_JMX_HOSTNAME', 'KAFKA_LOG4J_LOGGERS']
 
-/** The beginnings of the names of system properties that have an effect by themselves. */
+/** Prefixes of the Java system properties that Ottla uses even without a JAAS file. */
 const SECURITY_PROPERTIES = [
   'javax.net.ssl.trustStore',
   'org.apache.kafka.sasl.oauthbearer.allowed.',
@@ -56,16 +56,16 @@ export type ImageOptions =
       /** Later sources override earlier ones. */
       readonly sources: readonly ConfigSource[]
       readonly clusterId: string
-      /** False if `clusterId` is the default, which gives way to the id of an existing cluster. */
+      /** Whether CLUSTER_ID is set. If not, `clusterId` is a default, and the id of an existing cluster wins. */
       readonly isClusterIdGiven: boolean
       readonly logLevel: LogLevelName
       /** KAFKA_OPTS and the other variables with system properties, which may name a JAAS file. */
       readonly javaVariables: Environment
       /** OTTLA_SEED: the path of a seed file. */
       readonly seed: string | null
-      /** OTTLA_DEV. */
+      /** OTTLA_DEV: the same as `ottla start --dev`. */
       readonly dev: boolean
-      /** OTTLA_CLOCK. */
+      /** OTTLA_CLOCK: the same as `ottla start --clock`. */
       readonly clock: 'real' | 'virtual'
       /** Messages about ignored variables. */
       readonly warnings: readonly string[]
@@ -117,7 +117,7 @@ function readJavaVariables(variables: Variables, warnings: string[]): Environmen
   const given = Object.fromEntries(
     JAVA_VARIABLES.filter(name => variables.has(name)).map(name => [name, variableText(variables, name)]),
   )
-  // The values in a JAAS file may refer to any property.
+  // With a JAAS file, every system property counts as used, because the file may refer to any of them.
   const hasJaasFile = systemPropertiesOf(given).has('java.security.auth.login.config')
   for (const name of [...JAVA_VARIABLES, ...WITHOUT_EFFECT].filter(isSet)) {
     const properties = [...systemPropertiesOf({ [name]: given[name] }).keys()]
@@ -155,7 +155,7 @@ const OWN_VARIABLES = ['OTTLA_SEED', 'OTTLA_DEV', 'OTTLA_CLOCK', 'OTTLA_CONTROLS
 
 function readOwnVariables(variables: Variables, warnings: string[]) {
   for (const name of variables.keys()) {
-    // Other names are no mistake: Kubernetes sets OTTLA_PORT and more for a service named ottla.
+    // Warn only of likely typos. Kubernetes itself sets OTTLA_PORT and others if a Service is named ottla.
     const closest = name.startsWith('OTTLA_') ? closestName(name, OWN_VARIABLES) : null
     if (closest !== null && closest !== name) warnings.push(`${printable(name)} is ignored: did you mean ${closest}?`)
   }
@@ -170,7 +170,7 @@ function readOwnVariables(variables: Variables, warnings: string[]) {
   }
 }
 
-/** The first choice is the default. */
+/** Reads a variable that must be one of `choices`. If it is not set, returns the first choice. */
 function choiceOf<const T extends string>(variables: Variables, name: string, choices: readonly T[]): T {
   const given = variableText(variables, name).trim()
   const choice = choices.find(one => given === '' || one === given.toLowerCase())
@@ -190,7 +190,7 @@ function checkController(variables: Variables): void {
   variables.delete('KAFKA_ADVERTISED_LISTENERS')
 }
 
-/** By default, listens on all interfaces at the advertised ports. */
+/** If KAFKA_LISTENERS is not set, sets it to the advertised ports on all interfaces. */
 function deriveListeners(variables: Variables): void {
   const advertised = variableText(variables, 'KAFKA_ADVERTISED_LISTENERS')
   const isController = variableText(variables, 'KAFKA_PROCESS_ROLES') === 'controller'
@@ -201,7 +201,7 @@ function deriveListeners(variables: Variables): void {
   })
 }
 
-/** Variables that name files in the folder for secrets, and the variables that get their paths or contents. */
+/** Maps each variable that names a file in SECRETS_DIRECTORY to the variable that receives its path or content. */
 const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
   ['KAFKA_SSL_KEYSTORE_FILENAME', 'KAFKA_SSL_KEYSTORE_LOCATION'],
   ['KAFKA_SSL_KEY_CREDENTIALS', 'KAFKA_SSL_KEY_PASSWORD'],
@@ -214,9 +214,11 @@ const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 const SECRET_OPTION = /(password|secret|^(http|console)\.token|\.key|jaas\.config|certificate\.chain|\.certificates)$/
 
 /**
- * Sets the options for key stores from variables that name files in the folder for secrets. The apache/kafka image
- * reads them only if the name of an advertised listener ends with SSL, and those of the trust store only with client
- * certificates. In other cases they set options that are not set yet, and a missing file is only a warning.
+ * Sets the key store and trust store options from the files that SECRET_VARIABLES name.
+ *
+ * As in the apache/kafka image, the key store's files are required if the name of an advertised listener ends with SSL.
+ * The trust store's files are required if clients are also asked for certificates. A file that is not required never
+ * overrides an option, and causes only a warning if it is missing.
  */
 function readSecrets(variables: Variables, files: ImageFiles, warnings: string[]): void {
   const advertisesTls = variableText(variables, 'KAFKA_ADVERTISED_LISTENERS').includes('SSL://')

@@ -39,7 +39,7 @@ export async function doctor(address: string | undefined, options: DoctorOptions
   return report.ok ? 0 : 1
 }
 
-/** Names the examined cluster in each command, so that a pasted one cannot change another cluster. */
+/** Adds the connection flags to each suggested command, so that pasting it cannot change another cluster. */
 function withCluster(
   report: DoctorReport,
   address: string | undefined,
@@ -54,7 +54,7 @@ function withCluster(
   return { ...report, findings }
 }
 
-/** An address on the command line is examined as it is, without the variables and the profile in use. */
+/** Chooses the cluster to examine. An address on the command line disables the variables and the active profile. */
 async function clusterOf(address: string | undefined, options: DoctorOptions) {
   const { commandConfig, profile, mskIam } = options
   if (address !== undefined && profile === undefined) return { servers: address, commandConfig }
@@ -73,7 +73,7 @@ function addressesOf(servers: string): Address[] {
   return texts.map(text => {
     const address = parseAddress(text)
     if (address !== null) return address
-    // A URL may contain a password.
+    // Hide everything before an '@', because a URL may contain a password.
     throw new Error(`'${text.replace(/^.*@/s, '...@')}': allowed is host:port, such as localhost:9092 or [::1]:9092`)
   })
 }
@@ -84,7 +84,7 @@ function timeoutOf(text: string): number {
   throw new Error(`--timeout '${text}': allowed is 100ms to 1h, such as 30s`)
 }
 
-/** A client on this machine. `path`: the properties file of a Java client. */
+/** Describes the client whose connection the doctor examines. `path` is its Java properties file. */
 export async function clientOf(path: string | undefined, mskIam?: string): Promise<ExaminedClient> {
   const { security, properties } = await readCommandConfig(path, mskIam)
   return {

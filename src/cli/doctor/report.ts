@@ -1,7 +1,7 @@
 import { counted, printable } from '../../runtime/text.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
 
-/** Up to 100 characters that end with a word, or one longer word. */
+/** Matches one line of wrapped text: up to 100 characters of whole words, or a single longer word. */
 const LINE = /\S.{0,99}(?= |$)|\S+/g
 
 export function reportText({ checks, findings }: DoctorReport): string {
@@ -29,7 +29,7 @@ export function reportJson(report: DoctorReport): string {
     settings: finding.settings ?? {},
     commands: finding.commands ?? [],
   }))
-  // JSON.stringify keeps some characters that terminals interpret.
+  // Escape each line, because JSON.stringify leaves some characters that terminals interpret.
   return JSON.stringify({ ...report, findings }, null, 2)
     .split('\n')
     .map(printable)

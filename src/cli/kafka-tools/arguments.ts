@@ -1,17 +1,17 @@
 import { usage } from '../../kafka-client/failure.js'
 
-/** The options of a tool by name, without dashes: whether each has a value. */
+/** Maps the name of each option, without dashes, to whether it takes a value. */
 export type OptionKinds = Readonly<Record<string, 'flag' | 'value'>>
 
 /**
- * A command line in the syntax of Kafka's tools. They accept one dash or two before any option, `=` before a value, and
- * the beginning of a name if no other name begins like that.
+ * A parsed command line in the syntax of Kafka's tools. An option may have one or two dashes, `=` before its value, and
+ * any unambiguous prefix as its name.
  */
 export class ToolArguments {
   readonly operands: string[] = []
   readonly #values = new Map<string, string[]>()
 
-  /** `shortNames` maps letters to names. Throws Failure. */
+  /** Parses the words, and throws Failure if they are invalid. `shortNames` maps aliases to option names. */
   constructor(words: readonly string[], kinds: OptionKinds, shortNames: Readonly<Record<string, string>>) {
     const rest = [...words]
     for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
@@ -37,13 +37,13 @@ export class ToolArguments {
     return this.#values.get(name) ?? []
   }
 
-  /** Throws Failure if the option is repeated. */
+  /** Returns the value of an option. Throws Failure if the option is repeated. */
   one(name: string): string | undefined {
     if (this.all(name).length > 1) throw usage(`--${name} may be given only once`)
     return this.all(name)[0]
   }
 
-  /** Throws Failure unless the words that are not options are exactly these. */
+  /** Throws Failure unless the positional arguments equal `expected`. */
   expectOperands(...expected: string[]): void {
     const other = this.operands.find((word, index) => word !== expected[index])
     if (other !== undefined) throw usage(`'${other}' is not supported`)

@@ -27,12 +27,12 @@ export const kafkaBrokerApiVersions: Tool = {
       const brokers = await untilBrokers(client, 1, now() + client.timeoutMs)
       return Promise.all(brokers.map(broker => versionsOf(client, broker)))
     }
-    // Kafka's tool also fails at once if no broker listens.
+    // Do not wait for a broker to start: Kafka's tool also fails at once if no broker listens.
     return { waitMs: 0, run }
   },
 }
 
-/** As in Kafka, a broker that cannot be reached at its advertised address is listed, and does not fail the command. */
+/** Formats a broker's API versions. As in Kafka, an unreachable broker gives an ERROR line instead of a failure. */
 async function versionsOf(client: Client, broker: ClusterMetadata['brokers'][number]): Promise<string> {
   const title = printable(`${addressText(broker)} (id: ${broker.nodeId} rack: ${broker.rack} isFenced: false)`)
   try {

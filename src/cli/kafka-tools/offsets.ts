@@ -1,4 +1,4 @@
-/** kafka-get-offsets. */
+/** The stand-in for Kafka's script kafka-get-offsets. */
 import { sortedBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
@@ -8,7 +8,7 @@ import { printable } from '../../runtime/text.js'
 import type { Tool } from './tool.js'
 import { selectionOf } from './topics.js'
 
-/** They stand for the timestamps -1, -2, and so on. */
+/** The names for the special timestamps of ListOffsets, in the order -1, -2, and so on. */
 const TIMES = ['latest', 'earliest', 'max-timestamp', 'earliest-local', 'latest-tiered', 'earliest-pending-upload']
 
 export const kafkaGetOffsets: Tool = {

@@ -20,7 +20,7 @@ import { kafkaTopics } from './topics.js'
 const TIMEOUT_MS = 60_000
 const RETRY_MS = 250
 
-/** The scripts by name: a tool, or the command that replaces the script. docker/add-programs links the same names. */
+/** Maps each Kafka script to its stand-in, or to the command to suggest. docker/add-programs links these names. */
 const SCRIPTS = new Map<string, Tool | string>([
   ['cub', cub],
   ['kafka-acls', 'ottla acls'],
@@ -76,7 +76,7 @@ function requestOf(tool: Tool, words: readonly string[]): { task: ToolTask; opti
   return { task, options: { bootstrapServer, commandConfig, timeout: task.waitMs || TIMEOUT_MS } }
 }
 
-/** Init containers rely on Kafka's tools to wait for a broker that does not listen yet. */
+/** Waits until a broker responds. Kafka's tools do the same, and init containers rely on that. */
 async function untilReachable(client: Client, deadline: number): Promise<void> {
   const isTemporary = (error: unknown) => error instanceof Failure && error.status === Status.UNREACHABLE
   const retry = new Retry(new Deadline(deadline - now()), { backOff: steadily(RETRY_MS), isTemporary })

@@ -1,11 +1,11 @@
 import type { Client } from '../../kafka-client/client.js'
 import type { OptionKinds, ToolArguments } from './arguments.js'
 
-/** What a command line asks for. */
+/** The work that a tool's command line asks for. */
 export interface ToolTask {
   /** How long to wait for a cluster that is still starting, ms. By default as long as Kafka's admin client. */
   readonly waitMs?: number
-  /** Resolves with the lines to print, in which text from the cluster is escaped. `deadline` ends the wait. */
+  /** Does the work, waiting for the cluster until `deadline` at most. Resolves with the escaped lines to print. */
   run(client: Client, deadline: number): Promise<readonly string[]>
 }
 
@@ -13,12 +13,12 @@ export interface ToolTask {
 export interface Tool {
   /** The options besides --bootstrap-server and --command-config. */
   readonly options: OptionKinds
-  /** Other names of options. */
+  /** Maps aliases to option names. */
   readonly shortNames?: Readonly<Record<string, string>>
-  /** The supported forms, for messages. */
+  /** Describes the supported arguments, for error messages. */
   readonly supported: string
-  /** The commands of Ottla for everything else. */
+  /** The Ottla command that error messages suggest for unsupported arguments. */
   readonly instead: string
-  /** Checks the arguments before anything connects. Throws Failure. */
+  /** Converts the arguments to a task, without connecting. Throws Failure if they are invalid. */
   taskOf(args: ToolArguments): ToolTask
 }

@@ -17,7 +17,7 @@ const FILTERS: Readonly<Record<string, (partition: Partition) => boolean>> = {
   'unavailable-partitions': ({ leader }) => leader === null,
 }
 
-/** The actions, and the options that have an effect only with one of them. */
+/** The actions of kafka-topics. `own` lists the options that are allowed only with that action. */
 const ACTIONS: Readonly<Record<string, { taskOf(args: ToolArguments): ToolTask; own: readonly string[] }>> = {
   list: { taskOf: list, own: [] },
   describe: { taskOf: describe, own: ['if-exists', ...Object.keys(FILTERS)] },

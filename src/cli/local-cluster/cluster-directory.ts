@@ -8,10 +8,10 @@ import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { readStoredMetadata, type StoredMetadata } from '../recovery/stored-metadata.js'
 import { controllersOf, type Layout, NODES_MAX, nodeIdOf, type Shape, VOTERS } from './cluster-layout.js'
 
-/** The content of nodes.json, which lies next to a folder and a properties file for each node. */
+/** The content of nodes.json, which describes the cluster in a data directory. */
 export interface NodesFile extends Shape {
   readonly clusterId: string
-  /** This many nodes have a formatted folder, and may have data. */
+  /** The number of nodes whose folders are formatted, and may therefore have data. */
   readonly nodes: number
 }
 
@@ -21,10 +21,10 @@ export function folderOf(directory: string, shape: Shape, index: number): string
   return join(directory, `node-${nodeIdOf(shape, index)}`)
 }
 
-/** Null for a new directory. */
+/** Reads nodes.json. Returns null for a new data directory. */
 export function readNodesFile(disk: Disk, directory: string): NodesFile | null {
   const path = join(directory, NODES_FILE)
-  // This throws while a restore is unfinished.
+  // This call is only a check: it throws if the directory holds an unfinished restore.
   readMetaProperties(disk, directory)
   if (!disk.exists(path)) {
     const folders = disk
@@ -39,7 +39,7 @@ export function readNodesFile(disk: Disk, directory: string): NodesFile | null {
   throw new Error(`${path} is damaged. Restore it, or run: ottla cluster ${join(directory, 'node-*.properties')}`)
 }
 
-/** Null if the text is invalid. */
+/** Parses nodes.json. Returns null if the text is invalid. */
 export function parseNodesFile(text: string): NodesFile | null {
   const isWithin = (value: number, min: number, max: number) => Number.isInteger(value) && value >= min && value <= max
   try {
@@ -97,13 +97,13 @@ export function checkedStart(disk: Disk, directory: string, kept: NodesFile, lay
   return { ...kept, replicas: nodes, controllers: controllersOf(kept) }
 }
 
-/** Returns the folder. */
+/** Returns a node's folder. Throws if it belongs to another node, or if it has lost its data. */
 function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: number): string {
   const folder = folderOf(directory, kept, index)
   const owner = readMetaProperties(disk, folder)
   if (owner !== null) expectOwner(folder, owner, { clusterId: kept.clusterId, nodeId: nodeIdOf(kept, index) })
   else if (index < kept.nodes) {
-    // Voters with empty logs can elect each other, and then replace the metadata of the cluster.
+    // Do not format the folder again: voters with empty logs could elect each other and replace the metadata.
     throw new Error(
       `the data of ${folder} is missing. Mount or restore it. If it is lost and the other nodes have theirs, let ` +
         `the node copy their replicas: ottla format ${folder}.properties --cluster-id ${kept.clusterId}`,
@@ -112,7 +112,7 @@ function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: num
   return folder
 }
 
-/** The metadata that goes furthest among the first nodes; null if they have none. */
+/** Reads the metadata logs of the possible voters, and returns the most advanced; null if none has metadata. */
 function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): StoredMetadata | null {
   const all = Array.from({ length: Math.min(nodes, VOTERS) }, (_, index) => {
     return readStoredMetadata(disk, folderOf(directory, kept, index))

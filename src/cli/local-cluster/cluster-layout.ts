@@ -20,13 +20,13 @@ export interface NodesFlags extends ServiceFlags {
 
 export interface Layout {
   readonly nodes: number
-  /** An IPv6 address has brackets. */
+  /** The host on which the nodes listen. An IPv6 address is in brackets. */
   readonly host: string
-  /** Of the first node. */
+  /** The first node's port for clients. */
   readonly port: number
-  /** `prefix` is '' or a host with a colon. */
+  /** The first node's HTTP address. `prefix` is either empty or 'host:'. */
   readonly http: { readonly prefix: string; readonly port: number } | null
-  /** The values for a new data directory. */
+  /** The shape that the cluster gets if its data directory is new. */
   readonly shape: Shape
 }
 
@@ -38,17 +38,17 @@ export interface Shape {
   readonly voterHosts: readonly string[]
   /** The replication factor of new topics. */
   readonly replicas: number
-  /** How many nodes on one machine have the role of a controller, if that no longer follows from `replicas`. */
+  /** The number of controllers on a single machine. It is stored once the removal of nodes has lowered `replicas`. */
   readonly controllers?: number
 }
 
-/** Each machine has this many node ids, and controllers listen this far above the ports for clients. */
+/** The number of node ids reserved for each machine. It is also the distance from client ports to controller ports. */
 const BLOCK = 100
 export const NODES_MAX = BLOCK - 1
 export const VOTERS = 3
 const PORT_MAX = 65535
 
-/** Options that --override must not change, and what sets them. */
+/** Maps each option that --override must not change to the flag that sets it. */
 const RESERVED = new Map([
   ['node.id', '--nodes'],
   ['broker.id', '--nodes'],
@@ -128,24 +128,24 @@ function httpOf(text: string, nodes: number, clientPort: number): Layout['http']
   return { prefix, port }
 }
 
-/** `index`: the position of the node on its machine, from 0. */
+/** Returns the id of the node at position `index` on its machine, counted from 0. */
 export function nodeIdOf({ machine }: Shape, index: number): number {
   return machine * BLOCK + index + 1
 }
 
-/** On one machine there are three controllers or one, because two tolerate no more failures than one. */
+/** Returns the number of controllers on one machine: three or one, since two tolerate no more failures than one. */
 export function controllersOf({ replicas, controllers }: Shape): number {
   return controllers ?? (replicas === VOTERS ? VOTERS : 1)
 }
 
-/** Of the first node. */
+/** Returns the controller port of the first node. */
 function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
   return port + BLOCK
 }
 
 /**
- * The first voters by node id. On one machine, the controllers stay off the network. After a change of the voters, the
- * list only leads to the quorum.
+ * Returns the addresses of the initial voters by node id. On a single machine, they are on localhost. If the voters
+ * change later, nodes use this list only to find the quorum.
  */
 function votersOf(shape: Shape, port: number): Map<number, string> {
   const first = controllerPortOf({ port })

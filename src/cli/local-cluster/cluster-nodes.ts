@@ -20,7 +20,7 @@ export interface NodeProcess {
   readonly name: string
   /** The arguments of `ottla start`. */
   readonly args: readonly string[]
-  /** Added to the environment. */
+  /** Additional environment variables for the process. */
   readonly env: Readonly<Record<string, string>>
 }
 
@@ -33,11 +33,11 @@ export interface PreparedNodes {
 
 const MIB = 1048576
 const NODE_MIB_MIN = 128
-/** The rest of a node's memory is for requests in flight, and for Node.js. */
+/** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
 const HEAP_SHARE = 1 / 2
 const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change options with --override.'
 
-/** Checks the flags and the directory, formats new nodes and writes all properties files. Throws for the user. */
+/** Checks the flags and the directory, formats new nodes and writes all properties files. */
 export function prepareNodes(flags: NodesFlags): PreparedNodes {
   const layout = layoutOf(flags)
   const env = memoryVariables(layout.nodes, availableMemory(), process.env.NODE_OPTIONS)
@@ -74,12 +74,12 @@ export function clusterDirectoryOf({ data, machines }: NodesFlags): string {
   if (data === '' || resolve(data ?? '').includes(',')) {
     throw usage('--data: allowed is one directory, without a comma in its path')
   }
-  // With the default directory, a start from another working directory would bring an empty voter into the cluster.
+  // The default directory is relative, so a start from another folder would add an empty voter to the cluster.
   if (machines !== undefined && data === undefined) throw usage('--machines needs --data')
   return resolve(data ?? 'ottla-cluster')
 }
 
-/** Without these variables, each process would size its heap and its buffers for the whole machine. */
+/** Returns the variables that limit each node to its share of memory. By default it would plan for all of it. */
 export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions = ''): Record<string, string> {
   const totalMib = Math.floor(memoryBytes / MIB)
   const shareMib = Math.floor(totalMib / nodes)
@@ -118,7 +118,7 @@ function writeNodes(disk: Disk, directory: string, layout: Layout, { override, c
   if (kept.nodes === 0) writeNodesFile(disk, directory, kept)
   for (const { folder, properties, config } of nodes) {
     formatNewNode(config, kept.clusterId)
-    // Overrides may contain passwords, and only a new file gets the mode.
+    // Recreate the file with mode 0600, because overrides may contain passwords. An existing file would keep its mode.
     rmSync(`${folder}.properties`, { force: true })
     writeFileSync(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: 0o600 })
   }
@@ -126,7 +126,7 @@ function writeNodes(disk: Disk, directory: string, layout: Layout, { override, c
   return nodes
 }
 
-/** All machines derive the same id without talking to each other. It does not depend on the port, which may change. */
+/** Returns a random id for a single machine. Several machines each derive the same id from the voters' hosts. */
 function newClusterId({ voterHosts }: Shape): string {
   if (voterHosts.length === 0) return createNodeRandom().uuid()
   return clusterIdOfVoters(voterHosts.map((host, nodeId) => ({ nodeId, host, port: 0 })))

@@ -1,7 +1,7 @@
 /** Decides how `ottla cluster` supervises its processes: takes events, returns effects. */
 
 export type ClusterEvent =
-  /** A node is ready. address: host:port for clients, or null */
+  /** A node is ready. `address` is its host:port for clients, or null if it is only a controller. */
   | { readonly type: 'ready'; readonly node: number; readonly address: string | null }
   /** A process exited with a status, or a signal killed it. */
   | {

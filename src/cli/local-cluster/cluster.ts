@@ -23,20 +23,20 @@ export interface ClusterOptions extends NodesFlags {
 
 interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
   readonly stopTimeoutMs: number
-  /** Printed first. */
+  /** A line that is printed before the nodes start. */
   readonly summary?: string
 }
 
 /** Nodes that have not stopped after this time are killed, ms. */
 const STOP_TIMEOUT_MS = 30_000
-/** The same with --nodes, where many nodes sync many partitions to one disk. */
+/** The stop timeout with --nodes. It is longer, because many nodes may sync many partitions to one disk. */
 const NODES_STOP_TIMEOUT_MS = 600_000
 const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http', 'clusterId'] as const
 /** After this time the command prints which nodes it waits for, ms. */
 const STOP_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const IS_WINDOWS = process.platform === 'win32'
-/** Cyan, yellow, magenta, green, blue. */
+/** The ANSI colours of the nodes' prefixes: cyan, yellow, magenta, green, blue. */
 const COLOURS = [36, 33, 35, 32, 34]
 
 /** The properties files of the three nodes in the package. */
@@ -84,12 +84,12 @@ async function runNodes(options: ClusterOptions): Promise<number> {
     return error instanceof Failure ? complainOfUsage(lines) : complain(lines)
   }
   const { nodes, summary, lock } = prepared
-  // The files contain the overrides, so that a node that is restarted alone has them too.
+  // Pass no overrides: the properties files contain them, so that a node that is restarted alone has them too.
   const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
   return supervise(nodes, supervision).finally(() => lock.release())
 }
 
-/** ClusterPlan decides what happens when a process ends by itself. */
+/** Starts the node processes and performs the effects of `ClusterPlan`. Resolves with the exit status. */
 function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise<number> {
   const names = nodes.map(({ name }) => name)
   const width = Math.max(...names.map(name => name.length), 'cluster'.length)
@@ -123,12 +123,12 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
         resolve(effect.status)
       }
     }
-    // The reader has gone, as with `| head`. The nodes continue, so discard their output.
+    // If the reader of the output exits, as with `| head`, keep the nodes running and discard their output.
     process.stdout.on('error', () => {
       for (const stream of children.flatMap(({ stdout, stderr }) => [stdout, stderr])) stream?.unpipe().resume()
     })
     const stopListening = onSignals(SIGNALS, signal => happened({ type: 'interrupt', signal }))
-    // Each node pipes two streams into it.
+    // Raise the listener limit, because each node pipes two streams into standard output.
     process.stdout.setMaxListeners(process.stdout.getMaxListeners() + 2 * nodes.length)
     if (options.summary !== undefined) perform({ type: 'say', line: printable(options.summary) })
     nodes.forEach((planned, node) => {
@@ -138,7 +138,7 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
       child.on('message', (message: ReadyMessage) => {
         if (message.kind === 'ready') happened({ type: 'ready', node, address: message.address })
       })
-      // 'close' is emitted after the last line of output.
+      // Use 'close' instead of 'exit', because it is emitted after the last line of output.
       child.once('close', (code, signal) => happened({ type: 'ended', node, code, signal }))
       child.once('error', error => process.stdout.write(`${own}${names[node]}: ${error.message}\n`))
     })
@@ -146,23 +146,23 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
 }
 
 /**
- * A message takes the place of SIGTERM in two cases. On Windows, every signal kills a process at once. Deno reports a
- * process that was sent a signal as killed, even if it exits with status 0.
+ * Sends a signal to a node. On Windows and Deno, an IPC message replaces SIGTERM: Windows kills a process at once on
+ * any signal, and Deno reports a signalled process as killed even if it exits with status 0.
  */
 function signalNode(child: ChildProcess | undefined, signal: 'SIGTERM' | 'SIGKILL'): void {
   const usesMessage = IS_WINDOWS || process.versions.deno !== undefined
-  // The message cannot be sent to a node that is ending already, which is no error.
+  // Ignore a failure to send the message: it means that the node is already ending.
   if (usesMessage && signal === 'SIGTERM') child?.send(STOP_MESSAGE, () => {})
   else if (process.versions.deno === undefined) child?.kill(signal)
   else if (child?.pid !== undefined) signalOnDeno(child.pid, signal)
 }
 
-/** On Deno, `child.kill` works only once, drops the child's last output, and reports a clean exit as a kill. */
+/** Signals by process id. Deno's `child.kill` works only once, drops the last output, and misreports a clean exit. */
 function signalOnDeno(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal)
   } catch (error) {
-    // The node has just ended, and its event is on the way.
+    // ESRCH means that the node has just ended. Its 'close' event will follow.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
   }
 }

@@ -1,4 +1,4 @@
-/** Asks the controllers whether a node has the id of their cluster. */
+/** Asks the controllers whether their cluster id matches the cluster id of this node. */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { Vote } from '#protocol/messages/vote.js'
@@ -21,12 +21,12 @@ interface Address {
 /** A controller that belongs to another cluster. */
 export interface Refusal {
   readonly address: string
-  /** The id of its cluster; null if the controller does not tell it to this node. */
+  /** The controller's cluster id; null if the controller does not reveal it to this node. */
   readonly clusterId: string | null
 }
 
 export interface Answers {
-  /** How many other controllers have the id of this node. */
+  /** How many other controllers have the same cluster id as this node. */
   readonly accepting: number
   readonly refusals: readonly Refusal[]
 }
@@ -37,9 +37,9 @@ export function otherControllers({ nodeId, quorumVoters, quorumBootstrapServers 
 }
 
 /**
- * Whether a majority of the controllers has the id of this node, has another one, or has not answered yet. If exactly
- * half of them have another id, only a node with empty directories (`isNew`) gives way. Otherwise one of two voters
- * would exit because the other has a new disk.
+ * Decides whether a majority of the controllers has accepted or refused this node's cluster id. If exactly half refuse,
+ * that counts as a refusal only for a node with empty directories (`isNew`). Otherwise one of two voters would exit
+ * because the other has a new disk.
  */
 export function verdictOf(node: NodeConfig, answers: Answers, isNew: boolean): 'accepted' | 'refused' | 'open' {
   const { accepting, refusals } = answers
@@ -49,7 +49,7 @@ export function verdictOf(node: NodeConfig, answers: Answers, isNew: boolean): '
   return refusals.length > all / 2 || (isNew && refusals.length === all / 2) ? 'refused' : 'open'
 }
 
-/** The cluster id that more of the refusing controllers have than any other; null if there is none. */
+/** Returns the most common cluster id among the refusing controllers; null if there is none, or a tie. */
 export function prevailingId(refusals: readonly Refusal[]): string | null {
   const countOf = (id: string | null | undefined): number => refusals.filter(({ clusterId }) => clusterId === id).length
   const ids = [...new Set(refusals.flatMap(({ clusterId }) => clusterId ?? []))]
@@ -68,7 +68,7 @@ export interface Question {
   readonly network: Network
   readonly clock: Clock
   readonly clusterId: string
-  /** Closes the connections. */
+  /** Aborting this signal closes the connections. */
   readonly signal: AbortSignal
 }
 
@@ -82,9 +82,11 @@ export async function askControllers(node: NodeConfig, question: Question): Prom
 }
 
 /**
- * A Vote request without a partition changes nothing, and a controller compares the cluster id before it rejects the
- * request as invalid. That needs only the permission that every node has. DescribeCluster, which tells the id, needs a
- * further one.
+ * Asks one controller whether it accepts the cluster id.
+ *
+ * The probe is a Vote request without partitions, which every node may send and which changes nothing. A controller
+ * compares the cluster id before it rejects the request as invalid. After a mismatch, DescribeCluster asks for the
+ * controller's id, which needs an extra permission.
  */
 async function ask(address: Address, question: Question): Promise<'accepts' | Refusal | null> {
   const { clusterId } = question
@@ -96,7 +98,7 @@ async function ask(address: Address, question: Question): Promise<'accepts' | Re
       const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
       const response = await peer.send(DescribeCluster, 1, request)
       const told = response.errorCode === ErrorCode.NONE ? response.clusterId : null
-      // The controller may have been new as well, and may have changed its id between the two requests.
+      // If the ids match now, the controller was new too, and has changed its id between the two requests.
       return told === clusterId ? null : { address: peer.address, clusterId: told }
     } catch (error) {
       if (error instanceof UnsupportedVersionError) return { address: peer.address, clusterId: null }
@@ -111,7 +113,7 @@ async function withPeer<T>(
   requestTimeoutMs: number,
   use: (peer: VersionedPeer) => Promise<T>,
 ): Promise<T> {
-  // Closing the connection itself also ends the wait for the API versions of a peer that hangs.
+  // On abort, destroy the raw connection, so that even a hanging ApiVersions handshake ends.
   let close = (): void => {}
   const closing: Network = {
     ...network,

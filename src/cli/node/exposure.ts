@@ -25,7 +25,7 @@ export interface Addresses {
   of(host: string): Promise<string>
 }
 
-/** One warning for each listener that lets anybody on the internet do anything. */
+/** Returns a warning for each PLAINTEXT listener on a public address, unless the node has an authorizer. */
 export async function exposureWarnings(config: BrokerConfig, addresses: Addresses): Promise<string[]> {
   if (config.get('authorizer.class.name')) return []
   const warnings: string[] = []

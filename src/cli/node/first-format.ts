@@ -18,10 +18,10 @@ export interface FirstFormat {
 }
 
 /**
- * Formats the log directories of a new node. Does nothing if one of them is formatted: then the start of the node
- * checks them. Throws FormatError, LogError and file system errors.
+ * Formats the log directories of a new node. Does nothing if one of them is already formatted. Throws FormatError,
+ * LogError and file system errors.
  *
- * `isProvisional`: only an earlier start can have formatted a directory. If it was interrupted, its work is completed.
+ * With `isProvisional`, it completes the formatting of an earlier start that was interrupted.
  */
 export function formatNewNode(
   config: BrokerConfig,
@@ -30,7 +30,7 @@ export function formatNewNode(
   isProvisional = false,
 ): FirstFormat {
   const { node } = config
-  // The metadata directory comes first: if it is formatted, the node starts although another one cannot be read.
+  // Check the metadata directory first. If it is formatted, an unreadable data directory must not prevent the start.
   const paths = [...new Set([node.metadataLogDir, ...node.logDirs])]
   for (const path of isProvisional ? [node.metadataLogDir] : paths) {
     const properties = disk.exists(path) ? readMetaProperties(disk, path) : null

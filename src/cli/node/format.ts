@@ -58,9 +58,7 @@ export async function format(file: string | undefined, options: FormatOptions): 
   }
 }
 
-/**
- * The cluster id of the directories that are already formatted, as the default for the others; null if there is none.
- */
+/** Returns the cluster id of the first directory that is already formatted; null if there is none. */
 function clusterIdThere({ node }: BrokerConfig): string | null {
   const disk = nodeDisk()
   for (const path of [...node.logDirs, node.metadataLogDir]) {

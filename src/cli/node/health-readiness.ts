@@ -8,8 +8,8 @@ import { NODE_HEADER, nodeTagOf, readHttpSettings } from '../../services/http/se
 const TIMEOUT_MS = 2000
 
 /**
- * Asks /readyz of this container's node why it does not serve clients. The result is also empty if the node has no HTTP
- * server, or if the port belongs to another container of the same network.
+ * Returns the reasons why this container's node is not ready, from its /readyz. Returns no reasons if the node has no
+ * HTTP server, or if another container of the same network answers on that port.
  */
 export async function readinessProblems(config: BrokerConfig): Promise<readonly string[]> {
   const settings = readHttpSettings(config, true)
@@ -28,7 +28,7 @@ export async function readinessProblems(config: BrokerConfig): Promise<readonly 
     // controller may start only when this one is healthy.
     return reasons.every(({ code }) => code === 'no-controller') ? [] : reasons.map(({ message }) => message)
   } catch {
-    // The check of the Kafka listener decides.
+    // Ignore a failed HTTP request. The caller still checks the Kafka listener.
     return []
   }
 }

@@ -17,7 +17,7 @@ const TIMEOUT_MS = 4000
 /** All brokers since 4.0 support this version, in which an empty list requests no topics. */
 const METADATA_VERSION = 4
 const PORT_MAX = 65535
-/** Loopback addresses of listeners on every interface. */
+/** Maps each wildcard address to the loopback address at which its listener can be reached. */
 const LOOPBACK: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' }
 
 interface Target {
@@ -25,7 +25,7 @@ interface Target {
   readonly port: number
   /** The broker that must be in the cluster; null if any response is enough. */
   readonly brokerId: number | null
-  /** Missing for a connection without TLS and login. */
+  /** The TLS and SASL settings. Missing for a plaintext connection. */
   readonly security?: DialSecurity
   /** The listener needs a login, but there are no credentials. It then answers only ApiVersions. */
   readonly lacksLogin?: boolean
@@ -97,7 +97,7 @@ function targetOfNode(node: NodeConfig): Target | string {
   return { host: reachable, port, brokerId: node.roles.broker ? node.nodeId : null }
 }
 
-/** Null if the node is healthy. Rejects with PeerError if it does not respond. */
+/** Probes the node, and returns its problem or null if it is healthy. Rejects with PeerError if it does not respond. */
 async function problemOf({ host, port, brokerId, security, lacksLogin }: Target): Promise<string | null> {
   const options = { host, port, clientId: 'ottla-health', connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS }
   const clock = createNodeClock()

@@ -53,7 +53,7 @@ function readFile(path: string): ReturnType<typeof parseProperties> {
 }
 
 /**
- * Reads the options of a node: those of the file, overridden by the other flags, overridden by --override. Without a
+ * Reads the options of a node. --override takes precedence over the other flags, and flags over the file. Without a
  * file, the defaults of a single node apply.
  */
 export function loadConfig(file: string | undefined, choices: ConfigChoices): LoadedConfig {
@@ -104,9 +104,7 @@ function checked(input: StartInput): LoadedConfig {
   return result.ok ? result : { ok: false, lines: result.lines }
 }
 
-/**
- * The default listeners with --port. The controller gets any free port, so that nodes on one machine do not conflict.
- */
+/** The default listeners with --port. The controller gets any free port, so that local nodes do not conflict. */
 function portProfile(port: number | undefined): Readonly<Record<string, string>> {
   return port === undefined ? {} : { listeners: `PLAINTEXT://:${port},CONTROLLER://localhost:0` }
 }
@@ -132,8 +130,8 @@ function portOptions(port: number, known: ReadonlyMap<string, string>): Readonly
 }
 
 /**
- * The effect of --host. It applies to every listener, so that none stays open by mistake. But it never opens a listener
- * on a loopback address to the network: that address may be its only protection.
+ * Applies --host to every listener, so that none stays open by mistake. A listener on loopback is never opened to the
+ * network, because that address may be its only protection.
  */
 function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
   if (host === undefined) return new Map()

@@ -31,7 +31,7 @@ export async function createLogger(
 ): Promise<Logging> {
   const output = standardOutput(onClosed)
   const root = format === 'text' ? await prettyLogger(level, output) : jsonLogger(level, output)
-  // A child copies the level of its parent when it is created. Later changes must be applied to each child.
+  // Track the child loggers: pino copies the level when it creates a child, so a change must be applied to each.
   const children = new Set<pino.Logger>([root.pino])
   const wrap = (logger: pino.Logger): Logger => {
     children.add(logger)

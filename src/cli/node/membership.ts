@@ -26,7 +26,7 @@ export interface ClusterIdChoice {
   readonly assumed?: string | undefined
 }
 
-/** The controllers belong to another cluster. The node must start again with their id, or must end. */
+/** The controllers belong to another cluster. The node must restart with `joinId`, or exit with `problem`. */
 export type OtherCluster = { readonly joinId: string } | { readonly problem: string }
 
 /** Gives a node the id of its cluster: formats new directories, and compares the id with that of the controllers. */
@@ -40,7 +40,6 @@ export class Membership {
   readonly #hasPeers: boolean
   readonly #closed = new AbortController()
 
-  /** Changes no file. */
   constructor(config: BrokerConfig, choice: ClusterIdChoice, disk: Disk, logger: Logger) {
     this.#config = config
     this.#choice = choice
@@ -50,7 +49,7 @@ export class Membership {
     this.disk = this.#provisional?.disk ?? disk
   }
 
-  /** Formats the directories of a new node. `joinId` is the id that the controllers told to the previous attempt. */
+  /** Formats the directories of a new node. `joinId` is the cluster id learned from the controllers, if any. */
   format(joinId: string | undefined): void {
     const { given, assumed } = this.#choice
     const provisional = this.#provisional
@@ -68,14 +67,14 @@ export class Membership {
   }
 
   /**
-   * Asks the controllers until a majority has accepted the id of the node; the promise then stays pending. It resolves
-   * if they belong to another cluster, and rejects if the id cannot be stored.
+   * Polls the controllers for a conflict of cluster ids. Resolves if they belong to another cluster, and stays pending
+   * forever once a majority accepts this node's id. Rejects if the accepted id cannot be stored.
    */
   async watch(broker: () => Broker, clock: Clock): Promise<OtherCluster> {
     const { signal } = this.#closed
     const closed = new Promise(resolve => signal.addEventListener('abort', resolve))
     let warned = ''
-    // A formatted broker is usually ready before the first question.
+    // Poll slowly if the node is already formatted. It is then usually ready before the first request is needed.
     const backOff = new BackOff(this.#isNew ? BACK_OFF : steadily(BACK_OFF.maxMs))
     while (this.#hasPeers) {
       await pauseUntil(clock, clock.now() + backOff.next(), closed)
@@ -98,7 +97,7 @@ export class Membership {
     return new Promise(() => {})
   }
 
-  /** Call it when the node has started. A broker has then registered with the active controller. */
+  /** Call it when the node has started. A started broker has registered, which proves that its cluster id is right. */
   started(): void {
     if (this.#config.node.roles.broker) this.#accepted()
   }
@@ -120,7 +119,7 @@ export class Membership {
   #otherCluster(answers: Answers, isRefused: boolean, found: string): OtherCluster | null {
     const isNew = this.#isNew
     const joinId = isNew && this.#choice.given === undefined ? prevailingId(answers.refusals) : null
-    // One controller is enough if no other contradicts it: the quorum may need this node for its majority.
+    // Adopt the id of even one controller if none accepts ours, because the quorum may need this node for a majority.
     if (joinId !== null && (isRefused || answers.accepting === 0)) return { joinId }
     if (!isRefused) return null
     const remedy = isNew

@@ -22,12 +22,12 @@ export class ParentWatch {
   readonly #input = isPipe(0) ? process.stdin : null
   #isReady = false
 
-  /** `onEnd` may be called more than once. */
+  /** Starts watching. `onEnd` may be called more than once. */
   constructor(onEnd: (reason: string) => void) {
     this.#onEnd = onEnd
     const parent = process.ppid
     this.#timer = setInterval(() => {
-      // Unix gives an orphan another parent. Windows keeps the id of the process that has ended.
+      // Unix gives an orphan a new parent id. Windows keeps the old id, so also check that the process exists.
       if (process.ppid !== parent || !exists(parent)) onEnd(PARENT_ENDED)
     }, LOOK_MS)
     const onInputEnd = (): void => {

@@ -26,14 +26,14 @@ export interface ProcessNode {
   readonly broker: Broker
   readonly failed: Promise<Error>
   readonly urls: ServerUrls
-  /** The URLs in words, for the log line of a node that is ready. */
+  /** Phrases such as "console on URL", for the log line that says that the node is ready. */
   readonly notes: readonly string[]
   start(): Promise<void>
   stop(): Promise<void>
   abandon(): Promise<void>
 }
 
-/** Loads only the parts that are asked for, and changes no file. Rejects with a message for the user. */
+/** Creates the node and starts its HTTP servers, without changing any file. Optional parts are loaded on demand. */
 export async function openNode(config: BrokerConfig, given: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
   const servers = new NodeServers()
   const ports = { ...given, onRun: servers.onRun }
@@ -77,8 +77,8 @@ export async function openNode(config: BrokerConfig, given: BrokerPorts, choices
 }
 
 /**
- * Node.js does not exit while one of its threads waits for a disk, not even with `process.exit`. So a process whose
- * node has ended with a stalled directory kills itself if it is still there after a moment.
+ * Kills the process after a moment if a log directory is stalled. Node.js cannot exit while one of its threads waits
+ * for a disk, not even with `process.exit`.
  */
 function endDespiteStall({ parts }: Broker, { clock }: BrokerPorts): void {
   if (parts?.watches.isAnyStalled === true)

@@ -29,7 +29,7 @@ export class ProvisionalFormat {
   readonly #metadataDirectory: string
   #isPending = true
 
-  /** Returns null if the node has a formatted directory and no provisional file. Changes no file. */
+  /** Opens the directories without changing them. Returns null if their cluster id is already final. */
   static of(disk: Disk, { logDirs, metadataLogDir }: NodeConfig): ProvisionalFormat | null {
     const directories = [...new Set([...logDirs, metadataLogDir])]
     const has = (name: string): boolean => directories.some(directory => disk.exists(`${directory}/${name}`))
@@ -62,7 +62,7 @@ export class ProvisionalFormat {
     return this.#firstId(this.disk)
   }
 
-  /** Confirms the id if the files show that it is decided: by a record of the quorum, or by `ottla format`. */
+  /** Makes the cluster id final if the metadata log has a record, or if `ottla format` has run meanwhile. */
   confirmIfDecided(): void {
     if (this.#firstId(this.#real) !== null || this.#hasRecords()) this.confirm()
   }
@@ -90,7 +90,7 @@ export class ProvisionalFormat {
     const lock = disk.exists(this.#metadataDirectory) ? disk.lock(lockPath) : undefined
     if (lock === null) throw new Error(`${lockPath} is locked: another broker is using the directory.`)
     try {
-      // A vote must never be forgotten, so the state of the quorum stays.
+      // Keep the quorum-state file, because Raft must never forget a vote.
       const names = this.#logFiles().filter(name => name !== quorumStateName)
       for (const name of names) disk.remove(`${this.#logFolder}/${name}`)
       if (names.length > 0) disk.syncDirectory(this.#logFolder)

@@ -94,7 +94,7 @@ export interface StopRequests {
   readonly ask: (reason: string) => void
 }
 
-/** Call it early: the first process of a container gets only signals that it listens for. */
+/** Listens for requests to stop. Call it early: process 1 of a container ignores signals that have no listener. */
 export function listenForStop(): StopRequests {
   let ask: (reason: string) => void = () => {}
   let askAgain: () => void = () => {}
@@ -106,7 +106,7 @@ export function listenForStop(): StopRequests {
   })
   let signals = 0
   onSignals(SIGNALS, signal => (++signals === 1 ? ask(signal) : askAgain()))
-  // The parent has ended before this process could listen.
+  // A closed IPC channel means that the parent ended before this process began to listen.
   if (process.send !== undefined && !process.connected) ask(PARENT_ENDED)
   if (process.channel !== undefined) {
     process.once('disconnect', () => ask(PARENT_ENDED))
@@ -176,7 +176,7 @@ interface StartingNode extends ReadyActions {
   readonly logging: Logging
 }
 
-/** Announces the node when it is ready. Resolves with the reason to end it, which may come while it still waits. */
+/** Announces the node once it is ready. Resolves with the reason to end the node, which may come before that. */
 async function serve(
   { config, node, started, logging, onReady, readyNote }: StartingNode,
   stopRequest: Promise<string>,
@@ -209,7 +209,7 @@ async function endNode(
   stopRequests: StopRequests,
 ): Promise<number> {
   if (reason instanceof Error) {
-    // The stack trace of a failed disk or of another history does not help the operator.
+    // Omit the stack trace for a failed disk or a conflicting metadata history: the message explains those.
     const isExplained = reason instanceof LogError || reason instanceof OtherHistoryError
     logger.fatal(isExplained ? {} : { err: reason }, `the broker failed: ${reason.message}`)
     await node.abandon()
@@ -251,7 +251,7 @@ async function warnOfExposure(config: BrokerConfig, logger: Logging['logger']): 
     const warnings = await exposureWarnings(config, { all, of: host => createNodeNetwork().addressOf(host) })
     for (const warning of warnings) logger.warn({}, warning)
   } catch (error) {
-    // Some sandboxes do not show their interfaces.
+    // Skip the warning: some sandboxes do not allow listing the network interfaces.
     logger.debug({ err: error }, 'cannot find the addresses of this machine')
   }
 }

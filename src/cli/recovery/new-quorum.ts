@@ -24,8 +24,8 @@ import type { EpochSpan } from '../../raft/history/history.js'
 import { writeHistoryFile } from '../../raft/history/history-files.js'
 
 /**
- * The lost nodes may have gone on after the last record that survives. Brokers and clients may know their epochs and
- * producer ids, so these numbers must not be given out again.
+ * How far a recovery skips ahead in offsets, epochs and producer ids. The lost nodes may have used higher numbers than
+ * the surviving log shows. Brokers and clients may remember those numbers, so they must not be reused.
  */
 const OFFSET_GAP = 100_000_000
 const EPOCH_GAP = 10_000
@@ -36,14 +36,14 @@ export interface NewQuorum {
   readonly folder: string
   readonly voter: Voter
   readonly image: MetadataImage
-  /** The history of `image`. */
+  /** The leader epochs of the metadata log that led to `image`. */
   readonly spans: readonly EpochSpan[]
   /** The highest end offset and epoch that are known. */
   readonly after: SnapshotId
   readonly lost: readonly number[]
 }
 
-/** The caller has locked the log directory. Returns the folder with the copy of the previous files. */
+/** Writes the new snapshot, and returns the folder with a copy of the old files. The directory must be locked. */
 export function writeNewQuorum(
   disk: Disk,
   { folder, voter, image, spans, after, lost }: NewQuorum,
@@ -55,12 +55,12 @@ export function writeNewQuorum(
   const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
   const copy = setFolderAside(disk, folder, {
     ...log,
-    // This is the only way back from a recovery by mistake, so it must not expire unnoticed.
+    // 'loss' makes monitoring report the copy. It is the only way to undo a mistaken recovery.
     kind: 'loss',
     reason: 'recover-quorum replaced it',
     timeMs: nowMs,
   })
-  // Saved spans count only up to the newest snapshot, so this file changes nothing before the new one exists.
+  // Writing the history first is safe in a crash: its new span is ignored until the new snapshot exists.
   const recovery = { ...id, startOffset: spans.at(-1)!.endOffset, timeMs: nowMs, isFromStart: true, lost }
   writeHistoryFile(disk, folder, { spans: [...spans, recovery], followsRecovery: false })
   const content = { id, lastContainedLogTimestamp: nowMs, kraftVersion: 1, voters: [voter] }
@@ -91,8 +91,8 @@ function* recoveredRecords(image: MetadataImage, lost: readonly number[]): Itera
 }
 
 /**
- * The lost nodes must leave the ISRs before the others start. A survivor that registers leaves them too, so the lost
- * nodes would be the last members, and the partition would stay offline.
+ * Removes the lost nodes from a partition's ISR, ELR and leadership. A surviving broker leaves the ISR when it
+ * registers again. If the lost nodes were still members, only they would remain, and the partition would stay offline.
  */
 function withoutLost(partition: PartitionImage, lost: readonly number[], hasElr: boolean) {
   const survives = (id: number) => !lost.includes(id)

@@ -1,6 +1,4 @@
-/**
- * `ottla recover-quorum`: the way back when most voters are gone for good. docs/operate/quorum.md has the procedure.
- */
+/** `ottla recover-quorum`: rebuilds the quorum after most voters are lost for good. See docs/operate/quorum.md. */
 
 import { lockName } from '#storage/directory/log-directory.js'
 import { expectOwner, readMetaProperties } from '#storage/directory/meta-properties.js'
@@ -32,7 +30,7 @@ export interface RecoverOptions {
   /** The ids of the nodes that are gone, separated by commas. Without it, the command only reports. */
   readonly lost?: string
   readonly from?: string
-  /** Lets this node follow a recovery on another node, although that left it out. */
+  /** Lets this node join a quorum that was recovered without it. */
   readonly follow?: boolean
   readonly ignoreReachable?: boolean
   readonly dryRun?: boolean
@@ -51,11 +49,11 @@ interface Survivor {
   readonly node: NodeConfig
   readonly key: ReplicaKey
   readonly own: StoredMetadata
-  /** The own metadata, or that of --from if it goes further. */
+  /** The metadata to recover from: this node's, or the copy in --from if that is more advanced. */
   readonly best: StoredMetadata
 }
 
-/** Resolves with the exit status. */
+/** Runs `ottla recover-quorum`. Resolves with the exit status. */
 export async function recoverQuorum(
   file: string,
   options: RecoverOptions,
@@ -118,7 +116,7 @@ function ownerOf(disk: Disk, { metadataLogDir: path, nodeId }: NodeConfig) {
 
 function voterIdsOf({ node, best }: Survivor): number[] {
   if (best.voters !== null) return ascending(best.voters.map(({ key }) => key.id))
-  // The file may have been changed for the recovery.
+  // Prefer the voters in the log, because the operator may have edited the properties file for the recovery.
   return ascending(best.leaderVoters.length > 0 ? best.leaderVoters : node.quorumVoters.map(({ nodeId }) => nodeId))
 }
 
@@ -136,7 +134,7 @@ function stateLines(survivor: Survivor): string[] {
   ]
 }
 
-/** Epochs and offsets of two nodes can be compared only if these lines are equal. */
+/** Says when the quorum was founded and recovered. Two nodes' offsets are comparable only if these lines match. */
 function historyLines({ history: { spans } }: StoredMetadata): string[] {
   const at = (timeMs: number) => dateOf(timeMs).toISOString()
   return [
@@ -179,7 +177,7 @@ async function recover(invocation: Invocation, lost: number[]): Promise<void> {
     return { name, host: host ?? hostName, port }
   })
   if (!(await isConfirmed(terminal, options, `make node ${key.id} the only voter`, planLines(survivor, lost)))) return
-  // A node may have started while the question was open.
+  // Check again, because a node may have started while the prompt was open.
   if (!options.yes) await expectOthersStopped(invocation, best, lost)
   const voted = disk.exists(own.folder) ? (readQuorumState(disk, own.folder)?.epoch ?? 0) : 0
   const after = { endOffset: Math.max(own.end.endOffset, best.end.endOffset), epoch: Math.max(best.end.epoch, voted) }
@@ -205,7 +203,7 @@ async function expectOthersStopped({ network, node, options }: Invocation, best:
   )
 }
 
-/** Only stores the consent. The node sets its metadata aside when it receives that of the recovery. */
+/** Stores the consent of --follow. The node sets its metadata aside later, when it fetches the recovered metadata. */
 async function follow({ disk, node, options, terminal }: Invocation): Promise<void> {
   const survivor = survivorOf(disk, node, undefined)
   const { key, own } = survivor

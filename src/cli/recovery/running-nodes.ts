@@ -1,4 +1,4 @@
-/** Looks for nodes that a recovery takes for stopped, but that run. */
+/** Finds nodes that are still running although a quorum recovery requires them to be stopped. */
 import type { NodeConfig } from '../../config/broker-config.js'
 import { addressText } from '../../kafka-client/address.js'
 import type { Address } from '../../metadata/voters.js'
@@ -23,7 +23,7 @@ export async function findRunningNodes(
     for (const { host, port } of addresses) places.set(addressText({ host, port }), { host, port, name })
   }
   add(null, node.quorumBootstrapServers)
-  // The first listener is the one for other nodes. Later ones may be behind a load balancer that always accepts.
+  // Probe only the first listener, which other nodes use. The rest may be behind a load balancer that always accepts.
   for (const { id, endpoints } of image.cluster.controllers.values()) add(id, endpoints.slice(0, 1))
   for (const { key, endpoints } of voters ?? []) add(key.id, endpoints.slice(0, 1))
   for (const voter of node.quorumVoters) add(voter.nodeId, [voter])

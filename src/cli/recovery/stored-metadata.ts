@@ -20,7 +20,7 @@ import type { LogHistory } from '../../raft/history/history.js'
 import { HistoryReader } from '../../raft/history/history-reader.js'
 import { decodeQuorumChanges } from '../../raft/network/wire-calls.js'
 
-/** What the metadata log of a node has, committed or not. */
+/** The contents of a node's metadata log on disk, including uncommitted records. */
 export interface StoredMetadata {
   readonly folder: string
   readonly image: MetadataImage
@@ -28,9 +28,9 @@ export interface StoredMetadata {
   readonly end: SnapshotId
   /** The time of the last record, ms since 1970; null if there is none. */
   readonly timestamp: number | null
-  /** Null for a static quorum. */
+  /** The voters of a dynamic quorum; null for a static quorum. */
   readonly voters: VoterSet | null
-  /** The voters that the last leader has named; empty if a snapshot has replaced that record. */
+  /** The voters in the last LeaderChange record; empty if a snapshot has replaced that record. */
   readonly leaderVoters: readonly number[]
   /** Why the log could not be read to its end; null if it could. */
   readonly damage: string | null
@@ -46,8 +46,8 @@ export function metadataFolderOf(logDirectory: string): string {
 }
 
 /**
- * Takes no lock and changes no file, so the node may be running. Throws if the newest snapshot is damaged, or if a
- * record is unknown, because the image would then lack something that the log has.
+ * Reads a node's newest metadata snapshot and the log after it. It takes no lock and changes no file, so the node may
+ * be running. Throws if the snapshot is damaged or a record is unknown, because the image would be incomplete.
  */
 export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMetadata {
   const folder = metadataFolderOf(logDirectory)
@@ -57,7 +57,7 @@ export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMeta
   const names = disk.exists(folder) ? disk.list(folder).map(({ name }) => name) : []
   const snapshots = names.map(parseSnapshotFileName).flatMap(file => (file?.state === 'complete' ? [file.id] : []))
   const newest = snapshots.sort(compareSnapshots).at(-1)
-  // The snapshot at offset 0 holds the records from formatting, which the log repeats.
+  // Skip a snapshot at offset 0: it holds the bootstrap records, which the log repeats.
   const snapshot = newest !== undefined && newest.endOffset > 0 ? openSnapshot(disk, folder, newest) : null
   const history = new HistoryReader(disk, folder, snapshot)
   if (snapshot !== null) {
@@ -71,7 +71,7 @@ export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMeta
   return { ...read, history: history.finish() }
 }
 
-/** Returns the damage at which the reading has ended; null if there is none. */
+/** Replays a segment into `read`. Returns a message if damage stopped the replay, and null otherwise. */
 function readSegment(disk: Disk, path: string, read: Reading, history: HistoryReader): string | null {
   const batches = readBatches(disk, path)
   try {
@@ -97,7 +97,7 @@ function readSegment(disk: Disk, path: string, read: Reading, history: HistoryRe
   }
 }
 
-/** Null at the end, and a message for bytes that are no batch. Errors of the file system are thrown. */
+/** Returns the next batch, null at the end, or a message for malformed bytes. Throws file system errors. */
 function nextOf(batches: ReturnType<typeof readBatches>) {
   try {
     return batches.next().value ?? null

@@ -43,9 +43,9 @@ export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
       'other nodes are restored separately, so add --label: the same text on all, and a new one for each restore',
     )
   }
-  // The only broker may found a dynamic quorum whose other controllers are restored separately.
+  // With --standalone and --brokers, further controllers may be restored separately and join this node later.
   const mayBeJoined = target.nodes[0]!.quorum.kind === 'standalone' && flags.brokers !== undefined
-  // A label may be used twice, so it decides the topic ids only if other machines must find the same ones.
+  // Derive topic ids from the label only if other machines need the same ids, because a label may be reused.
   const sharesLabel = Boolean(flags.label) && (isPartial || mayBeJoined)
   const drawn = createNodeRandom().uuid()
   return { ...target, sharesLabel, label: flags.label || drawn, salt: sharesLabel ? '' : drawn }
@@ -83,7 +83,7 @@ function checked(loaded: LoadedConfig): BrokerConfig {
   throw new Failure(loaded.lines.join('; '))
 }
 
-/** The nodes of `ottla cluster --nodes`. Unless --brokers says otherwise, all machines have the same number. */
+/** Describes the nodes for `ottla cluster --nodes`. Without --brokers, every machine gets the same number of nodes. */
 function severalNodes(flags: TargetFlags) {
   if (flags.data === undefined) throw usage('--nodes needs --data')
   const layout = layoutOf(flags)
@@ -120,7 +120,7 @@ function wordsOf(flags: TargetFlags, ...names: readonly ('nodes' | 'data' | 'mac
   return names.flatMap(name => (flags[name] === undefined ? [] : [`--${name}`, flags[name]]))
 }
 
-/** The values of --override are left out, because they may be secrets. */
+/** Formats the command that starts the nodes. It omits the values of --override, which may be secrets. */
 function commandOf(name: string, words: readonly string[], { override }: TargetFlags): string {
   const overrides = Object.keys(override).map(option => ` --override ${option}=...`)
   return `ottla ${name} ${words.map(shellWord).join(' ')}${overrides.join('')}`

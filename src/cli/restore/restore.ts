@@ -12,7 +12,7 @@ import { type Stdio, Terminal } from '../admin/terminal.js'
 import { integer, listed, nonEmpty, position, refusal } from '../flag-values.js'
 import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target.js'
 
-/** A shell often has a lower limit than the service of a node. */
+/** The limit on open files. It is low because a shell often allows fewer open files than a node's service does. */
 const OPEN_FILES_MAX = 512
 const DAMAGE_REMEDY =
   'Restore an earlier backup with --backup, or add --exclude with the topics that `ottla backup verify` names'
@@ -28,7 +28,7 @@ export interface RestoreFlags extends TargetFlags {
   readonly dryRun?: boolean
 }
 
-/** Resolves with the exit status. */
+/** Runs `ottla restore`. Resolves with the exit status. */
 export async function restore(source: string, flags: RestoreFlags, stdio: Stdio): Promise<number> {
   const terminal = new Terminal(stdio)
   let isDone = false
@@ -48,7 +48,7 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
     })
     return Status.OK
   } catch (error) {
-    // Ctrl-C came too late to stop it.
+    // A Ctrl-C that came too late to stop the restore is not a failure.
     if (isDone) return Status.OK
     return reportFailure(terminal, isDamage(error) ? new Failure(`${error.message}. ${DAMAGE_REMEDY}`) : error)
   } finally {

@@ -1,6 +1,6 @@
 import { atLeast, between, boolean, int, long, string } from '../option.js'
 
-/** Kafka's brokers accept dynamic options that they do not know, so these can be set in a mixed cluster too. */
+/** The attributes of all options below. Kafka accepts unknown dynamic options, so they work in a mixed cluster too. */
 const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true, acts: true } as const
 
 /** Automatic balancing. The values of the active controller apply. */

@@ -10,7 +10,7 @@ import type { AclOperationName, AclRule } from './control-types.js'
 
 type Creation = CreateAclsRequest['creations'][number]
 
-/** Kafka's codes by the names in a rule. */
+/** Maps the operation names of an `AclRule` to Kafka's codes. */
 const OPERATIONS: Readonly<Record<AclOperationName, number>> = {
   all: AclOperation.ALL,
   read: AclOperation.READ,
@@ -32,7 +32,7 @@ const RESOURCES = {
 } as const
 const PERMISSIONS = { deny: PermissionType.DENY, allow: PermissionType.ALLOW } as const
 
-/** The ACLs that the argument `acls` stands for. Throws TypeError for a mistake: ignoring it could allow too much. */
+/** Converts the option `acls` to Kafka ACLs. An invalid rule throws TypeError, as skipping it could allow too much. */
 export function aclsOf(rules: readonly AclRule[]): Creation[] {
   if (!Array.isArray(rules)) throw new TypeError('acls: allowed is a list of rules')
   return rules.flatMap((rule: AclRule, index) => {
@@ -68,12 +68,12 @@ export function aclsOfRule(rule: AclRule): Creation[] {
   return resources.flatMap(resource => permissions.map(permission => ({ ...client, ...resource, ...permission })))
 }
 
-/** Accepts 'alice' and Kafka's form, 'User:alice'. */
+/** Converts 'alice' to the principal 'User:alice'. A name that already has the prefix stays as it is. */
 export function principalOfUser(user: string): string {
   return user.startsWith('User:') ? user : `User:${user}`
 }
 
-/** Also accepts Kafka's spellings: DescribeConfigs, DESCRIBE_CONFIGS. */
+/** Returns Kafka's code for an operation in any spelling: describeConfigs, DescribeConfigs or DESCRIBE_CONFIGS. */
 function operationOf(name: string): number {
   const letters = String(name).replace(/[-_]/g, '').toLowerCase()
   const found = entriesOf(OPERATIONS).find(([known]) => known.toLowerCase() === letters)

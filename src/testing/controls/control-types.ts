@@ -3,16 +3,16 @@ import type { DataControls } from './data/data-types.js'
 import type { FaultControls, PartitionControls } from './faults/fault-types.js'
 import type { LifecycleControls, NodeSwitch } from './lifecycle/lifecycle-types.js'
 
-/** What a test can do with a broker or a cluster. The functions also work without their object. */
+/** The methods with which a test controls a broker or cluster. They also work when they are destructured. */
 export interface TestControls<Content = string>
   extends DataControls<Content>,
     FaultControls,
     TraceControls,
     LifecycleControls {}
 
-/** What the routes under /test offer. */
+/** The controls that the HTTP routes under /test expose. */
 export interface HttpControls extends TestControls, Partial<PartitionControls> {
-  /** The node with this id; null stands for the only one. */
+  /** Returns the node with this id. Pass null if there is only one node. */
   node(nodeId: number | null): NodeSwitch
 }
 
@@ -36,14 +36,16 @@ export type AclOperationName =
  *     { user: 'alice', allow: ['read', 'write'], topic: 'orders-*', group: 'billing' }
  */
 export interface AclRule {
-  /** `*` for everybody, `ANONYMOUS` for clients without login and certificate. */
+  /** The user's name: `*` for everybody, or `ANONYMOUS` for clients with neither a login nor a certificate. */
   readonly user: string
   readonly allow?: AclOperationName | readonly AclOperationName[]
+  /** The operations to forbid. A denial wins over every rule that allows them. */
   readonly deny?: AclOperationName | readonly AclOperationName[]
   readonly topic?: string
   readonly group?: string
   readonly transactionalId?: string
+  /** Applies the rule to the cluster resource, for example for creating any topic or altering broker configs. */
   readonly cluster?: boolean
-  /** The client's address, or a range such as 127.0.0.0/8. By default any. */
+  /** The client's IP address, or a range such as 127.0.0.0/8. Default: any address. */
   readonly host?: string
 }

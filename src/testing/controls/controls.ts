@@ -21,7 +21,7 @@ export interface ControlsOptions {
   /** Whether running nodes keep the process alive. */
   readonly keepsAlive: boolean
   readonly schemas: SchemaSupport
-  /** The folder of tiered storage, if it ends with the nodes. */
+  /** The temporary folder of tiered storage, if there is one. */
   readonly temporaryStore?: string | undefined
 }
 
@@ -33,13 +33,13 @@ export class Controls {
   readonly #nodes: NodeSet
   readonly #traffic: Traffic
   readonly #producer = new OwnProducer()
-  /** Ends the calls of `DataControls` that are in progress. */
+  /** One function for each running call of `DataControls`, which makes that call reject. */
   readonly #interrupts = new Set<(reason: string) => void>()
   readonly #options: ControlsOptions
   #releaseProcess: (() => void) | null = null
   #isClosed = false
 
-  /** Throws TypeError for an unknown kind of clock. */
+  /** Throws TypeError if `options.clock` is neither 'real' nor 'virtual'. */
   constructor(nodes: NodeSet, ports: Pick<BrokerPorts, 'clock' | 'disk'>, options: ControlsOptions) {
     const { clock: kind = 'real', temporaryStore } = options
     if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
@@ -48,7 +48,7 @@ export class Controls {
     const traffic = new Traffic(ports.clock)
     this.#traffic = traffic
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
-    // The trace is emptied after a restore, because removing the saved members of groups has left rebalances in it.
+    // Clear the trace again after a restore, which removes group members and so records rebalances.
     const onRestored = (): void => traffic.reset()
     this.lifecycle = new Lifecycle({
       ...ports,
@@ -79,12 +79,12 @@ export class Controls {
     }
   }
 
-  /** Returns a loader of the HTTP routes for `forTests` or `forClusters`, and for stopping and starting nodes. */
+  /** Returns a function that lazily loads the HTTP routes for these controls, and for stopping and starting nodes. */
   forHttp(controls: TestControls): LoadRoutes {
     const node: HttpControls['node'] = nodeId => {
       const found = this.#nodes.node(nodeId)
       const stop = (): Promise<void> => {
-        // HTTP servers do not keep the process alive, but it must be there for the request that starts the node.
+        // Keep the process alive for the request that restarts the node. The HTTP servers alone would let it exit.
         if (this.#options.keepsAlive && !this.#isClosed) this.#releaseProcess ??= keepProcessAlive()
         return found.stop()
       }
@@ -99,7 +99,7 @@ export class Controls {
     return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))
   }
 
-  /** Call it before the nodes stop. */
+  /** Rejects the running calls and removes all faults. Call it before the nodes stop. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#releaseProcess?.()
@@ -113,7 +113,7 @@ export class Controls {
     this.#traffic.reset()
   }
 
-  /** A call works on the data either before a reset or after it. A retry must not write into the next test. */
+  /** Runs a data control. A reset interrupts the call, so that its retries cannot write into the next test. */
   async #withData<T>(name: string, call: (data: DataControls) => Promise<T>): Promise<T> {
     while (this.lifecycle.busy !== null) await this.lifecycle.busy
     if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)

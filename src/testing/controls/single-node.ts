@@ -37,7 +37,7 @@ export class SingleNode implements NodeSet {
     this.#run = this.#create()
   }
 
-  /** A reset or a start after `stop` replaces it. */
+  /** The node's current broker. A reset, or a start after `stop`, creates a new one. */
   get broker(): Broker {
     return this.#run.broker
   }
@@ -92,7 +92,7 @@ export class SingleNode implements NodeSet {
 
   async #startAgain(): Promise<void> {
     if (this.#isRunning) return
-    // The previous run may still be deleting files.
+    // Wait for the disk operations of the previous run, which may still be deleting files.
     await this.kill()
     try {
       await this.save()()

@@ -8,10 +8,10 @@ export interface Hooks {
   readonly afterAll: Hook
 }
 
-/** The default timeouts of the runners are too short for a cluster with many records on a busy machine. */
+/** The timeout of the hooks. The runners' defaults are too short for a large seed on a busy machine. */
 const HOOK_TIMEOUT_MS = 60_000
 
-/** The methods whose results tests compare. Others return handles, which must not be copied. */
+/** The methods whose results are copied with `inOwnRealm`. Other methods return handles, which must stay the same. */
 const DATA_METHODS: readonly PropertyKey[] = ['produce', 'records', 'groupStable', 'trace']
 
 /**
@@ -31,16 +31,16 @@ export function setup<Instance extends { close(): Promise<void> }>(
       starting = start()
       instance = await starting
     } catch (error) {
-      // Jest runs the other hooks also if this one fails.
+      // Remember the error for later uses of the proxy: Jest runs the other hooks even if this one fails.
       problem = `failed: ${(error as Error).message}`
       throw error
     }
   }, HOOK_TIMEOUT_MS)
   afterAll(async () => {
-    // After a timeout of the first hook, the start is still under way. That hook has reported any error.
+    // Wait for the start, which may still run if `beforeAll` timed out. That hook has already reported any error.
     const started = await starting?.catch(() => undefined)
     if (started === undefined) return
-    // The instance is released, because a worker that runs many files keeps their variables, and with them the proxy.
+    // Drop the references: a worker that runs many test files keeps each file's proxy in memory.
     starting = undefined
     instance = undefined
     problem = 'was closed after the tests of its block'
@@ -49,7 +49,7 @@ export function setup<Instance extends { close(): Promise<void> }>(
 
   const get = (_: unknown, key: string | symbol): unknown => {
     if (instance === undefined) {
-      // `await` and formatters look for these in any value.
+      // Do not throw for `then` and symbols, which `await` and formatters read from any value.
       if (key === 'then' || typeof key === 'symbol') return undefined
       throw new Error(`cannot read "${key}": ${name}() ${problem}`)
     }

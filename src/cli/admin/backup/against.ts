@@ -1,4 +1,4 @@
-/** The second half of `ottla backup verify --against`, after the objects have been found intact. */
+/** `ottla backup verify --against`: compares an intact backup with a running cluster. */
 
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
@@ -16,12 +16,12 @@ const OTHER_REMEDY = 'This cluster is not its source. Check the address, or name
 interface Verified {
   readonly store: ObjectStore
   readonly manifest: BackupManifest
-  /** The result for the objects, which is printed together with that of the comparison. */
+  /** The result of checking the backup's objects. It is printed together with the result of the comparison. */
   readonly data: object
   readonly lines: readonly string[]
 }
 
-/** With `isStrict`, what the cluster may have changed since the backup is a failure too. */
+/** Compares a backup with the cluster and prints the result. With `isStrict`, changes since the backup fail too. */
 export async function verifyAgainst(
   session: Session,
   { store, manifest, data, lines }: Verified,
@@ -29,7 +29,7 @@ export async function verifyAgainst(
   signal: AbortSignal,
 ): Promise<void> {
   const { client, terminal } = session
-  // This ends the requests in progress.
+  // Closing the client ends the requests in progress.
   signal.addEventListener('abort', () => client.close())
   const onProgress = (records: number) => terminal.progress(`Compared ${counted(records, 'record')}`)
   const comparison = await compareBackup(client, store, manifest, { signal, onProgress }).catch(error => {

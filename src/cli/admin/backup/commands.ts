@@ -9,7 +9,7 @@ const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
 const KEEP = 'delete the backups that are older, such as 30d, but not the last copy of anything'
 const INTERVAL_MS_MAX = 7 * 86_400_000
 
-/** `runAlone` is for the commands that need no cluster. */
+/** Defines `ottla backup` and its subcommands. `runAlone` runs the subcommands that need no cluster. */
 export function addBackup(backup: Command, run: Run, runAlone: Run): void {
   backup
     .usage('[options] <destination> | <command> <destination>')
@@ -40,13 +40,13 @@ export function addBackup(backup: Command, run: Run, runAlone: Run): void {
     .option('--backup <id>', 'this backup instead', once(nonEmpty))
     .addOption(new Option('--all', 'all backups').conflicts('backup'))
   addAgainst(verify, run, runAlone)
-  // Commander gives the value to the parent, which has the same option.
+  // Commander stores the value of --keep on the parent command, which has the same flag and parses it.
   careful(subcommand('prune', 'delete old backups, and what no other backup needs'))
     .option('--keep <duration>', KEEP)
     .option('--drop-last-copies', 'also delete old backups that have something that the newer ones lack')
 }
 
-/** Otherwise `ottla backup prune --topics orders` would silently prune all topics. */
+/** Refuses flags that the subcommand lacks. Otherwise `ottla backup prune --topics orders` would prune all topics. */
 function refuseOptions(backup: Command, subcommand: Command): void {
   const own = subcommand.options.map(({ long }) => long)
   const given = backup.options.find(

@@ -10,7 +10,7 @@ import type { PrunePlan } from '../../../tools/backup/prune.js'
 import { interruptible } from '../session.js'
 import { counted, instantText, sizeText } from '../table.js'
 
-/** Opens the store for `work`, which Ctrl-C interrupts. */
+/** Opens the object store, runs `work` and closes the store. Ctrl-C aborts the signal that `work` receives. */
 export async function withDestination(url: string, work: (store: ObjectStore, signal: AbortSignal) => Promise<void>) {
   const store = await openStore(url).catch(error => {
     throw error instanceof StoreUrlError ? usage(error.message) : error
@@ -25,7 +25,7 @@ export async function withDestination(url: string, work: (store: ObjectStore, si
   }
 }
 
-/** What the commands print about a backup. */
+/** Summarizes a backup for the output of commands. */
 export function summaryOf(manifest: BackupManifest) {
   const { id, clusterId, topics, addedBytes, hasExactOffsets, problems, notes } = manifest
   const partitions = topics.flatMap(topic => topic.partitions)

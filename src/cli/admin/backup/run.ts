@@ -1,4 +1,4 @@
-/** `ottla backup DESTINATION` */
+/** `ottla backup DESTINATION`: makes one backup, or with --follow one after each interval. */
 
 import { backupGroupOf } from '../../../kafka-client/admin/backup-groups.js'
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
@@ -36,7 +36,7 @@ export async function run(session: Session, options: Options, destination: strin
   const advice = options.keep && monthsAdvice(options.keep)
   if (advice) session.terminal.note(`Note: --keep ${options.keep!.text} is read as minutes. The ${advice}.`)
   await withDestination(destination, async (store, signal) => {
-    // This ends the requests in progress.
+    // Closing the client ends the requests in progress.
     signal.addEventListener('abort', () => session.client.close())
     const rounds = new Rounds(session, options, store, signal)
     try {
@@ -56,7 +56,7 @@ class Rounds {
   readonly #store: ObjectStore
   readonly #signal: AbortSignal
   readonly #job: BackupJob
-  /** Those of the previous round, which are not repeated. */
+  /** The warnings of the previous backup. They are not printed again. */
   #warnings = new Set<string>()
 
   constructor(session: Session, options: Options, store: ObjectStore, signal: AbortSignal) {
@@ -79,7 +79,10 @@ class Rounds {
     )
   }
 
-  /** A failure of the first backup ends the command, because it is usually a mistake in the arguments. */
+  /**
+   * Makes a backup after each interval, and retries failed backups. If the first backup fails, the command ends,
+   * because the cause is usually a mistake in the arguments.
+   */
   async follow(intervalMs: number): Promise<void> {
     while (!this.#signal.aborted) {
       let nextAtMs = now() + intervalMs
@@ -121,7 +124,7 @@ class Rounds {
     return group ? name : undefined
   }
 
-  /** Resolves with a note if it fails. */
+  /** Commits the saved offsets to the backup's consumer group, for monitoring. Resolves with a note on failure. */
   async #mark(manifest: BackupManifest): Promise<string[]> {
     const { url } = this.#store
     const { follow = null } = this.#options

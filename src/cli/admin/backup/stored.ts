@@ -32,7 +32,7 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
     const read = (name: BackupName) =>
       readManifest(store, name, signal).then(summaryOf, error => {
         if (!isDamage(error)) throw error
-        // A missing one has just been pruned.
+        // Report only damaged manifests. A missing manifest means that the backup has just been pruned.
         if (error.kind === 'damaged') unreadable.push(error.message)
         return null
       })
@@ -91,7 +91,7 @@ export function verify(
   })
 }
 
-/** The backup that a restore takes, and the newest one if that is another. */
+/** Returns the backup that a restore would choose, and also the newest backup if they differ. */
 async function currentBackups(store: ObjectStore, newest: BackupName, signal: AbortSignal): Promise<BackupName[]> {
   const chosen = await chooseBackup(store, { allowsAnyAge: true }, signal).catch(nullIfDamaged)
   return chosen === null || chosen.name.id === newest.id ? [newest] : [chosen.name, newest]

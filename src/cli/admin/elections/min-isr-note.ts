@@ -5,7 +5,7 @@ import { healthOf } from '../../../kafka-client/admin/topics.js'
 import { findTopics } from '../../../kafka-client/partitions.js'
 import type { Session } from '../session.js'
 
-/** Names the topics that have leaders, but will refuse writes even when all running replicas have caught up. */
+/** Warns of topics that have leaders, but too few running replicas for min.insync.replicas. */
 export async function noteBlockedWrites({ client, terminal }: Session, _options: unknown, names: readonly string[]) {
   const running = new Set((await client.metadata([])).brokers.map(({ nodeId }) => nodeId))
   const topics = await findTopics(client, names.length > 0 ? names : null)

@@ -14,7 +14,7 @@ interface Row {
   readonly error: string | null
 }
 
-/** This election loses nothing, so the command does not ask. */
+/** Elects the preferred leaders. No records can be lost, so the command does not ask for confirmation. */
 export async function electPreferredLeaders(session: Session, options: ElectionOptions, names: readonly string[]) {
   const { client } = session
   const moved = (await choosePartitions(client, names, options.partition)).filter(lacksPreferredLeader)

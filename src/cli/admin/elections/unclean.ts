@@ -17,9 +17,9 @@ interface Loss extends Leaderless {
   /** The node that will lead, and the end of its log. */
   readonly leader: number | null
   readonly end: number | null
-  /** The groups that have read beyond that end. */
+  /** The groups whose committed offset is beyond the end of the new leader's log. */
   readonly groups: readonly { readonly group: string; readonly offset: number }[]
-  /** The number of offsets that those groups prove to have existed. */
+  /** A lower bound on the lost offsets: the distance from `end` to the highest committed offset. */
   readonly lostAtLeast: number
 }
 
@@ -65,7 +65,7 @@ export async function electUncleanLeaders(session: Session, options: ElectionOpt
   )
   const rows = losses.map(one => ({ ...one, elected: leaders.get(nameOf(one)) ?? null }))
   const results = rows.flatMap(one => (one.elected === null ? [] : resultOf(one, one.elected)))
-  // With --yes, the user has not seen the statement yet.
+  // With --yes, `confirm` has not printed the losses, so print them with the result.
   await session.show(rows, [...(options.yes ? lines : []), ...results])
   for (const [name, failure] of failures) checked(failure, name)
   if (electable.length < losses.length) throw hopeless
@@ -121,7 +121,7 @@ function resultOf(loss: Loss, elected: number): string[] {
   const { topic, partition, end, groups, leader } = loss
   const reset = (group: string) =>
     `ottla groups reset-offsets ${shellWord(group)} --topic ${topic} --partition ${partition} --to ${end}`
-  // The group of a backup only reports what was saved.
+  // Give no advice for the group of a backup: it consumes nothing, and only reports the saved offsets.
   const advice = groups
     .filter(({ group }) => backupNameOf(group) === null)
     .map(({ group }) => `  So that ${group} skips no new records, stop it and run: ${reset(group)}`)

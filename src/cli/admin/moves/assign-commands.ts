@@ -27,7 +27,7 @@ export function addAssigning(add: (syntax: string) => Command, run: Run): void {
   ).action(run(task('move')))
 }
 
-/** One run makes one of the three changes, because each has its own question and its own result. */
+/** Defines `ottla topics alter`. One run changes either the partitions, the replication factor or the tiering. */
 export function addAlter(command: Command, run: Run): Command {
   const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
   const partitions = new Option('-p, --partitions <count>', 'the new total').argParser(integer(1)).conflicts(ofMoves)

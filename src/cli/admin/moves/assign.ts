@@ -18,9 +18,9 @@ import { counted } from '../table.js'
 import type { MoveFlags } from './flags.js'
 import { runPlan } from './run-plan.js'
 
-/** Enough for half a million partitions. */
+/** The size limit of a reassignment file. It is enough for half a million partitions. */
 const FILE_BYTES_MAX = 64 * 2 ** 20
-/** Finding the place of a mistake reads the whole file again. */
+/** The number of mistakes that are shown. It is small because locating each mistake parses the file again. */
 const SHOWN_REFUSALS_MAX = 5
 
 export async function assignment(session: Session, _flags: unknown, names: readonly string[]): Promise<void> {
@@ -29,7 +29,7 @@ export async function assignment(session: Session, _flags: unknown, names: reado
     client,
     names.length > 0 ? await getPartitions(client, names) : undefined,
   )
-  // With "any" for the only directory of a node, the file stays valid if that path changes.
+  // Write "any" as the directory on nodes that have only one, so that the file stays valid if the path changes.
   const haveChoice = new Set(nodes.filter(({ directories }) => directories.length > 1).map(({ id }) => id))
   const assignments = partitions.map(one => ({
     ...one,
@@ -125,7 +125,7 @@ function diskAssignments(
   })
 }
 
-/** Unlike new partitions, this is safe for internal topics: it changes no partition of a key. */
+/** Changes the replication factor. Internal topics are allowed, because every key stays in its partition. */
 export async function changeFactor(
   session: Session,
   flags: MoveFlags & { readonly replicationFactor: number },

@@ -103,7 +103,7 @@ export async function cancel(session: Session, flags: MoveFlags): Promise<void> 
     if (!(await session.confirm(action, data, lines))) return
   }
   if (moving.length === 0 && !isTaken) {
-    // A node that was down may have kept a throttle.
+    // Remove throttles although nothing is moving: a node that was down during the cleanup may still have one.
     await removeThrottles(client).catch(unlessDenied)
     return session.show([], ['No partition is moving.'])
   }

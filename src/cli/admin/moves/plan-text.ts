@@ -1,4 +1,4 @@
-/** Plans and their progress, as people read them. */
+/** Formats reassignment plans and their progress as text. */
 
 import { nameOf } from '../../../kafka-client/partitions.js'
 import type { Move } from '../../../planner/goal.js'
@@ -40,7 +40,7 @@ function moveLines(moves: readonly Move[]): string[] {
   return rest > 0 ? [...lines, `and ${rest} more; --dry-run --json lists all`] : lines
 }
 
-/** A row for each node, and for each directory of a node that has several. */
+/** Formats the load before and after the plan: a row per node, and per directory if the node has several. */
 function loadLines({ before, after }: Summary): string[] {
   const change = (from: string | number, to: string | number) => (from === to ? `${from}` : `${from} -> ${to}`)
   const rows = before.flatMap(node => {

@@ -1,4 +1,4 @@
-/** What all commands that move replicas do: show the plan, ask, carry it out, and show the progress. */
+/** The steps of every command that moves replicas: show the plan, ask, carry it out, and show the progress. */
 import { writeFile } from 'node:fs/promises'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { Plan } from '../../../planner/goal.js'
@@ -23,25 +23,25 @@ import type { MoveFlags } from './flags.js'
 import { planLines, progressText } from './plan-text.js'
 
 export interface Job {
-  /** Completes the question, as in "On localhost:9092, drain node 3?". */
+  /** The action in the confirmation prompt, such as "drain node 3" in "On localhost:9092, drain node 3?". */
   readonly action: string
-  /** The state when the work is done, such as "Node 3 is empty.". It is also said if there is nothing to do. */
+  /** The message on success, such as "Node 3 is empty.". It is also printed if there is nothing to do. */
   readonly done: string
   readonly planOf: AsyncPlanner
-  /** Sentences for the changes besides the moves that are still to be made. It may refuse the job with a Failure. */
+  /** Describes the job's remaining changes other than moves, such as a cordon. Throws Failure to refuse the job. */
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
   /** Returns warnings about the first plan. It may refuse the job with a Failure. */
   readonly review?: (layout: ClusterLayout, plan: Plan) => readonly string[]
-  /** Sentences on why the plan does not reach the goal. If there are any, they are said instead of `done`. */
+  /** Explains why the plan does not reach its goal. Any sentences that it returns are printed instead of `done`. */
   readonly explainImbalance?: (layout: ClusterLayout, plan: Plan) => Promise<readonly string[]>
-  /** Replaces `carryOut(client, planOf, options)`. */
+  /** Carries out the plan. The default is `carryOut(client, planOf, options)`. */
   readonly carry?: (options: CarryOptions) => Promise<MoveTotals>
 }
 
-/** Where standard error is no terminal, a line of progress is written this often. */
+/** The interval between progress lines if standard error is not a terminal. */
 const LINE_INTERVAL_MS = 10_000
 
-/** Refuses a plan with obstacles. With --json, prints the summary of the plan, and `result` unless it is a dry run. */
+/** Plans a job, asks for confirmation and makes the moves. Rejects if a move of the plan is blocked. */
 export async function runPlan(session: Session, flags: MoveFlags, job: Job): Promise<void> {
   const { client, terminal } = session
   const throttle = flags.throttle === 'none' ? null : (flags.throttle ?? DEFAULT_THROTTLE)
@@ -64,7 +64,7 @@ export async function runPlan(session: Session, flags: MoveFlags, job: Job): Pro
     const takeOver = isTaken ? ['Takes over from an earlier command, which stops if it still runs.'] : []
     const lines = [...planLines(summary, throttle), ...steps, ...warnings, ...imbalance, ...takeOver]
     if (!(await session.confirm(job.action, summary, lines))) return
-    // With --yes, nothing was shown yet.
+    // With --yes, `confirm` has not printed the plan, so print it here.
     if (flags.yes) for (const line of lines) terminal.note(line)
   }
   const { carry = options => carryOut(client, job.planOf, options) } = job

@@ -30,7 +30,7 @@ import type { Session } from '../session.js'
 import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
 
 const POLL_MS = 100
-/** Kafka's controller registers again within this time. */
+/** A running Kafka controller that was unregistered registers again within this time. */
 const REGISTER_AGAIN_MS = 1000
 
 interface Leaver {
@@ -38,9 +38,9 @@ interface Leaver {
   readonly isBroker: boolean
   readonly isVoter: boolean
   readonly isRunning: boolean
-  /** Whether it has a registration as a controller, or options, as far as the cluster tells. */
+  /** Whether the node is neither a broker nor a voter, but still has dynamic options or a controller registration. */
   readonly hasTraces: boolean
-  /** Of a broker that is not fenced. */
+  /** The node's address, if it is a running, unfenced broker. */
   readonly address: Address | undefined
   readonly options: ControllerRole | null
 }
@@ -100,7 +100,7 @@ async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly nu
   return leavers
 }
 
-/** Those of the nodes that can have replicas. */
+/** Returns the nodes of `ids` that are brokers of the layout or still hold replicas. */
 function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): NodeOrDirectory[] {
   const isThere = (id: number) =>
     nodes.some(node => node.id === id) || partitions.some(({ replicas }) => replicas.includes(id))
@@ -131,7 +131,10 @@ function stepsOf(quorum: WatchedQuorum, leavers: readonly Leaver[]): string[] {
   ]
 }
 
-/** Voters that are down go first, which keeps the majority. The leader goes last, which needs only one election. */
+/**
+ * Removes the leaving nodes from the voters. Voters that are down or behind are removed first, to keep a majority. The
+ * leader is removed last, so that only one election is needed.
+ */
 async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly number[], signal?: AbortSignal) {
   const leaving = votersOf(quorum).filter(({ node }) => ids.includes(node))
   if (leaving.length > 0 && quorum.isStatic) await makeDynamic(client, ids)
@@ -142,8 +145,10 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
 }
 
 /**
- * The options include the cordon, so they go last if possible. Kafka changes only those of a registered broker or
- * controller. Returns advice for the user.
+ * Unregisters a broker and deletes its dynamic options. Returns advice for the user.
+ *
+ * The options include the cordon, so they are deleted last if possible. But Kafka changes only the options of a
+ * registered node, so they may have to be deleted first.
  */
 async function unregister(client: Client, { id, address, options }: Leaver): Promise<string[]> {
   const clearsLast = options?.isController || (await clearThroughOther(client, id, true))
@@ -155,7 +160,7 @@ async function unregister(client: Client, { id, address, options }: Leaver): Pro
   return [`If node ${id} had dynamic options, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
 }
 
-/** A node that is down, or that cannot be cordoned, may have got a replica of a new topic up to the last moment. */
+/** Moves replicas that new topics got on the removed nodes during the drain, which happens without a cordon. */
 async function moveLatecomers(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
   const layout = await readLayout(client)
   const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))
@@ -168,8 +173,8 @@ async function moveLatecomers(client: Client, ids: readonly number[], options: C
 }
 
 /**
- * A registration that stays would block upgrades of features. Brokers do not list those of controllers, so the request
- * is sent in any case. Returns advice for the user.
+ * Unregisters the node as a controller, because a stale registration blocks feature upgrades. Brokers do not list
+ * registered controllers, so the request is sent for every node. Returns advice for the user.
  */
 async function forgetController(client: Client, { id, isRunning, isVoter, hasTraces }: Leaver): Promise<string[]> {
   const outcome = await unregisterController(client, id)

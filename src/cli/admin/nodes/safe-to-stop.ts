@@ -9,7 +9,7 @@ import type { Session } from '../session.js'
 const POLL_MS = 500
 
 interface Options {
-  /** In ms; true for no limit. */
+  /** How long to wait until stopping is safe, in ms; true for no limit. */
   readonly wait?: number | true
   readonly acceptDowntime?: boolean
 }
@@ -22,7 +22,7 @@ export async function safeToStop(session: Session, options: Options, ids: readon
   await poll(options.wait === true ? Infinity : (options.wait ?? 0), POLL_MS, async () => {
     outcome = await risksOfStopping(session.client, question).catch(unreachable)
     if (!(outcome instanceof Failure) && (outcome.length === 0 || outcome.some(({ mayPass }) => !mayPass))) return true
-    // The log of a script gets a line for each new reason, because it has no line of progress.
+    // Print a line whenever the reason changes, because the log of a script does not show the progress line.
     const { message, reason } = outcome instanceof Failure ? { message: outcome.message, reason: '-' } : outcome[0]!
     if (options.wait !== undefined && reason !== told) session.terminal.note(`Waiting: ${message}`)
     told = reason

@@ -107,7 +107,7 @@ async function untilCaughtUp(session: Session, node: number, directoryId: string
       throw new Failure(`several processes run as node ${node}, with the directories ${ids}. Stop all but one`)
     }
     if (member.isCaughtUp) return { quorum, member }
-    // A long log may take longer than the timeout.
+    // Fetching a long log may take longer than the timeout, so keep waiting as long as the node makes progress.
     if (member.end <= progress) throw new Failure(`node ${node} does not catch up with the metadata log`)
     progress = member.end
   }
@@ -120,7 +120,7 @@ function silenceText(quorum: WatchedQuorum, node: number): string {
     : `node ${node} does not fetch the metadata. Start it as a controller of this cluster first`
 }
 
-/** `configured`: those in the options of the node. Its registration also has a host if they name none. */
+/** Finds a new voter's endpoints: in its options (`configured`), its registration, or its earlier voter entry. */
 async function endpointsOf(client: Client, quorum: WatchedQuorum, node: number, configured: readonly RaftEndpoint[]) {
   if (configured.length > 0) return configured
   const controllers = await registeredControllers(client, quorum)

@@ -1,4 +1,4 @@
-/** The codec that the options of codec-flags.ts describe. */
+/** Builds the record codec from the flags that codec-flags.ts defines. */
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
@@ -38,10 +38,10 @@ function isChosen(flags: CodecFlags, part: Part): boolean {
   return (['Format', 'Schema', 'Subject', 'Message'] as const).some(name => flags[`${part}${name}`] !== undefined)
 }
 
-/** A command reads its schema files once, however many topics it has. */
+/** Caches the parsed choices, so that a command reads its schema files once and not for each topic. */
 const shared = new WeakMap<CodecFlags, ReturnType<typeof choicesOf>>()
 
-/** The codec has the registry of the command config too, also if `wantsCodec` is false. */
+/** Opens the codec for reading a topic. It uses any configured registry, even if `wantsCodec` is false. */
 export async function codecOf(session: Session, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
   if (!shared.has(flags)) shared.set(flags, choicesOf(flags, registry !== null))
@@ -50,8 +50,8 @@ export async function codecOf(session: Session, flags: CodecFlags, topic: string
 }
 
 /**
- * The codec of `produce`. A schema file that the topic's subject has is written with its id, because the consumers of
- * such a topic fail at a payload without one.
+ * Opens the codec for `produce`. If a schema file is registered under the topic's subject, records are written with its
+ * schema id, because the consumers of such a topic fail on a payload without an id.
  */
 export async function writingCodecOf(session: Session, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()

@@ -5,7 +5,7 @@ import { addCodecOptions } from './codec-flags.js'
 
 const OTHER_OUTPUTS = ['json', 'raw', 'verbose', 'keySeparator']
 
-/** A comma in quotes belongs to the name of a field. */
+/** Splits the value of --columns at commas. A comma inside quotes is part of a field name. */
 function columns(text: string, previous: readonly string[] = []): string[] {
   const paths = nonEmpty(text).match(/(?:"(?:\\.|[^"\\])*"|'[^']*'|[^,])+/g) ?? [text]
   return [...previous, ...paths.map(path => path.trim())]

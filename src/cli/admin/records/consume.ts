@@ -22,7 +22,7 @@ interface ConsumeOptions extends SelectionOptions {
 
 export function consume(session: Session, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
   const work = (signal: AbortSignal) => read(session, options, topics, signal)
-  // Without a group there is nothing to save, so Ctrl-C may end the process at once.
+  // Without a group there are no offsets to commit, so Ctrl-C may end the process at once.
   return options.group === undefined ? work(new AbortController().signal) : interruptible(work)
 }
 
@@ -55,7 +55,7 @@ async function read(session: Session, options: ConsumeOptions, topics: readonly 
   } finally {
     selection.report()
   }
-  // A command that has got enough misses nothing, unless it has counted back from the end.
+  // Warn of records that open transactions hide, unless the limit was reached. With `--from -N`, always warn.
   const isMissing = !selection.isDone || (options.from !== undefined && 'beforeEnd' in options.from)
   const warning = isMissing ? hiddenWarning(hidden) : null
   if (warning !== null) warn(warning)
@@ -75,10 +75,11 @@ async function cursorsOf(
   expectNoMembers(found)
   const committed = group === undefined ? [] : await groupOffsets(client, group).read()
   const resumed = new Map(committed.map(one => [nameOf(one), one.offset]))
-  // The real ends come first. A transaction that begins between the two requests then does not seem to hide anything.
+  // Request the high watermarks before the last stable offsets. In the other order, records that arrive between the two
+  // requests would seem to be hidden by an open transaction.
   const whole = await listRanges(client, partitions)
   const ranges = options.uncommitted ? whole : await listRanges(client, partitions, { isCommitted: true })
-  // An offset after the start of an open transaction exists too, so it is checked against the real end of the log.
+  // Check the requested offsets against the high watermark: offsets inside an open transaction exist too.
   const existing = ranges.map((range, at) => ({ ...range, end: Math.max(range.end, whole[at]!.end) }))
   const start = offsetOrTime(existing, from, warn)
   const end = offsetOrTime(existing, until, warn)

@@ -24,7 +24,7 @@ export class Decoding {
     this.#signal = signal
   }
 
-  /** `isExport`: the records become JSON lines or CSV, which depend on the subjects of the topic. */
+  /** Opens the codec of a topic. With `isExport` (JSON lines or CSV), it also loads the topic's subjects. */
   async open(topic: string, flags: CodecFlags, isExport: boolean): Promise<void> {
     const codec = await codecOf(this.#session, flags, topic)
     this.#codecs.set(topic, codec)
@@ -37,19 +37,19 @@ export class Decoding {
     return this.#codecs.get(topic)!
   }
 
-  /** Returns no promise if the schemas of the record are known. Rejects with Failure if the registry is down. */
+  /** Loads a record's schemas, or returns undefined if they are cached. Rejects if the registry is down. */
   load(record: RecordBytes, codec: RecordCodec): Promise<void> | undefined {
     return codec.load(record)?.then(() => this.#outlast(codec, () => codec.load(record)))
   }
 
-  /** Call it before the records of each response. */
+  /** With --follow, lets the codecs retry failed schema lookups. Call it before each Fetch response is decoded. */
   refresh(): void {
     if (!this.#follows || this.#forgetting.leftMs > 0) return
     this.#forgetting.restart()
     for (const codec of this.#codecs.values()) codec.forgetFailures()
   }
 
-  /** If the registry is down, a command with --follow repeats `work` for as long as it would wait for a broker. */
+  /** Handles an outage of the registry: with --follow, retries `work` until the timeout; otherwise fails. */
   async #outlast(codec: RecordCodec, work: () => Promise<unknown> | undefined): Promise<void> {
     if (codec.outage === null) return
     if (!this.#follows) throw failureOf(codec.outage)
@@ -83,7 +83,7 @@ export function seemsToHaveSchema({ key, value, headers }: RecordBytes): boolean
   )
 }
 
-/** Eight bytes are more often a long, and registries count their ids from 1 or from 100001. */
+/** Whether the bytes seem to begin with a schema id. Real ids are below 2^24, and 8 bytes are more likely a long. */
 function beginsWithId(bytes: Uint8Array | null): boolean {
   return bytes !== null && bytes[0] === 0 && bytes[1] === 0 && bytes.length !== 8 && Boolean(readSchemaId(bytes))
 }

@@ -13,10 +13,10 @@ export interface FilterOptions {
   readonly filter?: string
 }
 
-/** A text is the reason why it cannot tell. `codec` is null if the command does not decode. */
+/** Returns whether a record matches, or a message if that cannot be decided. `codec` is null without decoding. */
 export type Filter = (record: PlacedRecord, codec: RecordCodec | null) => boolean | string
 
-/** A record passes if it matches all options. One that it fails makes a problem with another one irrelevant. */
+/** Combines the filter flags: a record must match all. A clear mismatch wins over a filter that cannot decide. */
 export async function filterOf({ key, header = [], grep, filter }: FilterOptions): Promise<Filter> {
   const filters = header.map(([name, value]): Filter => {
     const isValue = equalTo(value)
@@ -36,7 +36,7 @@ export async function filterOf({ key, header = [], grep, filter }: FilterOptions
   }
 }
 
-/** Bytes without a schema equal their text, JSON without its escapes, and the whole number that they hold. */
+/** Returns a test for whether bytes represent `text`: as UTF-8, as unescaped JSON, or as a big-endian integer. */
 function equalTo(text: string): (bytes: Uint8Array | null) => boolean {
   const wanted = Buffer.from(text)
   const number = /^(0|-?[1-9]\d{0,18})$/.test(text) ? BigInt(text) : undefined
@@ -45,7 +45,7 @@ function equalTo(text: string): (bytes: Uint8Array | null) => boolean {
     const bytes = bufferOf(given)
     if (wanted.equals(bytes)) return true
     if (number === undefined) return bytes.length > wanted.length && plainText(bytes, 'auto') === text
-    // Other bytes of these lengths may be text.
+    // Treat printable bytes as text, even if they have the length of an int or a long.
     if (bytes.every(byte => byte >= 0x20 && byte < 0x7f)) return false
     return number === (bytes.length === 8 ? bytes.readBigInt64BE() : bytes.length === 4 && BigInt(bytes.readInt32BE()))
   }
@@ -53,7 +53,7 @@ function equalTo(text: string): (bytes: Uint8Array | null) => boolean {
 
 function keyFilter(text: string): Filter {
   const isKey = equalTo(text)
-  // A schema shows a string, and in Protobuf also a long, in quotes.
+  // Also compare with the quoted text, because decoding puts strings, and Protobuf's longs, in JSON quotes.
   const asJson = [compact(text), JSON.stringify(text)]
   return (record, codec) => {
     if (isKey(record.key)) return true
@@ -75,7 +75,7 @@ async function fieldFilter(source: string): Promise<Filter> {
   }
 }
 
-/** Uses RE2, which matches in linear time whatever others have written to the topic. */
+/** Compiles the --grep filter. It uses RE2, so that no record can make the match take more than linear time. */
 async function valueFilter(source: string): Promise<Filter> {
   const { RE2JS } = await import('re2js')
   let pattern: InstanceType<typeof RE2JS>
@@ -91,7 +91,7 @@ async function valueFilter(source: string): Promise<Filter> {
     const shown = content?.text ?? plainText(bytes, 'auto')
     if (content?.problem !== undefined) return `the value cannot be decoded: ${content.problem}`
     if (pattern.test(shown)) return true
-    // What is stored matches too: the escapes of JSON, and text within binary data that has no schema.
+    // For values without a schema, also search the raw bytes. This finds JSON escapes and text within binary data.
     if (content && /^[A-Z]/.test(content.format)) return false
     const stored = bytes.toString()
     return stored !== shown && pattern.test(stored)

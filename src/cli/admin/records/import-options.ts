@@ -44,7 +44,7 @@ export function addImportOptions(command: Command): Command {
   return csv(new Option('--header-line <line>', 'default: the first line after any title').argParser(once(integer(1))))
 }
 
-/** --json and --key-separator keep their meaning whatever the name of the file is. */
+/** Chooses the input format. Flags such as --json and --key-separator take precedence over the file extension. */
 export function inputFormatOf(flags: ImportFlags, note: Note): InputFormat {
   const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined)
   const ofFile = formatOfFile(flags.file ?? '')
@@ -66,7 +66,7 @@ export function inputFormatOf(flags: ImportFlags, note: Note): InputFormat {
   return format
 }
 
-/** A line feed in such a file is no end of a record, so its lines would be garbage. */
+/** Returns advice if the extension shows a binary file, which cannot be split into lines. */
 function packedAdvice(file: string): string | undefined {
   if (/\.(gz|zip|zst|bz2|xz)$/i.test(file)) return 'compressed; unpack it'
   if (/\.(xlsx?|ods|numbers)$/i.test(file)) return 'a workbook; save the sheet as CSV'

@@ -10,11 +10,11 @@ export interface ImportedRecord extends NewRecord, InputPlace {
   readonly index: number
 }
 
-/** Follows the place of an import in its input, and tells the user how to continue if it stops. */
+/** Tracks how far an import has read its input, and tells the user how to continue if it stops. */
 export class ImportProgress {
   /** The number of valid records so far. */
   count = 0
-  /** The place of the current entry. */
+  /** The line on which the current entry begins. `item` is the entry's number within that line. */
   line = 0
   item = 0
   readonly #start: InputPlace
@@ -25,7 +25,7 @@ export class ImportProgress {
     this.#start = start
   }
 
-  /** Moves to the entry, and returns whether the import includes it. Throws FormatError. */
+  /** Advances to the entry. Returns false if it lies before --start-line. Throws FormatError. */
   enter(entry: InputEntry): boolean {
     const { line, lastLine } = entry
     this.item = line === this.line ? this.item + 1 : 1
@@ -33,14 +33,15 @@ export class ImportProgress {
     const start = this.#start
     if (line >= start.line) return this.hasStarted
     if (lastLine === Infinity) entry.read()
-    // A missing quote may have swallowed the wanted records. But `},{` ends one record on the line of the next.
+    // Refuse a start line inside a record: a missing quote may have merged several records into this entry. A valid
+    // record may end on the start line, as with `},{` in a JSON array.
     if (lastLine > start.line || (lastLine === start.line && !isReadable(entry))) {
       throw new FormatError(`the import cannot start at line ${start.line}, which is part of this record`)
     }
     return false
   }
 
-  /** Whether the input has reached the start. */
+  /** Whether the input has reached --start-line. */
   get hasStarted(): boolean {
     const start = this.#start
     return this.line > start.line || (this.line === start.line && this.item >= start.item)
@@ -58,7 +59,7 @@ export class ImportProgress {
     return error
   }
 
-  /** The beginning of the message if a broker has refused one particular record. Otherwise it is empty. */
+  /** Returns a prefix such as "line 7: " if a broker has refused one particular record, and '' otherwise. */
   refusedLine({ refused }: Producer): string {
     return refused === null ? '' : lineText(refused as ImportedRecord)
   }

@@ -1,10 +1,10 @@
-/** An open transaction hides all records from its first one on, also those of other producers. */
+/** Warnings about open transactions, which hide all later records of a partition from a read_committed consumer. */
 import { Deadline } from '../../../base/retry.js'
 import type { PartitionCursor } from '../../../kafka-client/consumer.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { counted } from '../table.js'
 
-/** With --follow, shorter transactions only delay records, so they get no warning. */
+/** With --follow, a transaction gets a warning only after it has blocked the consumer for this long. */
 const PATIENCE_MS = 1000
 
 /** Offsets that the command would read if no transaction were open. */
@@ -13,7 +13,7 @@ export interface Hidden extends TopicPartition {
   readonly end: number
 }
 
-/** Null if nothing is hidden. Markers have offsets too, so the number of records is an upper limit. */
+/** Returns the warning about hidden records, or null. It says "up to" because transaction markers use offsets too. */
 export function hiddenWarning(hidden: readonly Hidden[]): string | null {
   const [first, ...others] = hidden.filter(({ start, end }) => start < end)
   if (first === undefined) return null

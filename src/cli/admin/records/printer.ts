@@ -57,12 +57,12 @@ export class RecordPrinter {
     return this.#bytes >= WRITE_BYTES
   }
 
-  /** The columns that none of the records so far has had. */
+  /** The columns that were missing in every record so far. */
   get unseenColumns(): string[] {
     return this.#unseenColumns.map(({ text }) => text)
   }
 
-  /** Returns the reason if a key or value is printed without the decoding that it should have. */
+  /** Buffers a record for output. Returns an error message if its key or value could not be decoded. */
   add(record: PlacedRecord, codec: RecordCodec | null): string | undefined {
     const { json, verbose, raw, keySeparator } = this.#options
     this.#problem = undefined
@@ -91,7 +91,7 @@ export class RecordPrinter {
     const line = this.#csv?.row(record, codec) ?? recordToJson(record, codec)
     this.#problem = codec.problem
     for (const part of ['key', 'value'] as const) {
-      // The codec remembers only the problems of schemas.
+      // `codec.problem` covers only schema errors, so check a part with an explicit format such as long separately.
       if (!/^(auto|schema)$/.test(codec.decodingOf(part))) this.#problem ??= codec.content(record, part)?.problem
     }
     if (this.#unseenColumns.length > 0) {
@@ -127,13 +127,13 @@ export class RecordPrinter {
   }
 
   #push(bytes: Uint8Array): void {
-    // A small view would keep its whole decompressed batch in memory.
+    // Copy the bytes, because a small view would keep its whole decompressed batch in memory.
     if (bytes.length > 0) this.#parts.push(bytes === NEWLINE ? bytes : Buffer.from(bytes))
     this.#bytes += bytes.length
   }
 }
 
-/** JSON without its escapes, and whole numbers. Binary data keeps the text that it has. */
+/** Formats bytes for people: JSON and integers are decoded, and anything else is printed as escaped text. */
 function readable(bytes: Uint8Array | null): string {
   const content = bytes && plainContent(bufferOf(bytes), 'auto')
   return content && (content.format === 'json' || isNumberFormat(content.format))

@@ -1,4 +1,4 @@
-/** Counts the records that `consume` could not decode or filter, so that they do not pass for "no match". */
+/** Counts the records that `consume` could not decode or filter, so that they are not mistaken for non-matches. */
 import { Failure } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { NO_REGISTRY } from '../../../serde/registry/registry-calls.js'
@@ -15,7 +15,7 @@ export type ProblemKind = keyof typeof SENTENCES
 
 interface Tally {
   count: number
-  /** The count of the last warning. */
+  /** The value of `count` when the last warning was printed. */
   reported: number
   readonly first: string
 }
@@ -30,7 +30,7 @@ export class Problems {
     this.#follows = follows
   }
 
-  /** A command that follows may never end, so it warns at the counts 1, 10, 100 and so on. */
+  /** Counts a problem. With --follow the command may never end, so it warns at the counts 1, 10, 100 and so on. */
   add(kind: ProblemKind, record: PlacedRecord, reason: string): void {
     const tally = this.#tallies.get(kind) ?? { count: 0, reported: 0, first: `${placeOf(record)}: ${reason}` }
     this.#tallies.set(kind, tally)
@@ -38,12 +38,12 @@ export class Problems {
     if (this.#follows && tally.count >= 10 * tally.reported) this.#report(kind, tally)
   }
 
-  /** Warns of all that has no warning yet. */
+  /** Prints a warning for the problems that have not been reported yet. */
   report(): void {
     for (const [kind, tally] of this.#tallies) if (tally.count > tally.reported) this.#report(kind, tally)
   }
 
-  /** Throws Failure if a script must not trust the output. A field that only some records lack is ordinary. */
+  /** Throws Failure if records could not be decoded, or if the filter had errors and no record matched. */
   check(printed: number): void {
     const undecoded = this.#tallies.get('undecoded') ?? this.#tallies.get('unreadable')
     if (undecoded !== undefined) {

@@ -27,7 +27,7 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly repartition?: boolean
   readonly compression: CompressionType
   readonly dryRun?: boolean
-  /** False for --no-registry. */
+  /** The value of --registry; false for --no-registry. */
   readonly registry?: string | false
 }
 
@@ -45,7 +45,7 @@ interface Import {
 /** Where the records of an import go. */
 interface Sink {
   add(record: ImportedRecord, partition: number | undefined): void
-  /** Throws to end the import. */
+  /** Handles an invalid record. It may throw to end the import. */
   refuse(message: string): void
   /** Called after each chunk of the input. */
   pause(): Promise<void> | void
@@ -144,7 +144,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   const { options, encoder, progress } = run
   const key = options.key === undefined ? null : inputOfBytes(Buffer.from(options.key), encoder.isVerbatim('key'))
   const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
-  // Someone who types --registry expects a schema. A profile names its registry for all topics.
+  // Warn of a missing subject only with an explicit --registry. A profile's registry also covers plain topics.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {
@@ -170,7 +170,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         )
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
-        // A registry that is down says nothing about this record, or about those that follow.
+        // If the registry is down, stop the import instead of reporting this record as invalid.
         if (run.codec.outage !== null) throw progress.stoppedBy(run.codec.outage)
         sink.refuse(options.raw ? error.message : progress.invalid(error))
       }
@@ -197,7 +197,7 @@ async function* rawEntries(input: Readable, encoder: RecordEncoder): Entries {
   yield [{ line: 1, lastLine: 1, read }]
 }
 
-/** Undefined lets the key decide. Throws FormatError. */
+/** Returns the partition for a record, or undefined to choose it by the key. Throws FormatError. */
 function partitionFor({ options, topic }: Import, { partition }: RecordInput): number | undefined {
   if (options.partition !== undefined || options.repartition) return options.partition
   if (partition === undefined || partition < topic.partitions.length) return partition

@@ -1,4 +1,4 @@
-/** Takes the records that `consume` reads through decoding and filters to the printer. */
+/** Decodes, filters and prints the records that `consume` reads. */
 import type { ConsumedBatch } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
@@ -14,13 +14,13 @@ export interface SelectionOptions extends FilterOptions, PrintOptions, CodecFlag
   readonly follow?: boolean
   readonly count?: number
   readonly group?: string
-  /** False for --no-registry. */
+  /** The value of --registry; false for --no-registry. */
   readonly registry?: string | false
 }
 
 export class Selection {
   printed = 0
-  /** Why the command must end. The cursor is then at the record that it could not handle. */
+  /** The error that ends the command, if any. The partition's cursor stays at the record that caused it. */
   failure: Failure | null = null
   readonly #session: Session
   readonly #options: SelectionOptions
@@ -45,7 +45,7 @@ export class Selection {
     this.#wantsHint = !decodes && needsContent && options.registry !== false
   }
 
-  /** Rejects for a mistake in the filters or the schema files, before any record is read. */
+  /** Compiles the filters and opens the codecs, so that a mistake in them is reported before any record is read. */
   async open(topics: readonly string[]): Promise<void> {
     const { json, csv, columns } = this.#options
     this.#filter = await filterOf(this.#options)
@@ -78,7 +78,7 @@ export class Selection {
     }
   }
 
-  /** Prints the header of a CSV file without records. Rejects if records may be missing from the output. */
+  /** Flushes the output, which may be just a CSV header. Rejects if records may be missing from the output. */
   async finish(): Promise<void> {
     await this.#printer.flush()
     if (this.failure !== null) throw this.failure
@@ -120,7 +120,7 @@ export class Selection {
     const result = this.#filter(record, codec)
     if (typeof result === 'boolean') return result
     const { group } = this.#options
-    // The record may be a match, and a commit would skip it for good.
+    // With a group, stop at a record that the filter cannot evaluate. It may be a match, which a commit would skip.
     if (group !== undefined) throw new Failure(`group '${group}' stays at ${placeOf(record)}: ${result}`)
     this.#problems.add(codec?.problem === undefined ? 'unfiltered' : 'undecoded', record, result)
     return false

@@ -17,7 +17,7 @@ export interface FileOptions {
 
 export interface Versions {
   readonly subject: string
-  /** With the soft-deleted versions, oldest first. */
+  /** All versions, including soft-deleted ones, oldest first. */
   readonly all: readonly number[]
   readonly live: readonly number[]
 }
@@ -35,7 +35,7 @@ export async function fileOf(path: string, { type, protoPath }: FileOptions): Pr
   })
 }
 
-/** Rejects if the subject does not exist. */
+/** Lists the versions of a subject. Rejects if the subject does not exist. */
 export async function existingVersions(registry: RegistryAccess, subject: string): Promise<Versions> {
   const all = await listVersions(registry, subject, true).catch(nullFor(404))
   if (all === null || all.length === 0) {
@@ -44,15 +44,15 @@ export async function existingVersions(registry: RegistryAccess, subject: string
   return { subject, all, live: (await listVersions(registry, subject, false).catch(nullFor(404))) ?? [] }
 }
 
-/** Whether the subject has no versions. False if the user may not know it. */
+/** Whether the subject has no versions. Also returns false if the user is not allowed to read the subject. */
 export async function isNewSubject(registry: RegistryAccess, subject: string): Promise<boolean> {
   const reading = listVersions(registry, subject, false).catch(nullFor(404))
   return (await reading.then(versions => !versions?.length).catch(nullFor(403))) ?? false
 }
 
-/** The end of a message about a subject that does not exist. People often give the name of the topic. */
+/** Returns a "did you mean" suffix for an unknown subject. For a topic name, it suggests TOPIC-value. */
 export async function similarSubject(registry: RegistryAccess, subject: string): Promise<string> {
-  // This call also fails for a URL with a wrong path, where each subject would seem new and pass each check.
+  // Listing the subjects also detects a registry URL with a wrong path, at which every subject would seem new.
   const names = (await subjectNames(registry, '', false).catch(nullFor(403))) ?? []
   return suggestion(names.includes(`${subject}-value`) ? `${subject}-value` : subject, names)
 }
@@ -61,7 +61,7 @@ export function isVersion(text: string): boolean {
   return /^(latest|\d+)$/.test(text)
 }
 
-/** A soft-deleted version can be named by its number. */
+/** Resolves 'latest' or a number to an existing version. Only a number can name a soft-deleted version. */
 export function numberOf({ subject, all, live }: Versions, text: string): number {
   if (!isVersion(text)) throw usage(`version '${text}': allowed is a number or latest`)
   const number = text === 'latest' ? live.at(-1) : Number(text)

@@ -1,4 +1,4 @@
-/** Compares versions and files, together with all that they use. */
+/** `ottla schemas diff`: compares schema versions and files, including the schemas that they reference. */
 import { Failure } from '../../../kafka-client/failure.js'
 import { FormatError, isSchemaType, loadFormat, type ResolvedReference } from '../../../serde/formats/format.js'
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
@@ -24,9 +24,9 @@ interface Side {
   readonly label: string
   readonly type: string
   readonly text: string
-  /** Direct and indirect references, each after those that it uses. */
+  /** Direct and indirect references, in dependency order. */
   readonly references: readonly ResolvedReference[]
-  /** The metadata and the rules as JSON. A file has none. */
+  /** The version's metadata and rules as JSON. Missing for a schema from a file. */
   readonly contract?: string
 }
 
@@ -96,11 +96,11 @@ async function differences(before: Side, after: Side): Promise<string[]> {
   })
 }
 
-/** The lines of the schema and of each reference, by the end of their heading. */
+/** Splits a schema into the sections of the diff, such as its text and each reference. Keys are heading suffixes. */
 async function sectionsOf(side: Side, withContract: boolean): Promise<Map<string, string[]>> {
   const { type, references } = side
   const format = isSchemaType(type) ? await loadFormat(type) : null
-  // Both sides take the form that a registry stores, so that white space and comments are no difference.
+  // Format both schemas as a registry stores them, so that white space and comments do not count as differences.
   const storedLines = (text: string, count: number) => {
     try {
       return linesOf(type, format?.parse(text, { references: references.slice(0, count), lenient: true }).text ?? text)

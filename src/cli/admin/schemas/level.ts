@@ -15,7 +15,7 @@ export async function level(session: Session, options: LevelOptions, subject: st
   const { set, unset } = options
   if (unset && subject === null) throw usage('--unset needs a subject')
   const registry = await registryIn(session)
-  // A subject may get its level before its first version.
+  // Only warn of an unknown subject, because a level may be set before the first version is registered.
   if (subject !== null && (await isNewSubject(registry, subject))) {
     session.terminal.note(`Warning: subject '${subject}' has no versions${await similarSubject(registry, subject)}`)
   }
@@ -32,7 +32,7 @@ export async function level(session: Session, options: LevelOptions, subject: st
   const change = `${what} from ${before.level ?? 'unknown'} to ${set ?? 'the inherited one'}`
   const preview = { subject, level: set ?? null, inherited: set === undefined, previous: before.level }
   const lines = unset ? ["This also removes the subject's alias, default metadata and rules, if it has any."] : []
-  // The global level applies to all subjects, and a forgotten subject must not turn their checks off.
+  // Ask before changing the global level: the user may have forgotten the subject, and would change all subjects.
   const mustAsk = subject === null || unset || options.dryRun
   if (mustAsk && !(await session.confirmInRegistry(`change ${change}`, preview, lines))) return
   if (unset) await callRegistry(registry, 'DELETE', configPath(subject)).catch(nullFor(404))

@@ -26,8 +26,8 @@ export async function register(
   const { normalize } = options
   const registry = await registryIn(session)
   const file = await fileOf(path, options)
-  // Without this check, the references of an incompatible schema would be registered. A user may be allowed to write,
-  // but not to check.
+  // Check compatibility first, so that an incompatible schema does not leave its references registered. Skip the check
+  // if the user may only write (403).
   const verdicts = await checkSchema(registry, subject, file, normalize).catch(nullFor(403))
   if (verdicts?.some(({ isCompatible }) => !isCompatible)) return report(session, path, verdicts)
   const done: RegisteredSubject[] = []
@@ -56,7 +56,7 @@ async function report(session: Session, path: string, verdicts: readonly Subject
     else if (version !== null) lines.push(`${subject}: registered already as version ${version}`)
     else if (!newSubject) lines.push(`${subject}: compatible`)
     else {
-      // A misspelled subject would pass every check.
+      // Suggest a similar name, because a misspelled subject counts as new and passes every check.
       const hint = verdict === verdicts.at(-1) ? await similarSubject(registry, subject) : ''
       lines.push(`${subject}: new subject, so there is nothing to compare with${hint}`)
     }

@@ -17,7 +17,7 @@ interface GetOptions {
   readonly json?: boolean
 }
 
-/** Null stands for what the user may not read. */
+/** A row in a table of subjects or versions. A field is null if the user is not allowed to read it. */
 interface Row {
   readonly subject: string
   readonly version: number | null
@@ -36,7 +36,7 @@ const VERSION_COLUMNS: Columns<Row & { readonly deleted: boolean }> = {
   STATE: row => (row.deleted ? 'soft-deleted' : 'active'),
 }
 
-/** `search` is not text if `ottla schemas` has no subcommand. */
+/** Lists the subjects whose names contain `search`. Plain `ottla schemas` passes an array, which is ignored. */
 export async function list(session: Session, options: { readonly deleted?: boolean }, search: unknown): Promise<void> {
   const query = { search: typeof search === 'string' ? search : '', deleted: options.deleted === true }
   const { subjects } = await listSubjects(await registryIn(session), { ...query, offset: 0, limit: Infinity })
@@ -60,7 +60,7 @@ export async function get(session: Session, options: GetOptions, subject?: strin
   await showSchema(session, options, title, { ...found, deleted })
 }
 
-/** `subject` selects the context of the id. It may be empty. */
+/** Prints the schema with this id. A non-empty `subject` selects the registry context in which the id is looked up. */
 async function getById(session: Session, options: GetOptions, id: number, subject: string): Promise<void> {
   const registry = await registryIn(session)
   const path = `/schemas/ids/${id}${subject && `?subject=${segment(subject)}`}`
@@ -77,7 +77,7 @@ async function getById(session: Session, options: GetOptions, id: number, subjec
   await showSchema(session, options, `Id ${id}`, { id, type, schema, references: references ?? [], metadata, ruleSet })
 }
 
-/** Only the text goes to standard output, so that it can be saved as a file. */
+/** Prints a schema. Only its text goes to standard output, so that the output can be saved as a schema file. */
 async function showSchema<T extends { type: string; schema: string; references: readonly SchemaReference[] }>(
   session: Session,
   { json }: GetOptions,
@@ -124,7 +124,7 @@ export async function remove(
     throw new Failure(`nothing was changed: the versions of subject ${subject} have changed in the meantime`)
   }
   const path = `/subjects/${segment(subject)}${number === undefined ? '' : `/versions/${number}`}`
-  // A registry removes only what is soft-deleted.
+  // Soft-delete first: a registry permanently deletes only versions that are soft-deleted.
   if (live.length > 0) {
     await callRegistry(registry, 'DELETE', path).catch(async (error: unknown) => {
       throw (error instanceof HttpError && error.status === 422 && (await usageError(registry, subject, live))) || error
@@ -139,7 +139,7 @@ export async function remove(
   await session.show(data, [`Deleted ${action}.`])
 }
 
-/** A registry refuses to delete a version that others refer to, but does not name them. Null if there are none. */
+/** Returns an error that names the schemas which reference these versions, or null. A registry's error omits them. */
 async function usageError(registry: RegistryAccess, subject: string, versions: readonly number[]) {
   for (const version of versions) {
     const users = (await readUsage(registry, subject, version).catch(nullFor(403)))?.versions ?? []

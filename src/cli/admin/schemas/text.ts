@@ -1,4 +1,4 @@
-/** The text of a schema in lines. */
+/** Formats and prints the text of a schema. */
 import { FormatError } from '../../../serde/formats/format.js'
 import { type Json, parseJson, printJson } from '../../../serde/formats/json-text.js'
 import type { Terminal } from '../terminal.js'
@@ -6,7 +6,7 @@ import type { Terminal } from '../terminal.js'
 /** A nested list or object of at most this many characters stays on one line, as most fields of a schema do. */
 const WIDTH = 90
 
-/** Registries store Avro and JSON schemas on one line. */
+/** Splits a schema into lines. Avro and JSON schemas are indented first, because registries store them on one line. */
 export function linesOf(type: string, text: string): string[] {
   try {
     if (type !== 'PROTOBUF') return indented(parseJson(text), '').split('\n')
@@ -30,7 +30,7 @@ function indented(value: Json, indent: string): string {
   return `${open}\n${inner}${parts.join(`,\n${inner}`)}\n${indent}${close}`
 }
 
-/** Files and pipes get the exact lines, so that they can be registered again. A terminal gets them escaped. */
+/** Prints lines: escaped on a terminal, and unchanged to a file or pipe, so that the schema stays valid. */
 export function printLines(terminal: Terminal, lines: readonly string[]): Promise<void> {
   if (terminal.stdio.stdout.isTTY) return terminal.print(lines.map(line => line.replaceAll('\t', '  ')))
   return terminal.write(lines.map(line => `${line}\n`).join(''))

@@ -12,7 +12,7 @@ import { fileBatches } from './file-batches.js'
 export interface Isolation {
   /** Include the records of transactions without a marker. */
   readonly open?: boolean
-  /** Include those of aborted transactions too. */
+  /** Include the records of both open and aborted transactions. */
   readonly uncommitted?: boolean
 }
 
@@ -40,9 +40,9 @@ type Uncommitted = 'aborted' | 'open'
  * same offset and leader epoch are equal, so only the first of them is read.
  */
 export class EntryReader {
-  /** Numbers of records. */
+  /** The numbers of records that were skipped because their transaction is aborted or open. */
   readonly leftOut: Record<Uncommitted, number> = { aborted: 0, open: 0 }
-  /** The first damage of each file, by its path. */
+  /** Maps the path of each damaged file to the position of its first damage, as text. */
   readonly damages = new Map<string, string>()
   readonly #disk: Disk
   readonly #isolation: Isolation
@@ -56,7 +56,7 @@ export class EntryReader {
     const ordered = entries.toSorted(
       (a, b) => a.partition - b.partition || a.startOffset - b.startOffset || a.timeMs - b.timeMs,
     )
-    // A stray log may belong to an earlier topic of this name, which has used the same offsets and epochs.
+    // Group by topic id: a stray log may belong to an earlier topic with the same name, offsets and epochs.
     const logs = groupBy(ordered, ({ topicId, path, partition }) => `${topicId ?? path} ${partition}`)
     for (const ofLog of logs.values()) yield* this.#visibleBatches(ofLog)
   }
@@ -73,7 +73,7 @@ export class EntryReader {
     }
   }
 
-  /** By the number of the transaction. */
+  /** Finds the aborted and open transactions. The keys are the numbers that `TransactionNumbers` assigns. */
   #findUncommitted(entries: readonly SetAsideEntry[]): Map<number, Uncommitted> {
     const states = new Map<number, Uncommitted>()
     const transactions = new TransactionNumbers()
@@ -92,7 +92,7 @@ export class EntryReader {
     let endOffset = -1
     let lastEpoch = -1
     for (const entry of entries) {
-      /** The range that the previous batch of this entry has extended. */
+      /** The offset range that contains the previous batch of this entry; null after damage or a duplicate batch. */
       let range: Range | null = null
       for (const bytes of this.#entryBatches(entry, () => (range = null))) {
         const batch = describeBatch(bytes, 0)
@@ -132,7 +132,7 @@ export class EntryReader {
   }
 }
 
-/** Numbers the transactions in a sequence of batches. A marker behind a break does not end one from before it. */
+/** Numbers the transactions in a sequence of batches. A marker cannot end a transaction across missing records. */
 class TransactionNumbers {
   readonly #byProducer = new Map<number, number>()
   #count = 0

@@ -3,7 +3,7 @@ import type { File } from '#storage/disk.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt } from '#storage/segment/any-batch.js'
 
 const CHUNK_BYTES = 1024 * 1024
-/** A greater size in a header means damage. */
+/** A batch header that claims more bytes than this counts as damaged. */
 const BATCH_BYTES_MAX = 0x1000_0000
 /** A segment has no offset further from its base offset than this. */
 const RELATIVE_OFFSET_MAX = 0x7fff_ffff
@@ -12,7 +12,7 @@ const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 export function* fileBatches(file: File, baseOffset: number, onDamage: (position: number) => void): Generator<Buffer> {
   let chunk: Buffer = Buffer.alloc(0)
   let chunkPosition = 0
-  /** Makes the chunk contain these bytes, and returns where they begin in it. */
+  /** Loads a range of the file into `chunk` if necessary. Returns the range's position within `chunk`. */
   const load = (position: number, length: number): number => {
     if (Math.min(position + length, file.size) > chunkPosition + chunk.length) {
       chunk = file.read(position, Math.max(length, CHUNK_BYTES))
@@ -20,7 +20,7 @@ export function* fileBatches(file: File, baseOffset: number, onDamage: (position
     }
     return position - chunkPosition
   }
-  // Most random bytes fail this test, which spares the search their checksums.
+  // A cheap test for a batch header. It saves the search from computing a checksum at almost every position.
   const isPlausible = (at: number): boolean => {
     const relative = baseOffsetAt(chunk, at) - baseOffset
     return magic(chunk, at) === CURRENT_MAGIC && relative >= 0 && relative <= RELATIVE_OFFSET_MAX

@@ -40,7 +40,7 @@ async function exportRecords(terminal: Terminal, options: Options, paths: readon
   const disk = nodeDisk()
   const entries = selectEntries(disk, options, paths)
   if (entries.length === 0) throw new Failure('no records are set aside there that match. See `ottla set-aside list`')
-  // `ottla produce` writes all lines of a file to one topic.
+  // Export only one topic at a time, because `ottla produce` writes all lines of a file to one topic.
   const topics = unique(entries.map(({ topic }) => topic))
   if (topics.length > 1) throw usage(`choose one of these topics with --topic: ${topics.join(', ')}`)
   if (unique(entries.flatMap(({ topicId }) => topicId ?? [])).length > 1) {
@@ -118,7 +118,7 @@ function selectEntries(disk: Disk, { topic, partition, id, kind }: Options, path
     .filter(entry => partition?.includes(entry.partition) !== false && id?.includes(entry.id) !== false)
 }
 
-/** A wrong path must fail. Otherwise the operator would conclude that nothing is set aside. */
+/** Resolves a log directory or a properties file to log directories. A wrong path throws instead of seeming empty. */
 function logDirectoriesAt(disk: Disk, path: string): string[] {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true
   return (isFile ? configuredDirectories(path) : [path]).map(directory => {

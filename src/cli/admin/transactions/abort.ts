@@ -64,7 +64,7 @@ async function abortHanging(session: Session, start: Start): Promise<void> {
   const lines = [...hangingLines([row]), ...(fences ? [warning] : [])]
   const action = `abort the hanging transaction at ${place}`
   if (!(await session.confirm(action, { ...row, fenced: fences, aborted: false }, lines))) return
-  // Each attempt looks again, because the producer may have gone on while the user was reading.
+  // Check the transaction again in each attempt: the producer may have continued while the prompt was open.
   let isSent = false
   await client.retrying(async () => {
     let now = await abortable(client, start)
@@ -81,7 +81,7 @@ async function abortHanging(session: Session, start: Start): Promise<void> {
   await session.show({ ...row, fenced: fences, aborted: true }, [`Aborted the hanging transaction at ${place}.`])
 }
 
-/** Null if no such transaction is open. Rejects if it must not get an abort marker. */
+/** Finds the hanging transaction that begins at `start`, or null. Rejects if it is not safe to abort. */
 async function abortable(client: Client, start: Start): Promise<JudgedTransaction | null> {
   const open = (await openTransactions(client, [start])).filter(one => one.startOffset === start.startOffset)
   const [judged] = await judge(client, open)

@@ -25,7 +25,7 @@ interface ListOptions {
 export async function list(session: Session, { state, longerThan }: ListOptions): Promise<void> {
   const survey = new Survey(session.client, session.client.timeoutMs)
   const states = state?.flat() ?? (longerThan === undefined ? [] : OPEN_STATES)
-  // The brokers' own filter for the duration also matches ids without a transaction, and older ones lack it.
+  // Filter by duration here. The brokers' filter also matches ids without a transaction, and old brokers lack it.
   const rows = (await listTransactions(survey, { states }))
     .map(withAge)
     .filter(({ openMs }) => longerThan === undefined || (openMs !== null && openMs >= longerThan))
@@ -46,7 +46,7 @@ export async function describe(session: Session, _options: unknown, ids: readonl
   await session.show(rows, rows.flatMap(transactionLines))
 }
 
-/** Rejects if the cluster does not know the id. */
+/** Describes the transaction of a transactional id. Rejects if the cluster does not know the id. */
 export async function getTransaction(client: Client, id: string): Promise<DescribedTransaction> {
   if (id === '') throw new Failure('a transactional id must not be empty', Status.USAGE)
   const transaction = await findTransaction(client, id)

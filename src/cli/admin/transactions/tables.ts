@@ -4,7 +4,7 @@ import { nameOf } from '../../../kafka-client/partitions.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { durationText, instantText, table } from '../table.js'
 
-/** `openMs` compares this machine's clock with that of the coordinator. */
+/** Adds `openMs`, the transaction's age. It is only accurate if this machine's clock matches the coordinator's. */
 export function withAge(transaction: DescribedTransaction) {
   const { startedAt } = transaction
   return { ...transaction, openMs: startedAt === null ? null : Math.max(wallTime() - startedAt, 0) }

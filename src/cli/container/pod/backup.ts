@@ -4,13 +4,13 @@ import { writeCommandConfig } from './node-options.js'
 import { runOwnCommand } from './own-command.js'
 import type { Pod } from './settings.js'
 
-/** The arguments are in a file, because Kubernetes would replace each `$(NAME)` in those of a container. */
+/** Builds the backup command. Its arguments come from a file, because Kubernetes expands `$(NAME)` in `args`. */
 export function backupCommandOf(pod: Pod): string[] {
   const given = JSON.parse(readFileSync(`${pod.mounts}/settings/backup.json`, 'utf8')) as string[]
   return ['backup', ...given, '--command-config', writeCommandConfig(pod, 'admin')]
 }
 
-/** Resolves with the exit status. */
+/** Makes one backup. Resolves with the exit status. */
 export function backup(pod: Pod): Promise<number> {
   return runOwnCommand(backupCommandOf(pod))
 }

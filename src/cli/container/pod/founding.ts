@@ -23,12 +23,12 @@ export interface Peers {
   saysItIsEmpty(nodeId: number): Promise<boolean>
 }
 
-/** `partial`: the volume with the metadata log is new, but another one has partitions. */
+/** The state of a pod's volumes. 'partial' means that the metadata volume is new, but another one has partitions. */
 export type Volumes = 'formatted' | 'partial' | 'empty'
 
 export function volumesOf({ node }: BrokerConfig, disk: Disk): Volumes {
   if (storedId(disk, node.metadataLogDir) !== null) return 'formatted'
-  // Logs without a meta.properties belong to an unknown cluster, so this throws.
+  // Throw if a directory has logs but no meta.properties, because the cluster of those logs is unknown.
   const unformatted = node.logDirs.filter(path => storedId(disk, path) === null)
   expectNeverRan(disk, unformatted)
   try {
@@ -60,7 +60,7 @@ export async function tryToFormat(
   const answers = await Promise.all(others.map(id => peers.saysItIsEmpty(id)))
   const unknown = others.filter((_, index) => !answers[index])
   if (mayFound && unknown.length === 0) {
-    // An earlier attempt may have ended after it had formatted some of the directories.
+    // Reuse the cluster id of an earlier attempt that was interrupted after formatting some of the directories.
     const clusterId = logDirs.map(path => storedId(disk, path)).find(id => id !== null) ?? uuid()
     const { host, port } = advertisedControllerListeners[0]!
     return formatAs(clusterId, { kind: 'standalone', host: host!, port }, 'founding')

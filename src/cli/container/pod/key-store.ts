@@ -16,7 +16,7 @@ const RENEWAL_MS = 30 * DAY_MS
 export class KeyStore {
   readonly #pod: Pod
   readonly #name: string
-  /** Null if the Secret has the certificate itself. */
+  /** The hosts of the certificate that the pod issues; null if the Secret already contains the certificate. */
   readonly #hosts: readonly string[] | null
   #written: { readonly source: string; readonly at: number } | null = null
 

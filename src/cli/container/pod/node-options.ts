@@ -1,4 +1,4 @@
-/** The properties files of a pod: that of its node, and those of commands that connect to the cluster. */
+/** Writes the properties files of a pod: one for its node, and others for commands that connect to the cluster. */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../kafka-client/address.js'
@@ -7,12 +7,12 @@ import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from
 
 type Options = Record<string, string>
 
-/** Nodes accept both users, so that the password of one can change while they log in as the other. */
+/** The users with which nodes log in. There are two, so that one's password can change while the other is in use. */
 const NODE_USERS = ['node', 'node2']
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required;'
 
-/** Readers see the old or the new file, never a part. Returns the path. */
+/** Atomically writes a file into the pod's folder for generated files. Returns its path. */
 export function writeRunFile(pod: Pod, name: string, text: string): string {
   const path = `${pod.run}/${name}`
   writeFileSync(`${path}.new`, text, { mode: 0o600 })
@@ -32,7 +32,7 @@ export function writeNodeOptions(pod: Pod, nodeId: number, placement: PodPlaceme
   return writeRunFile(pod, 'server.properties', renderProperties(texts, []))
 }
 
-/** Writes the command config of the user admin, or that of the nodes. Returns its path. */
+/** Writes a command config that logs in as the user admin or as a node. Returns its path. */
 export function writeCommandConfig(pod: Pod, who: 'admin' | 'node'): string {
   const settings = pod.settings()
   const [user, port] = who === 'admin' ? [who, PORTS.CLIENT] : [settings.nodeUser, PORTS.INTERNAL]
@@ -82,7 +82,7 @@ function securityOptions(pod: Pod, settings: PodSettings): Options {
   const { nodeUser, superUsers } = settings
   const users = NODE_USERS.filter(user => user === nodeUser || pod.secret('auth', `${user}-password`) !== null)
   const accepted = Object.fromEntries(users.map(user => [`user_${user}`, passwordOf(pod, user)]))
-  // The admin may use these listeners too, because some of Kafka's tools talk to controllers.
+  // The user admin may also log in on the listeners between nodes, because some Kafka tools talk to controllers.
   const login = { username: nodeUser, password: passwordOf(pod, nodeUser), user_admin: passwordOf(pod, 'admin') }
   const betweenNodes = ['internal', 'controller'].flatMap(name => [
     [`listener.name.${name}.sasl.enabled.mechanisms`, 'PLAIN'],
@@ -115,13 +115,13 @@ function defaultOptions(pod: Pod, settings: PodSettings, { rack, external }: Pod
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
     ...Object.fromEntries(forClients),
     ...(hasWeb ? { 'http.login.listener.name': 'CLIENT' } : {}),
-    // A renewed certificate may have other names.
+    // Let the node reload a renewed certificate even if its subject or host names have changed.
     'ssl.allow.dn.changes': 'true',
     'ssl.allow.san.changes': 'true',
   }
 }
 
-/** Without ca.crt, an authority trusts itself, and a certificate must come from a public authority. */
+/** Chooses the trust store: ca.crt if present, else the Secret's own authority, else the public authorities. */
 function trustOptions(pod: Pod, { hasAuthority }: PodSettings): Options {
   const key = pod.secret('tls', 'ca.crt')?.trim() ? 'ca.crt' : hasAuthority ? 'tls.crt' : null
   return key === null ? {} : { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': `${pod.mounts}/tls/${key}` }
@@ -129,7 +129,7 @@ function trustOptions(pod: Pod, { hasAuthority }: PodSettings): Options {
 
 function secretOptions(pod: Pod): Options {
   const folder = `${pod.mounts}/options`
-  // Kubernetes keeps the versions of a mounted Secret in folders whose names begin with dots.
+  // Skip names that begin with a dot: Kubernetes keeps the versions of a mounted Secret in such folders.
   const names = existsSync(folder) ? readdirSync(folder).filter(name => !name.startsWith('.')) : []
   return Object.fromEntries(names.map(name => [name, withoutLastNewline(pod.secret('options', name)!)]))
 }
@@ -144,7 +144,7 @@ function secretOf(pod: Pod, key: string): string {
   return text
 }
 
-/** Editors and `echo` end a file with a newline that is no part of the secret. */
+/** Removes the newline that editors and `echo` add at the end of a secret's file. */
 function withoutLastNewline(text: string): string {
   return text.replace(/\r?\n$/, '')
 }

@@ -1,4 +1,4 @@
-/** Questions to the other pods of a cluster. */
+/** Requests and DNS lookups with which a pod learns the state of the other pods. */
 import { lookup } from 'node:dns/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -11,11 +11,11 @@ const KAFKA_TIMEOUT_MS = 5000
 /** The response to /readyz, of a node or of a pod that has not started its node. */
 export interface Readiness {
   readonly reasons: readonly { readonly code: string; readonly message: string }[]
-  /** The host name of the pod, if its volumes have no data. An address may have passed to a pod of another cluster. */
+  /** Set to the pod's host name if its volumes are empty. The name proves that the intended pod has answered. */
   readonly emptyPod?: string
 }
 
-/** Resolves with null if the pod does not respond. */
+/** Requests /readyz from a pod. Resolves with null if the pod does not respond. */
 export async function readinessOf(host: string, port: number): Promise<Readiness | null> {
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -28,7 +28,7 @@ export async function readinessOf(host: string, port: number): Promise<Readiness
   }
 }
 
-/** Whether the name server says that a pod or Service does not exist. A name server that fails says nothing. */
+/** Whether DNS says that a pod or Service does not exist. Any other failure of the lookup gives false. */
 export function isGone(host: string): Promise<boolean> {
   // The final dot turns off the search domains, in which a wildcard might match.
   return lookup(`${host}.`).then(

@@ -27,10 +27,10 @@ interface KubernetesService {
   readonly status: { readonly loadBalancer?: { readonly ingress?: readonly { hostname?: string; ip?: string }[] } }
 }
 
-/** Reads the object at a path of the API. */
+/** Reads the object at a path of the Kubernetes API. */
 export type ReadObject = (path: string) => Promise<unknown>
 
-/** Rejects with a message for the user if something is not known yet. */
+/** Finds the pod's rack and external address. Rejects with a message for the user if one is not assigned yet. */
 export async function findPlacement(
   settings: PodSettings,
   nodeId: number,

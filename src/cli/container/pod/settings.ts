@@ -1,4 +1,4 @@
-/** What the Helm chart in deploy/helm/ottla tells a pod. Its _settings.tpl writes the same fields. */
+/** The settings that the Helm chart passes to a pod. The chart's _settings.tpl must write the same fields. */
 import { readFileSync } from 'node:fs'
 
 export interface PodSettings {
@@ -21,7 +21,7 @@ export interface PodSettings {
   readonly options: Readonly<Record<string, string | number | boolean>>
   readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
   readonly hasSeed: boolean
-  /** The label of the Kubernetes node that the pod must read through the API; null if it reads none. */
+  /** The label of the Kubernetes node that holds the rack; null if the pod need not read it from the API. */
   readonly rackLabel: string | null
   readonly external: ExternalSettings | null
   /** How long a pod waits until it is safe to stop. */
@@ -50,7 +50,7 @@ export const PORTS = {
   HTTP: 9404,
 } as const
 
-/** The nodes with lower ids are controllers. The number is fixed, so that no change of size changes a role. */
+/** Nodes with an id below this are controllers. The number is fixed, so that scaling never changes a node's role. */
 export const CONTROLLERS = 3
 
 /** A pod of the chart: its settings, and the places of its files. */

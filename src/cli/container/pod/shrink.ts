@@ -21,7 +21,7 @@ export interface ShrinkSteps {
   say(line: string): void
 }
 
-/** Rejects with a message for the user if the upgrade must not go on. */
+/** Removes the nodes whose pods the upgrade will delete. Rejects with a message if the upgrade must not go on. */
 export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSteps): Promise<void> {
   const { name, replicas } = settings
   const brokers = await steps.brokers().catch((error: Error) => error)
@@ -30,16 +30,16 @@ export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSte
     if (await steps.isGone(hostOf(settings, replicas))) return steps.say(`No running pod leaves, but ${problem}`)
     throw new Error(`${name}-${replicas} would leave with its data, because ${problem}`)
   }
-  // Brokers that are no pods of this StatefulSet stay, whatever their ids are.
+  // Consider only the pods of this StatefulSet. Other brokers stay, whatever their ids are.
   const own = brokers.filter(({ brokerId, host }) => host.startsWith(`${name}-${brokerId}.`))
   const leaving = ascending(own.map(({ brokerId }) => brokerId).filter(id => id >= replicas))
   if (leaving.length === 0) return steps.say('No node leaves.')
-  // A controller would add itself to the voters again, and the quorum would lose its majority when the pods stop.
+  // Never remove a controller: it would rejoin the voters, and the quorum would lose its majority when its pod stops.
   if (leaving[0]! < CONTROLLERS) throw new Error(`a cluster with ${CONTROLLERS} controllers cannot shrink to one node`)
   if ((await steps.remove(leaving)) !== 0) throw new Error(`cannot remove ${leaving.join(', ')}, so all pods stay`)
 }
 
-/** Resolves with the exit status. */
+/** Runs `ottla pod shrink`. Resolves with the exit status. */
 export async function shrink(pod: Pod): Promise<number> {
   const settings = pod.settings()
   const config = (): string => writeCommandConfig(pod, 'node')

@@ -20,7 +20,7 @@ import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 const ATTEMPT_PAUSE_MS = 1000
 const KEY_STORE_CHECK_MS = 10_000
 
-/** Waits until Kubernetes has told the placement of the pod, and stores it. Resolves with the exit status. */
+/** Waits until the pod's rack and external address are known, and stores them. Resolves with the exit status. */
 export async function place(pod: Pod): Promise<number> {
   const { env } = process
   const nodeId = nodeIdOf(pod.settings(), env.POD_NAME)

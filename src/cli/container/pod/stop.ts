@@ -5,7 +5,7 @@ import { complain } from '../../node/start.js'
 import { isGone, type Readiness, readinessOf, withClient } from './peers.js'
 import { nodeIdOf, PORTS, type Pod } from './settings.js'
 
-/** An election or a short fencing ends within this time. A node that is unready for longer serves nobody. */
+/** A node that has been unready for this long serves nobody, and may stop. Elections and brief fencing end sooner. */
 const UNREADY_MS_MAX = 20_000
 const PAUSE_MS = 1000
 
@@ -18,7 +18,7 @@ export interface StopChecks {
   isSafe(): Promise<boolean>
 }
 
-/** Resolves with true when waiting longer is of no use, and with false if the time has run out. */
+/** Waits until stopping is safe, the node serves nobody, or the chart is uninstalled. Returns false on timeout. */
 export async function waitUntilSafe(waitMs: number, checks: StopChecks): Promise<boolean> {
   const began = checks.now()
   for (let readyAt = began; checks.now() - began < waitMs; await checks.pause()) {
@@ -30,19 +30,19 @@ export async function waitUntilSafe(waitMs: number, checks: StopChecks): Promise
   return false
 }
 
-/** Resolves with the exit status. Kubernetes stops the pod after any status, and shows a failure as an event. */
+/** Runs the hook and resolves with its exit status. Kubernetes shows a failure as an event, but still stops the pod. */
 export async function stop(pod: Pod): Promise<number> {
   const settings = pod.settings()
   const { stopWaitSeconds } = settings
   const nodeId = nodeIdOf(settings, process.env.POD_NAME)
-  // This is the check of `ottla cluster safe-to-stop`. Waiting gives no partition a spare replica.
+  // Check like `ottla cluster safe-to-stop --accept-downtime`: waiting cannot help a partition with no spare replica.
   const question = { stopping: [nodeId], acceptsDowntime: true }
   let obstacles: readonly string[] = []
   const isDone = await waitUntilSafe(stopWaitSeconds * 1000, {
     now: () => performance.now(),
     pause: () => sleep(PAUSE_MS),
     ownReadiness: () => readinessOf('127.0.0.1', PORTS.HTTP),
-    // The pod's own name is in /etc/hosts, so it resolves also without the Service.
+    // Look up the Service, not the pod: the pod's own name is in /etc/hosts, so it always resolves.
     isUninstalled: () => isGone(settings.domain),
     isSafe: async () => {
       obstacles = await withClient(`${pod.run}/node.properties`, client => risksOfStopping(client, question)).then(

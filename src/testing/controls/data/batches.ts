@@ -7,7 +7,7 @@ import { counted } from '../../../runtime/text.js'
 import type { InputRecord, TopicRecords } from './record-input.js'
 
 const BATCH_BYTES_MAX = 262144
-/** What the deltas of timestamp and offset can add to a record that is not the first of its batch. */
+/** The most extra bytes that the timestamp and offset deltas take in a record after the first of a batch. */
 const DELTA_BYTES_MAX = 12
 
 export interface Producer {
@@ -51,7 +51,7 @@ function problemOf(record: InputRecord, partitions: number, config: TopicConfig,
   return isOld ? 'the timestamp is earlier than message.timestamp.before.max.ms allows' : null
 }
 
-/** The records of each partition that gets some, in their order. */
+/** Groups records by their partition, and keeps their order. */
 export function byPartition(records: readonly InputRecord[], partitions: number): Map<number, InputRecord[]> {
   const lists = new Map<number, InputRecord[]>()
   for (const record of records) {
@@ -62,7 +62,7 @@ export function byPartition(records: readonly InputRecord[], partitions: number)
   return lists
 }
 
-/** The next batch of a partition, with the records `[start, end)`. Their positions are their sequence numbers. */
+/** Builds one batch from `records[start]` up to the returned `end`. A record's index is its sequence number. */
 export function batchFrom(
   records: readonly InputRecord[],
   start: number,
@@ -81,7 +81,7 @@ export function batchFrom(
   return { batch: buildBatch({ ...producer, baseSequence: start, records: stamped }), end }
 }
 
-/** The size of the first record of a batch. Its attributes and both deltas have one byte each. */
+/** Returns a record's encoded size as the first of a batch, where its attributes and both deltas take a byte each. */
 function recordBytes({ key, value, headers }: InputRecord): number {
   const sized = (length = 0): number => varintBytes(length) + length
   let bytes = 3 + sized(key?.length) + sized(value?.length) + varintBytes(headers.length)

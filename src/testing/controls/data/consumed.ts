@@ -7,7 +7,7 @@ import { NotYet, type Operation } from './operation.js'
 import { PartitionReader } from './partition-reader.js'
 import { type PartitionRequests, partitionsOf } from './partition-requests.js'
 
-/** Waits until no record follows the committed offsets of a group. `topics`: null for those of the group. */
+/** Waits until a group has committed all records of `topics`, or of its own topics if `topics` is null. */
 export function consumed(operation: Operation, groupId: string, topics: readonly string[] | null): Promise<void> {
   const lags = new Lags()
   return watchGroup(operation, groupId, async group => {
@@ -26,7 +26,7 @@ export function consumed(operation: Operation, groupId: string, topics: readonly
 }
 
 function topicsOf({ image }: Operation, group: GroupView | null, offsets: GroupOffsets): string[] {
-  // During a rebalance, the coordinator does not tell the subscriptions.
+  // Wait for a rebalance to end, because the coordinator does not report subscriptions during one.
   if (group === null || !['Stable', 'Empty'].includes(group.state)) throw new NotYet(stateText(group))
   const names = [...(group.subscribed.size > 0 ? group.subscribed : offsets.keys())]
   const existing = names.filter(name => image.topics.byName(name) !== undefined)
@@ -36,10 +36,10 @@ function topicsOf({ image }: Operation, group: GroupView | null, offsets: GroupO
 }
 
 /**
- * Transaction markers and aborted records do not count as lag, because many clients never commit an offset after them.
+ * Measures a group's lag. Transaction markers and aborted records do not count: many clients never commit past them.
  */
 class Lags {
-  /** The offset of a record that the group had not consumed, by partition. It saves reading the log again. */
+  /** For each partition, the offset of a record known to be unconsumed. It saves reading the log on every retry. */
   readonly #unconsumed = new Map<string, number>()
 
   /** Describes the lag; null if there is none. */

@@ -12,7 +12,7 @@ import { NotYet, type Operation } from './operation.js'
 import { partitionsOf } from './partition-requests.js'
 import type { InputTopic } from './topic-input.js'
 
-/** 'check' asks the controller whether it would accept a change. */
+/** 'check' only asks the controller to validate a change. 'apply' makes the change. */
 export type Mode = 'check' | 'apply'
 
 const REQUEST_TIMEOUT_MS = 60_000
@@ -27,7 +27,7 @@ export async function createTopics(operation: Operation, topics: readonly InputT
   await applyTopics(operation, topics)
 }
 
-/** How an existing topic differs from its definition in a way that cannot be changed; else null. */
+/** Returns a message if the topic exists with more partitions or another replication factor; otherwise null. */
 export function conflictOf({ image }: Operation, { name, partitions, replicationFactor }: InputTopic): string | null {
   const existing = image.topics.byName(name)?.partitions
   if (existing === undefined) return null
@@ -54,7 +54,7 @@ export async function checkTopics(operation: Operation, topics: readonly InputTo
   }
 }
 
-/** Only the controller knows whether two names may differ only in case, and it must see both in one request. */
+/** Validates two topic names that differ only in case. The controller sees a collision only within one request. */
 async function checkTogether(operation: Operation, first: InputTopic, second: InputTopic): Promise<void> {
   const request = { topics: [first, second].map(creationOf), timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: true }
   const result = (await operation.callController(CreateTopics, request)).topics[1]!
@@ -76,14 +76,14 @@ export async function applyTopics(operation: Operation, topics: readonly InputTo
   return new Set(topics.filter((_, index) => isNew[index]).map(({ name }) => name))
 }
 
-/** Throws NotYet if there is no such topic. */
+/** Returns a topic's metadata. Throws NotYet if the topic does not exist. */
 export function existingTopic({ image }: Operation, name: string): TopicImage {
   const topic = image.topics.byName(name)
   if (topic === undefined) throw new NotYet(`the topic ${name} does not exist`)
   return topic
 }
 
-/** Returns whether the topic is new. */
+/** Creates a topic, or adds the missing partitions and options to an existing one. Returns whether it is new. */
 async function ensure(operation: Operation, topic: InputTopic, mode: Mode): Promise<boolean> {
   const existing = operation.image.topics.byName(topic.name)
   if (existing === undefined) await create(operation, topic, mode)
@@ -118,7 +118,7 @@ async function addPartitions(operation: Operation, { name, partitions, place }: 
   expectAccepted(results[0]!, place, ErrorCode.INVALID_PARTITIONS)
 }
 
-/** Sets the options of a resource that have other values. May throw NotYet. */
+/** Sets those options of a resource that differ from their current values. May throw NotYet. */
 export async function setConfig(
   operation: Operation,
   resourceType: number,
@@ -138,7 +138,7 @@ export async function setConfig(
   expectAccepted(responses[0]!, resource.place.at('config'))
 }
 
-/** `outdated`: the code which says that another caller made the change. A later attempt finds it in the metadata. */
+/** Throws if the controller refused a change. The code `outdated` means that another caller made it, so retry. */
 export function expectAccepted(
   { errorCode, errorMessage }: { readonly errorCode: number; readonly errorMessage: string | null },
   place: Place,

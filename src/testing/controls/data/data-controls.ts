@@ -13,9 +13,9 @@ import { FORMATS, RecordCollector, type RecordsQuery } from './read-records.js'
 import { recordsOf } from './record-input.js'
 import { topicNameOf, topicOf, topicsOf } from './topic-input.js'
 
-/** Jest and Vitest end a test after 5 s. The error of a wait must come before that. */
+/** The default timeout of waits. It is below the 5 s of Jest and Vitest, so that users see this error, not theirs. */
 const WAIT_MS = 4000
-/** Long enough for the election of new leaders. */
+/** The default timeout of writes. It is long enough for a leader election. */
 const WRITE_MS = 30_000
 const WAIT_FIELDS = ['timeout', 'signal'] as const
 const DECODING_FIELDS = ['filter', ...ENCODING_FIELDS]
@@ -33,8 +33,8 @@ const GROUP_BYTES_MAX = 0x7fff
 const at = (name: string): Place => new Place([name])
 
 /**
- * The controls for topics, records and groups. They check their arguments, and reject with TypeError. All controls of
- * one cluster must share the producer, which keeps the order of their calls.
+ * Creates the controls for topics, records and groups. They reject invalid arguments with TypeError. All controls of
+ * one cluster must share `producer`, because it keeps their writes in order.
  */
 export function createDataControls(
   brokers: () => readonly Broker[],

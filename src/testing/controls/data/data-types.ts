@@ -1,6 +1,6 @@
 import type { EncodingOptions, RecordEncoding, SchemaDefinitions, WritingOptions } from '../schemas/schema-types.js'
 
-/** A topic to create. What is not given comes from the broker's options. */
+/** A topic to create. Settings that are left out come from the broker's defaults. */
 export interface TopicDefinition {
   readonly partitions?: number
   readonly replicationFactor?: number
@@ -8,28 +8,32 @@ export interface TopicDefinition {
   readonly config?: Readonly<Record<string, string | number | boolean>>
 }
 
-/** Topics by name, each with its number of partitions or its definition. Or only the names. */
+/** Topics to create: `{ orders: 3 }` with partition counts, `{ orders: { config } }`, or just `['orders']`. */
 export type TopicDefinitions = Readonly<Record<string, number | TopicDefinition>> | readonly string[]
 
-/** Bytes and null are written as they are. Without a schema, a string is UTF-8 and everything else is JSON. */
+/**
+ * A key, value or header to write. Bytes and null are written unchanged. Without a schema, a string is written as
+ * UTF-8, and any other value as JSON.
+ */
 export type RecordContent = string | Uint8Array | number | bigint | boolean | object | null
 
+/** A record for `produce`, or for the start option `records`. */
 export interface RecordToProduce extends RecordEncoding {
   readonly key?: RecordContent | undefined
-  /** Null is a tombstone. */
+  /** The record's value. Null writes a tombstone. */
   readonly value: RecordContent
-  /** A list repeats the header. */
+  /** Headers by name. An array writes the header once for each item. */
   readonly headers?: Readonly<Record<string, RecordContent | undefined>> | undefined
-  /** By default chosen by the key, as Kafka's Java client does. Records without a key go to partition 0. */
+  /** The partition. By default the key decides, as in Kafka's Java client; records without a key go to partition 0. */
   readonly partition?: number | undefined
-  /** Milliseconds since 1970, a date, or ISO text. By default the broker's time. */
+  /** The record's time: milliseconds since 1970, a Date, or an ISO string. Default: the broker's current time. */
   readonly timestamp?: number | string | { getTime(): number } | undefined
 }
 
-/** Records by topic. A string is a record with only this value. */
+/** Records by topic name. A string is short for `{ value: string }`. */
 export type RecordsByTopic = Readonly<Record<string, readonly (RecordToProduce | string)[]>>
 
-/** The first records of a topic, with the options that `produce` has for formats and schemas. */
+/** The initial records of a topic, together with the format and schema options of `produce`. */
 export interface RecordsWithOptions extends WritingOptions {
   readonly records: readonly (RecordToProduce | string)[]
 }
@@ -40,22 +44,25 @@ export interface RecordPosition {
   readonly offset: number
 }
 
-/** A record that was read. */
+/** A record that `records` returns. */
 export interface TopicRecord<Value = string | null, Text = string, Key = Text | null> {
   readonly key: Key
   readonly value: Value
-  /** Absent if the record has none. A repeated header is a list. */
+  /** Headers by name; absent if the record has none. A header that occurs several times is an array. */
   readonly headers?: Record<string, Text | null | (Text | null)[]>
 }
 
-/** What `metadata: true` adds to each record. */
+/** The fields that `metadata: true` adds to each record. */
 export interface RecordMetadata extends RecordPosition {
-  /** Milliseconds since 1970. */
+  /** The record's time, in milliseconds since 1970. */
   readonly timestamp: number
 }
 
 export interface WaitOptions {
-  /** How long to wait, in real time: milliseconds, or text such as '30s'. Default: 4 s, for writes 30 s. */
+  /**
+   * How long to wait before rejecting with TimeoutError: milliseconds, or text such as '30s'. This is real time, even
+   * with fake timers. Default: 30 s for `produce` and `createTopics`, and 4 s for the other calls.
+   */
   readonly timeout?: number | string
   /** An AbortSignal that ends the wait. */
   readonly signal?: { readonly aborted: boolean; readonly reason?: unknown }
@@ -63,18 +70,20 @@ export interface WaitOptions {
 
 export interface ProduceOptions extends WaitOptions, WritingOptions {}
 
+/** Selects which records `records` returns, how it decodes them, and how many it waits for. */
 export interface RecordsOptions extends WaitOptions, EncodingOptions {
-  /** Returns and counts only the records that match, for example `value.amount > 100`. */
+  /** Returns and counts only the records that match this expression, for example `value.amount > 100`. */
   readonly filter?: string
-  /** Waits until there are at least this many records. The result has all records, also if there are more. */
+  /** Waits until at least this many records exist. It does not limit the result. By default there is no wait. */
   readonly count?: number
   /** Reads only this partition. */
   readonly partition?: number
   /** Skips the records before this offset, in each partition. */
   readonly fromOffset?: number
   /**
-   * 'json' parses the values. 'bytes' returns keys, values and headers as bytes. The default is text. With the argument
-   * `schemas`, what has a schema is decoded unless the format is 'text' or 'bytes'.
+   * How records are returned: 'text' (the default) gives strings, 'json' parses the values, and 'bytes' gives keys,
+   * values and headers as bytes. If the broker was started with `schemas`, keys and values with a schema are decoded,
+   * unless you pass 'text' or 'bytes'.
    */
   readonly format?: 'text' | 'json' | 'bytes'
   /** Adds partition, offset and timestamp to each record. */
@@ -83,10 +92,10 @@ export interface RecordsOptions extends WaitOptions, EncodingOptions {
   readonly uncommitted?: boolean
 }
 
-/** What JSON, a schema or a format gives. */
+/** A decoded key or value. Like the result of `JSON.parse`, it has the type `any`. */
 export type Decoded = ReturnType<JSON['parse']>
 
-/** What `records` returns with these options. `Content` is the type of keys and values by default. */
+/** The type of the records that `records` returns for `Options`. `Content` is the default type of keys and values. */
 export type RecordOf<Options, Content = string> = (Options extends { readonly format: 'bytes' }
   ? TopicRecord<ContentOf<Options, 'value', Uint8Array>, Uint8Array, ContentOf<Options, 'key', Uint8Array>>
   : Options extends { readonly format: 'json' }
@@ -94,7 +103,7 @@ export type RecordOf<Options, Content = string> = (Options extends { readonly fo
     : TopicRecord<ContentOf<Options, 'value', Content>, string, ContentOf<Options, 'key', Content>>) &
   (Options extends { readonly metadata: true } ? RecordMetadata : unknown)
 
-/** The type of a key or value: `Otherwise`, unless the options have a format or a schema for it. */
+/** The type of a key or value: `Decoded` if the options give it a format or schema, and `Otherwise` if not. */
 export type ContentOf<Options, Name extends string, Otherwise> = Options extends
   | Readonly<Record<`${Name}Format`, string>>
   | Readonly<Record<`${Name}Schema`, string | object>>
@@ -104,10 +113,11 @@ export type ContentOf<Options, Name extends string, Otherwise> = Options extends
   : Otherwise | null
 
 export interface GroupStableOptions extends WaitOptions {
-  /** The exact number of members. By default at least one. With 0, waits until all members have left. */
+  /** Waits for exactly this many members; 0 waits until all have left. Default: at least one member. */
   readonly members?: number
 }
 
+/** A group after its rebalance, as returned by `groupStable`. */
 export interface StableGroup {
   readonly members: StableGroupMember[]
 }
@@ -120,40 +130,56 @@ export interface StableGroupMember {
 }
 
 export interface ConsumedOptions extends WaitOptions {
-  /** By default the topics that the group subscribes to; without members, those for which it has offsets. */
+  /** The topics to check. Default: the group's subscriptions, or its topics with offsets if it has no members. */
   readonly topics?: readonly string[]
 }
 
-/** Reads and writes without a client. Needs no login, and faults and traces do not see it. */
+/** Reads and writes without a Kafka client. These calls need no login, ignore faults, and are not traced. */
 export interface DataControls<Content = string> {
-  /** Creates topics and waits until they have leaders. A topic that exists gets missing partitions and the config. */
+  /**
+   * Creates topics and waits until they have leaders. An existing topic gets any missing partitions and options.
+   *
+   * @example await kafka.createTopics({ orders: 3 })
+   */
   createTopics(topics: TopicDefinitions, options?: WaitOptions): Promise<void>
-  /** Writes records with acks=all. A string is a record with only this value. */
+  /**
+   * Writes one or more records with acks=all, and resolves with the partition and offset of each. A string is short for
+   * `{ value: string }`. A missing topic is created, unless `auto.create.topics.enable` is false.
+   *
+   * @example await kafka.produce('orders', { key: 'anna', value: { amount: 30 } })
+   */
   produce(
     topic: string,
     records: RecordToProduce | string | readonly (RecordToProduce | string)[],
     options?: ProduceOptions,
   ): Promise<RecordPosition[]>
-  /** Returns the records of a topic, ordered by partition and offset. */
+  /**
+   * Reads the committed records of a topic, ordered by partition and offset. Pass `count` to wait for records.
+   *
+   * @example const [order] = await kafka.records('orders', { count: 1, format: 'json' })
+   */
   records<Options extends RecordsOptions = RecordsOptions>(
     topic: string,
     options?: Options,
   ): Promise<RecordOf<Options, Content>[]>
-  /** Waits until a group has finished rebalancing, and its members have begun to fetch. */
+  /**
+   * Waits until a group has finished rebalancing and its members have begun to fetch. Call it after starting a consumer
+   * and before producing, so that a consumer that starts at the latest offset misses no record.
+   */
   groupStable(group: string, options?: GroupStableOptions): Promise<StableGroup>
-  /** Waits until a group has committed the offsets of all records of its topics. */
+  /** Waits until a group has no lag: it has committed offsets for all records of its topics. */
   consumed(group: string, options?: ConsumedOptions): Promise<void>
 }
 
-/** The arguments that fill a broker or cluster at its start. */
+/** The initial content of a broker or cluster. `reset` returns to it. */
 export interface SeedOptions {
   /** Topics to create, for example `{ orders: 3 }`. */
   readonly topics?: TopicDefinitions
   /**
-   * Schemas to register, by subject. It turns the registry on. `produce` and `records` then use the subjects of their
-   * topic, also those that clients register.
+   * Schemas to register, by subject, for example `{ 'orders-value': 'order.avsc' }`. This turns the registry on.
+   * `produce` and `records` then encode and decode with the topic's subjects, including subjects that clients register.
    */
   readonly schemas?: SchemaDefinitions
-  /** The first records of topics. A data directory that has them already does not get them again. */
+  /** Initial records by topic, for example `{ orders: ['a', 'b'] }`. They are written only once per data directory. */
   readonly records?: Readonly<Record<string, RecordsByTopic[string] | RecordsWithOptions>>
 }

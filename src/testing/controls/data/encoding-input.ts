@@ -1,25 +1,25 @@
-/** The options that choose formats and schemas, and what the controls need for them. schemas/ has their code. */
+/** The names and types of the format and schema options. The code that applies them is in schemas/. */
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 
 export const ENCODING_FIELDS = ['Format', 'Schema', 'Subject', 'Message'].flatMap(name => [
   `key${name}`,
   `value${name}`,
 ])
-/** A reader takes the version from each record. */
+/** The options for writing. Only writers choose a schema version; readers find the schema by each record's id. */
 export const WRITING_FIELDS = [...ENCODING_FIELDS, 'keyVersion', 'valueVersion']
 
-/** Marks the options of a call over HTTP. It may not read files, and gets decoded keys and values as RawJson. */
+/** Marks the options of a call that came over HTTP. Such a call must not read files, and its results are RawJson. */
 export const OVER_HTTP = Symbol('over HTTP')
 
 /** Options whose names are checked, but not their values. */
 export type GivenOptions = Readonly<Record<string, unknown> & { [OVER_HTTP]?: true }>
 
 export interface SchemaSupport {
-  /** The registry of a node that runs, with all permissions. Null if the nodes have none. */
+  /** Returns unrestricted access to the schema registry of a running node; null if there is no registry. */
   readonly registry: () => RegistryAccess | null
   /**
-   * Whether the subjects of a topic apply although a call does not ask for them. That needs the argument `schemas`,
-   * because programs without it expect JSON and text also in topics that have a subject.
+   * Whether `produce` and `records` use a topic's subjects by default. True only with the start option `schemas`: other
+   * programs expect plain JSON and text, even in a topic that has a subject.
    */
   readonly usesSubjects: boolean
 }

@@ -16,7 +16,7 @@ const OTHER_TYPE: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.U
 /** Committed offsets or lags by topic and partition. */
 export type GroupOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
 
-/** Null if the group does not exist. May throw NotYet. */
+/** Describes a group of any type; null if it does not exist. May throw NotYet. */
 export function describeGroup(operation: Operation, groupId: string): Promise<GroupView | null> {
   return describeAnyGroup(groupId, async (api, request, groupOf) => {
     const response = await callCoordinator(operation, groupId, api, request)
@@ -27,7 +27,7 @@ export function describeGroup(operation: Operation, groupId: string): Promise<Gr
   })
 }
 
-/** The numbers of records that a share group has not finished, where they are known. May throw NotYet. */
+/** Returns a share group's lag for each partition where it is known. May throw NotYet. */
 export async function shareLags(operation: Operation, groupId: string): Promise<GroupOffsets> {
   const request = { groups: [{ groupId, topics: null }] }
   const group = (await callCoordinator(operation, groupId, DescribeShareGroupOffsets, request))?.groups[0]
@@ -40,7 +40,7 @@ export async function shareLags(operation: Operation, groupId: string): Promise<
   )
 }
 
-/** Without the offsets of open transactions. May throw NotYet. */
+/** Returns a group's committed offsets, without those in open transactions. May throw NotYet. */
 export async function committedOffsets(operation: Operation, groupId: string): Promise<GroupOffsets> {
   const request = { groups: [{ groupId, topics: null }] }
   const group = (await callCoordinator(operation, groupId, OffsetFetch, request))?.groups[0]
@@ -56,7 +56,7 @@ export async function committedOffsets(operation: Operation, groupId: string): P
   return offsets
 }
 
-/** The groups of the brokers that respond. With `states`, only those in these states. */
+/** Lists the group ids of all brokers that respond, optionally filtered by state. */
 export async function listGroups(operation: Operation, states: readonly string[] = []): Promise<string[]> {
   const brokers = [...operation.image.cluster.brokers.values()].filter(({ fenced }) => !fenced)
   const results = await Promise.allSettled(
@@ -66,7 +66,7 @@ export async function listGroups(operation: Operation, states: readonly string[]
   return [...new Set(groups.map(({ groupId }) => groupId))].sort()
 }
 
-/** Repeats an attempt with the current state of a group. If that is missing, the TimeoutError names other groups. */
+/** Retries `attempt` with the group's current state. If the group does not exist, the timeout lists those that do. */
 export function watchGroup<T>(
   operation: Operation,
   groupId: string,
@@ -84,8 +84,8 @@ export function watchGroup<T>(
 }
 
 /**
- * Adds the topics that match the group's regular expressions, which the coordinator may not have found yet. With ACLs
- * it adds none, because only the coordinator knows which of them the members may see.
+ * Adds the topics that match the group's regex subscriptions, which the coordinator may not have resolved yet. This is
+ * skipped with an authorizer, because only the coordinator knows which topics the members may see.
  */
 async function withMatches({ node, image }: Operation, group: GroupView): Promise<GroupView> {
   if (node.parts!.config().get('authorizer.class.name')) return group

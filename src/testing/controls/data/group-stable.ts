@@ -11,7 +11,7 @@ import type { StableGroup, StableGroupMember } from './data-types.js'
 import { committedOffsets, describeGroup, listGroups, stateText, watchGroup } from './group-requests.js'
 import { NotYet, type Operation } from './operation.js'
 
-/** How long to wait for the first fetches. A member that is paused or busy sends none. */
+/** How long to wait for the members' first fetches. The wait is bounded because a paused member never fetches. */
 const FIRST_FETCH_MS_MAX = 1000
 
 /**
@@ -45,7 +45,7 @@ export async function groupStable(operation: Operation, groupId: string, members
       return stable
     })
   } catch (error) {
-    // The group is stable, and only its first fetches were missing.
+    // Succeed despite the timeout if the group is stable and only its first fetches were missing.
     if (error instanceof TimeoutError && stable !== null) return stable
     throw error
   }
@@ -69,7 +69,7 @@ function unassignedTopic({ image }: Operation, { type, members, subscribed }: Gr
   return [...subscribed].find(name => assigned.get(name)!.size < (image.topics.byName(name)?.partitions.length ?? 0))
 }
 
-/** The first fetch of a share group decides where it starts. */
+/** Watches for the first fetches of a share group, which fix the group's start offsets. */
 function firstShareFetches(operation: Operation, groupId: string, group: GroupView): Pick<FirstFetches, 'areMissing'> {
   const until = now() + FIRST_FETCH_MS_MAX
   const hasStarted = ({ topic, index }: Partition) =>
@@ -79,7 +79,10 @@ function firstShareFetches(operation: Operation, groupId: string, group: GroupVi
   return { areMissing: () => now() < until && !assignedHere(operation, group).every(hasStarted) }
 }
 
-/** A fetch does not name its group. So a partition needs as many fetching connections as groups have it assigned. */
+/**
+ * Watches for a group's first fetch of each partition. A Fetch request does not name its group, so this waits until as
+ * many connections fetch a partition as there are groups to which it is assigned.
+ */
 class FirstFetches {
   readonly #until = now() + FIRST_FETCH_MS_MAX
   readonly #partitions = new Map<Partition, { groups: number; readonly connections: Set<number> }>()
@@ -91,13 +94,12 @@ class FirstFetches {
     for (const partition of assignedHere(operation, group)) {
       if (offsets.get(partition.topic.name)?.has(partition.index)) continue
       fetches.#partitions.set(partition, { groups: 1, connections: new Set() })
-      // A member of such a group joins again while its fetch for the lost assignment still waits, so that fetch must
-      // not count.
+      // Ignore fetches that already wait. With the new group protocols, they may belong to an earlier assignment.
       if (group.type !== 'classic') for (const fetch of waitingFetches(partition)) fetches.#earlier.add(fetch)
     }
     if (fetches.#partitions.size === 0) return fetches
     const otherIds = (await listGroups(operation, ['Stable'])).filter(id => id !== groupId)
-    // The coordinator of another group may be down.
+    // Ignore errors, because the coordinator of another group may be down.
     const others = await mapConcurrently(otherIds, id => describeGroup(operation, id).catch(() => null))
     for (const partition of others.flatMap(other => (other?.type === 'share' ? [] : assignedHere(operation, other)))) {
       const watched = fetches.#partitions.get(partition)
@@ -126,10 +128,7 @@ function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[
   )
 }
 
-/**
- * The fetches of consumers that wait for records. To reach them, this adds a temporary entry to the partition's linked
- * list.
- */
+/** Lists the consumer fetches that wait on a partition. A temporary entry gives access to its private linked list. */
 function waitingFetches(partition: Partition): FetchOperation[] {
   const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
   const fetches: FetchOperation[] = []

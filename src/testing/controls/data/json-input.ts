@@ -1,4 +1,4 @@
-/** Values of JavaScript as JSON that keeps what `JSON.stringify` loses: 64-bit numbers, digits and bytes. */
+/** Converts JavaScript values to JSON. Unlike `JSON.stringify`, it keeps 64-bit integers, exact digits and bytes. */
 import { kindOf } from '../../../base/place.js'
 
 /** JSON text that is written as it is, like the result of `JSON.rawJSON`. */
@@ -6,7 +6,7 @@ export class RawJson {
   readonly rawJSON: string
   readonly #value: number | undefined
 
-  /** `value` takes the place of the text in plain JSON, where YAML's 9.90 is written as 9.9. */
+  /** If `value` is given, `JSON.stringify` writes it instead of `text`. So without a schema, YAML's 9.90 is 9.9. */
   constructor(text: string, value?: number) {
     this.rawJSON = text
     this.#value = value
@@ -17,16 +17,16 @@ export class RawJson {
   }
 }
 
-/** JSON text with gaps for bytes, because each type of schema has its own form for them. */
+/** JSON text interleaved with raw bytes. The bytes are encoded later, because each schema type has its own notation. */
 export type JsonPieces = readonly (string | Buffer)[]
 
 export const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/
-/** JSON.stringify would silently write these as {}. */
+/** The types that JSON.stringify would silently write as {}. */
 export const EMPTIED = /^(Map|Set|Promise|Blob)$/
-/** JSON.stringify writes nothing for these. */
+/** The types that JSON.stringify omits. */
 export const LEFT_OUT = /^(Symbol|\w*Function)$/
 
-/** The JSON text of a bigint, of RawJson, or of a number in an object like it. Undefined for other values. */
+/** Returns the exact JSON text of a bigint, a RawJson or a `{ rawJSON }` number; undefined for other values. */
 export function exactTextOf(value: unknown): string | undefined {
   if (typeof value === 'bigint') return String(value)
   const text = (value as Partial<RawJson> | null | undefined)?.rawJSON
@@ -40,7 +40,7 @@ export function copyOfBytes(value: unknown): Buffer | undefined {
   return kindOf(value).endsWith('ArrayBuffer') ? Buffer.from(new Uint8Array(value as ArrayBuffer)) : undefined
 }
 
-/** Throws TypeError, whose message has the path of a field that JSON cannot hold. */
+/** Serializes a value to `JsonPieces`. Throws a TypeError with the path of any field that JSON cannot represent. */
 export function piecesOf(root: unknown): JsonPieces {
   const pieces: (string | Buffer)[] = []
   const parents = new Set<unknown>()

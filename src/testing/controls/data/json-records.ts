@@ -1,17 +1,17 @@
-/** Records in JSON documents: seed files and HTTP requests. Their keys, values and headers must keep their digits. */
+/** Parses records in JSON seed files and HTTP requests, without rounding the numbers in their content. */
 import type { IsVerbatim } from '../../../base/json-document.js'
 import { kindOf, type Path } from '../../../base/place.js'
 import { RawJson } from './json-input.js'
 
 const SCHEMA_OPTIONS = ['keySchema', 'valueSchema']
 
-/** Selects the keys, values and header values of records, and schemas. */
+/** Tells the JSON parser which parts to keep as unparsed text: keys, values, header values and schemas. */
 export const isContent: IsVerbatim = (path, first) => {
   const inRecord = pathInRecord(path)
   if (inRecord === undefined) return isSchemas(path)
   const [field, ...inside] = inRecord
   if (field !== 'headers') return inside.length === 0 && (field === 'key' || field === 'value')
-  // A list repeats the header.
+  // An array means a repeated header, so keep its items as text instead of the whole array.
   return first !== '"' && (inside.length === 1 ? first !== '[' : inside.length === 2 && typeof inside[1] === 'number')
 }
 
@@ -21,13 +21,13 @@ function isSchemas(path: Path): boolean {
   return path.length === 3 && path[0] === 'records' && SCHEMA_OPTIONS.includes(`${path[2]}`)
 }
 
-/** The rest of a path that leads into a record: records[0], records.TOPIC[0] or records.TOPIC.records[0]. */
+/** Returns the part of a path after records[0], records.TOPIC[0] or records.TOPIC.records[0], or undefined. */
 export function pathInRecord(path: Path): Path | undefined {
   const at = path[0] === 'records' ? path.findIndex(step => typeof step === 'number') : -1
   return at === -1 || at > (path[2] === 'records' ? 3 : 2) ? undefined : path.slice(at + 1)
 }
 
-/** Marks what `isContent` has left as JSON text, in a list of records or in an object that may have one. */
+/** Wraps the unparsed texts that `isContent` selected in RawJson. Takes a list of records, or an object with one. */
 export function withContents<T>(given: T): T {
   if (Array.isArray(given)) return given.map(record => marked(record, ['key', 'value'])) as T
   const entry = marked(given, ['schemas', ...SCHEMA_OPTIONS]) as T & { readonly records?: unknown }

@@ -15,14 +15,14 @@ import type { Millis } from '../../../runtime/ports.js'
 import { printable } from '../../../runtime/text.js'
 import type { WaitOptions } from './data-types.js'
 
-/** The pauses are short, because a test waits for each of them. */
+/** The back-off between attempts. It is short, because every pause makes a test slower. */
 const BACK_OFF = { firstMs: 1, factor: 1.1, maxMs: 25 }
 /** A request waits at least this long for its response, even after the timeout. So a timeout of 0 allows one try. */
 const RESPONSE_MS_MIN = 1000
-/** How long to wait for the metadata of nodes that may be cut off. */
+/** How long `catchUp` waits for the other nodes to get the newest metadata. A node that is cut off never does. */
 const CATCH_UP_MS_MAX = 1000
 
-/** The attempt may succeed later. The message says what is missing, and ends up in the TimeoutError. */
+/** Thrown by an attempt that should be retried. Its message says what is missing, and appears in the TimeoutError. */
 export class NotYet extends Error {}
 
 export interface OperationLimits {
@@ -47,7 +47,7 @@ export class Operation {
   readonly #transport: NodeTransport
   #nodes: readonly Broker[]
 
-  /** `title` begins the messages of errors. */
+  /** `title` is the prefix of error messages, such as "produce('orders')". */
   constructor(title: string, brokers: () => readonly Broker[], limits: OperationLimits) {
     this.#title = title
     this.#brokers = brokers
@@ -67,7 +67,7 @@ export class Operation {
     this.restartTimeout()
     try {
       const result = await work(this)
-      // Reading may need no I/O. A test that polls in a loop would then never let the broker and the clients run.
+      // Always yield to the event loop. A read may need no I/O, so a polling test could starve broker and clients.
       await yieldToOthers()
       return result
     } finally {
@@ -75,7 +75,7 @@ export class Operation {
     }
   }
 
-  /** The running nodes of this process. Throws if the operation must end. */
+  /** The serving nodes of this process. Throws if the call was aborted, or if the nodes were stopped or reset. */
   get nodes(): readonly Broker[] {
     this.#expectRunning()
     return this.#nodes
@@ -89,7 +89,7 @@ export class Operation {
     this.#nodes = current
   }
 
-  /** The node with the newest metadata. Others may be cut off. */
+  /** The node with the newest metadata. The metadata of a node that is cut off may be stale. */
   get node(): Broker {
     return this.nodes.reduce((best, node) => (node.parts!.image().offset > best.parts!.image().offset ? node : best))
   }
@@ -112,7 +112,7 @@ export class Operation {
     return this.#deadline.leftMs
   }
 
-  /** Call this after progress, so that large inputs do not need a longer timeout. */
+  /** Starts the timeout anew. Call it after progress, so that large inputs do not need a longer timeout. */
   restartTimeout(): void {
     this.#deadline.restart()
   }
@@ -121,7 +121,7 @@ export class Operation {
     return new OperationError(`${this.#title}: ${printable(message)}`)
   }
 
-  /** Throws for an error code: NotYet if it is retriable. */
+  /** Throws if a result has an error code: NotYet if the error is retriable, and OperationError otherwise. */
   expect({ errorCode, errorMessage }: Result, subject: string): void {
     if (errorCode === ErrorCode.NONE) return
     const message = `${subject}: ${errorName(errorCode)}${errorMessage ? ` (${errorMessage})` : ''}`
@@ -136,7 +136,7 @@ export class Operation {
     return new Retry(this.#deadline, policy).run(() => attempt())
   }
 
-  /** A partition with its current leader. It has none if the topic was deleted. */
+  /** Returns a partition with its current leader. A partition of a deleted topic has no leader. */
   led({ name, id }: TopicImage, partition: number): PartitionWithLeader & { readonly topicId: string } {
     return { ...ledIn(this.image.topics.byId(id), name, partition), topicId: id }
   }
@@ -150,17 +150,17 @@ export class Operation {
     return this.#transport.toLeader(partitions, api, request).catch(this.#rethrow)
   }
 
-  /** Throws NotYet if the broker does not respond. */
+  /** Sends a request to a broker. Throws NotYet if the broker does not respond. */
   call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     return this.#transport.toBroker(nodeId, api, request).catch(this.#rethrow)
   }
 
-  /** Waits for the response of something else than a broker. Throws NotYet if it comes too late. */
+  /** Awaits a response from a service such as the schema registry. Throws NotYet if it comes too late. */
   response<T>(response: Promise<T>, peer: string): Promise<T> {
     return this.#transport.response(response, peer, () => true).catch(this.#rethrow)
   }
 
-  /** Throws NotYet if no controller responds. */
+  /** Sends a request to the active controller. Throws NotYet if no controller responds. */
   callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     return this.#askController(node => node.callController(api, request))
   }
@@ -183,7 +183,7 @@ export class Operation {
     return this.#transport.response(ask(sender), 'the active controller', () => find() === sender).catch(this.#rethrow)
   }
 
-  /** Replaces the errors of the transport by those of the test controls. */
+  /** Converts a Failure of the transport to NotYet or OperationError. */
   readonly #rethrow = (error: unknown): never => {
     if (!(error instanceof Failure)) throw error
     throw isTemporary(error) ? new NotYet(printable(error.message)) : this.error(error.message)

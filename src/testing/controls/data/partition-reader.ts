@@ -23,7 +23,7 @@ export class PartitionReader {
   /** Yields the records of each batch, from the end of the last call to the current end. May throw NotYet. */
   async *read(): AsyncGenerator<StoredRecord[]> {
     const partition = this.#partition
-    // Unlike Fetch, ListOffsets fails while the high watermark of a new leader is behind.
+    // Get the end with ListOffsets. Unlike Fetch, it fails instead of reporting a new leader's stale high watermark.
     const end = await partition.offset('end')
     this.isBlocked = false
     while (this.#offset < end) {

@@ -35,14 +35,14 @@ export class PartitionRequests {
     return this.operation.led(this.topic, this.index)
   }
 
-  /** The log start offset, the first offset that is not only in the object store, or the high watermark. */
+  /** Requests the log start offset, the first offset on the local disk, or the high watermark. */
   async offset(which: keyof typeof TIMESTAMPS): Promise<number> {
     const result = (await listFromLeader(this.operation, [this.led], TIMESTAMPS[which]))[0]!
     this.operation.expect(result, this.name)
     return result.offset
   }
 
-  /** Does not wait for records. Null if the offset is out of range. */
+  /** Fetches from an offset without waiting for new records. Returns null if the offset is out of range. */
   async fetch(offset: number, uncommitted: boolean): Promise<FetchOutcome | null> {
     const limits = { isCommitted: !uncommitted, waitMs: 0, partitionBytes: FETCH_BYTES_MAX }
     const result = (await fetchFromLeader(this.operation, [{ ...this.led, offset }], limits))[0]!

@@ -18,11 +18,11 @@ const EPOCH_MAX = 0x7ffe
  * new epoch and starts at sequence number 0, whatever happened to earlier calls or to the logs.
  */
 export class OwnProducer {
-  /** The end of the last call for each topic that has calls in progress. */
+  /** For each topic with writes in progress, the promise of the latest call. The next call waits for it. */
   readonly #last = new Map<string, Promise<unknown>>()
   #producer: Producer = { producerId: -1, producerEpoch: EPOCH_MAX }
 
-  /** `encode` completes pending records. It runs in the order of the calls too. */
+  /** Writes records after all earlier calls for the topic. If given, `encode` first applies formats and schemas. */
   async produce(
     operation: Operation,
     input: TopicRecords,

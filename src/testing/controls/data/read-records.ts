@@ -21,13 +21,13 @@ export interface RecordsQuery {
   readonly format: (typeof FORMATS)[number]
   readonly metadata: boolean
   readonly uncommitted: boolean
-  /** JSON stays text, because parsing it would round the 64-bit integers of other languages. */
+  /** Whether the call came over HTTP. JSON values then stay unparsed, so that 64-bit integers are not rounded. */
   readonly isOverHttp: boolean
 }
 
 type AnyRecord = TopicRecord<unknown, unknown> & Partial<RecordMetadata>
 
-/** The size of a result. Each record and header counts with its bytes and a share for its objects. */
+/** The size limit of a result. Each record and header counts with its bytes plus OBJECT_BYTES. */
 const RESULT_BYTES_MAX = 512 * 1048576
 const OBJECT_BYTES = 200
 const SHOWN_RECORDS_MAX = 20

@@ -2,7 +2,7 @@ import type { RecordHeader } from '#protocol/records/record.js'
 import { kindOf, type Place } from '../../../base/place.js'
 import { copyOfBytes, EMPTIED, exactTextOf, type JsonPieces, jsonOfPieces, LEFT_OUT, piecesOf } from './json-input.js'
 
-/** A checked record. Its bytes are copies, so the caller may reuse its own. */
+/** A validated record. Its bytes are copies, so the caller may reuse its buffers. */
 export interface InputRecord {
   /** The position in the caller's list. */
   readonly index: number
@@ -11,35 +11,35 @@ export interface InputRecord {
   readonly headers: readonly RecordHeader[]
   readonly partition: number | null
   readonly timestamp: number | null
-  /** Set if the record is not complete until the codec has seen it: see schemas/encode-records.ts. */
+  /** The parts that still need encoding with a format or schema, if any. See schemas/encode-records.ts. */
   readonly pending?: PendingRecord | undefined
 }
 
 export interface PendingRecord {
   /** The fields that only the codec reads, such as `keyFormat` or a timestamp as text, each as JSON. */
   readonly fields: ReadonlyMap<string, string>
-  /** Absent for null and for bytes, which are always written as they are. */
+  /** The key to encode. Undefined for null and for bytes, which are always written unchanged. */
   readonly key: PendingContent | undefined
   readonly value: PendingContent | undefined
 }
 
 export interface PendingContent {
   readonly json: JsonPieces
-  /** What is written if it turns out to have neither a format nor a schema, or why that is impossible. */
+  /** The bytes to write if no format or schema applies, or the error to throw in that case. */
   readonly plain: Buffer | TypeError
 }
 
 export interface TopicRecords {
   readonly topic: string
   readonly records: readonly InputRecord[]
-  /** The place of the list. */
+  /** The location of the list in the user's input, for error messages. */
   readonly place: Place
 }
 
 const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp']
 const NO_HEADERS: readonly RecordHeader[] = []
 
-/** Checks and encodes a list of `RecordToProduce`. `mayHaveSchema`: leaves all keys and values to the codec. */
+/** Validates and encodes a list of `RecordToProduce`. With `mayHaveSchema`, keys and values stay pending. */
 export function recordsOf(given: unknown, place: Place, mayHaveSchema = false): InputRecord[] {
   return place.list(given).map((record, index) => recordOf(record, index, place.at(index), mayHaveSchema))
 }
@@ -50,7 +50,7 @@ function recordOf(given: unknown, index: number, place: Place, mayHaveSchema: bo
   const others = Object.keys(own).filter(name => !RECORD_FIELDS.includes(name) && own[name] !== undefined)
   if (own.value === undefined && others.length === 0) throw place.error('a record needs a value; null is a tombstone')
   if (typeof own.timestamp === 'string') others.push('timestamp')
-  // These fields are merged with `headers`.
+  // With a field such as `headersBase64`, leave `headers` to the codec too, because it merges the two.
   if (own.headers !== undefined && others.some(name => name.startsWith('header'))) others.push('headers')
   const { key = null, value = null, partition } = own
   const [headers, timestamp] = ['headers', 'timestamp'].map(name => (others.includes(name) ? undefined : own[name]))
@@ -72,11 +72,11 @@ function pendingOf(record: Readonly<Record<string, unknown>>, others: readonly s
   const contentOf = (name: string): PendingContent | undefined => {
     const content = record[name]
     if (content === undefined) return undefined
-    // The codec must know that the field is there, for example to refuse it beside `valueBase64`.
+    // Add a placeholder, so that the codec can refuse a conflict such as `value` together with `valueBase64`.
     fields.set(name, 'null')
     if (content === null || ArrayBuffer.isView(content) || kindOf(content).endsWith('ArrayBuffer')) return undefined
     const json = jsonOf(name)
-    // A line of an export has an offset. Its JSON keeps its text, also if the line is in a YAML file.
+    // A record with an offset comes from an export. Keep the exact digits of its JSON, even in a YAML file.
     if (fields.has('offset') && typeof content !== 'string') return { json, plain: Buffer.from(jsonOfPieces(json)) }
     try {
       return { json, plain: bytesOf(content, place.at(name))! }

@@ -19,7 +19,7 @@ export interface InputTopic {
 
 const REPLICAS_MAX = 0x7fff
 
-/** Checks `TopicDefinitions`. */
+/** Validates the user's `TopicDefinitions`, and converts them to a list. */
 export function topicsOf(given: unknown, place: Place): InputTopic[] {
   if (!Array.isArray(given)) {
     return place.entries(given, '{ orders: 3 }').map(([name, definition]) => topicOf(name, definition, place.at(name)))

@@ -1,14 +1,14 @@
 import type { Clock, Connection, ConnectionHandler } from '../../../runtime/ports.js'
 
-/** The way from one node to another. */
+/** The network link from one node to another, which a test can cut. */
 export interface Link {
   isCut(): boolean
-  /** Calls `proceed` once, however often it is passed. */
+  /** Calls `proceed` when the link is healed. A function that is registered several times is called only once. */
   onceHealed(proceed: () => void): void
   readonly clock: Clock
 }
 
-/** An outgoing connection. While its link is cut, neither side gets the bytes of the other or learns that it closed. */
+/** An outgoing connection that holds back all data and close events, in both directions, while its link is cut. */
 export class CuttableConnection implements Connection {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -19,7 +19,7 @@ export class CuttableConnection implements Connection {
   #handler: ConnectionHandler | null = null
   #unsent: { readonly chunks: readonly Uint8Array[]; readonly done: (() => void) | undefined }[] = []
   #unsentBytes = 0
-  /** Reading stops after the first bytes that arrive during a cut. */
+  /** Bytes that arrived during a cut. Reading pauses after the first chunk, which bounds this buffer. */
   #unread: Buffer[] = []
   #peerClosed: { readonly error: Error | null } | null = null
   #closing: 'end' | 'destroy' | null = null

@@ -3,7 +3,7 @@ import { matchesHeader } from '../../../services/trace/client-request.js'
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
 
-/** Faults that are neither removed nor used up. */
+/** The limit on active faults, which are those that are neither removed nor used up. */
 export const FAULTS_MAX = 1000
 
 const NO_FAULTS: readonly ActiveFault[] = []
@@ -19,9 +19,9 @@ export class ActiveFault {
     this.#random = rule.seed | 0
   }
 
-  /** Decides whether a matching request is hit, and counts it. Tests depend on this sequence: never change it. */
+  /** Decides whether a matching request is hit, and counts it. Users' seeds rely on this exact random sequence. */
   tryHit(): boolean {
-    // A counter, scrambled by the finalizer of MurmurHash3.
+    // The random generator is a counter, scrambled by the finalizer of MurmurHash3.
     this.#random = (this.#random + 0x9e3779b9) | 0
     let bits = Math.imul(this.#random ^ (this.#random >>> 16), 0x85ebca6b)
     bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35)
@@ -36,7 +36,7 @@ export class FaultList {
   /** The number of faults that were ever added. */
   added = 0
   #faults: ActiveFault[] = []
-  /** What to do when all of some faults are removed. A connection has at most one entry. */
+  /** Maps each callback of `onceRemoved` to the faults that it waits for. A connection has at most one entry. */
   readonly #waiting = new Map<() => void, readonly ActiveFault[]>()
 
   add(rule: FaultRule): Fault {
@@ -53,7 +53,7 @@ export class FaultList {
     }
   }
 
-  /** The faults that may hit a request, as far as its header tells. */
+  /** Returns the faults whose filters match the request's header. Filters on its body are checked later. */
   candidatesFor(request: ClientRequest): readonly ActiveFault[] {
     if (this.#faults.length === 0) return NO_FAULTS
     return this.#faults.filter(fault => hasHitsLeft(fault) && matchesHeader(fault.rule, request))

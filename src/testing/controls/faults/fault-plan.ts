@@ -17,20 +17,20 @@ import { type ApiLayout, hasLevel, layoutOf } from '../../../services/trace/layo
 import type { ActiveFault } from './fault-list.js'
 import type { Effect, FaultRule } from './fault-rule.js'
 
-/** What faults do with one request. */
+/** The combined effect of all faults on one request. */
 export interface FaultPlan {
   readonly hits: readonly ActiveFault[]
-  /** The effect of the last hit that is more than a delay; null without hits. */
+  /** The effect of the last hit, where any other effect wins over a delay; null without hits. */
   readonly effect: Effect | null
-  /** The response, if the node does not get the request. */
+  /** If set, this response is sent, and the node never sees the request. */
   readonly response?: ApiBody
-  /** What the node gets instead of the request. */
+  /** If set, the node gets this request instead of the original one. */
   readonly request?: ApiBody
-  /** Changes the response of the node. */
+  /** Adds the injected errors to the node's response. */
   readonly amend?: (response: ApiBody) => ApiBody
 }
 
-/** Makes the client of an unknown fetch session name all of its partitions again. */
+/** The plan for a Fetch whose session is unknown. The error makes the client send its full list of partitions. */
 export const NEW_SESSION: FaultPlan = {
   hits: [],
   effect: null,
@@ -69,11 +69,11 @@ export function planFaults(
   if (failures.size === 0) return { hits, effect }
   const root = rootOf(body)
   const amend = (response: ApiBody) => addFailures(response, root, layout, failures, nameOf)
-  // Clients need the brokers of a Metadata response even if all topics fail.
+  // Forward a Metadata request even if all its topics fail, because clients need the list of brokers.
   const rest =
     withoutItems(body, layout, failures, nameOf) ?? (api.name === 'Metadata' ? { ...body, topics: [] } : null)
   if (rest === null) return { hits, effect, response: amend({}) }
-  // A Fetch with an error does not wait for records.
+  // Set maxWaitMs to 0, because a broker answers a Fetch at once if a partition has an error.
   return { hits, effect, amend, request: api.name === 'Fetch' ? { ...rest, maxWaitMs: 0 } : rest }
 }
 
@@ -85,7 +85,7 @@ function hasTopicFilter({ topic, partition }: FaultRule): boolean {
   return topic !== undefined || partition !== undefined
 }
 
-/** Whether the error of a rule belongs to single items, and not to the request as a whole. */
+/** Whether a rule's error applies to single topics, partitions or groups instead of the whole request. */
 function failsItems(rule: FaultRule, { response, isInnerError }: ApiLayout): boolean {
   if (rule.effect !== 'error' || response.length === 0) return false
   if (hasTopicFilter(rule) || isInnerError?.(rule.code) === true) return true
@@ -97,11 +97,11 @@ function matching(items: readonly ApiItem[], rule: FaultRule, layout: ApiLayout,
   const found = items.filter(({ group, topic }) => passes(rule.group, group) && passes(rule.topic, topic))
   if (partition === undefined) return found
   if (layout.outerErrors !== 'topic') return found.filter(item => item.partition === partition)
-  // A request that describes a topic asks for all of its partitions.
+  // This request names only topics, so it matches a partition filter if the topic has that partition.
   return found.flatMap(item => (topics.partition(item.topic ?? '', partition) ? [{ ...item, partition }] : []))
 }
 
-/** The items at which the response has a place for the error. */
+/** Keeps only the items for which the response has an error field. */
 function failable(
   items: readonly ApiItem[],
   rule: FaultRule,

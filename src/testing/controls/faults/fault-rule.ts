@@ -15,7 +15,7 @@ export type Effect = 'error' | 'delay' | (typeof SWITCHES)[number]
 export interface FaultRule extends RequestFilter {
   readonly partition: number | undefined
   readonly effect: Effect
-  /** NONE unless the effect is 'error'. */
+  /** The error code to respond with; NONE unless the effect is 'error'. */
   readonly code: number
   readonly delayMs: Millis
   readonly times: number
@@ -23,7 +23,7 @@ export interface FaultRule extends RequestFilter {
   readonly seed: number
 }
 
-/** Throws TypeError or RangeError if the options are invalid or could never match. */
+/** Validates the options of a fault. Throws TypeError or RangeError if they are invalid or could never match. */
 export function faultRuleOf(given: unknown, nodeIds: ReadonlySet<number>): FaultRule {
   const options = optionsOf('fault', given, OPTIONS)
   const number = (name: string, expected: string, isValid: (value: number) => boolean): number | undefined => {
@@ -47,7 +47,7 @@ export function faultRuleOf(given: unknown, nodeIds: ReadonlySet<number>): Fault
   }
 }
 
-/** The APIs that the user named, or else all that the other filters can match. */
+/** Returns the APIs that a fault applies to: those that the user named, or else all that its filters can match. */
 function apisFor(filter: RequestFilter & Pick<FaultRule, 'partition'>): ReadonlySet<string> {
   const used = (['topic', 'partition', 'group'] as const).filter(name => filter[name] !== undefined)
   const lacking = (api: string) => used.find(name => !canFilter(CLIENT_APIS.get(api)!, name))

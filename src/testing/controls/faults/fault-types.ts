@@ -1,8 +1,11 @@
-/** Which requests of clients fail, how, and how often. A request must match all filters that are set. */
+/**
+ * Describes a fault: which client requests it hits, its effect, and how often. A request must match all filters that
+ * are set. Choose one effect of `error`, `disconnect`, `noResponse` and `loseResponse`, or a `delay`, or both.
+ */
 export interface FaultOptions {
-  /** Filter: the name of an API, such as 'Produce', or several. By default all but those that open a connection. */
+  /** Filter: one or more API names, such as 'Produce'. Default: all but ApiVersions and the SASL requests. */
   readonly api?: string | readonly string[] | undefined
-  /** Filter: the name of a topic. With `error`, only this topic fails, and the rest of the request is done. */
+  /** Filter: the name of a topic. With `error`, only this topic fails; the rest of the request is processed. */
   readonly topic?: string | undefined
   /** Filter: the index of a partition. With `error`, only this partition fails. */
   readonly partition?: number | undefined
@@ -13,43 +16,48 @@ export interface FaultOptions {
   /** Filter: the node that receives the request. */
   readonly nodeId?: number | undefined
 
-  /** Responds with this error instead of doing the work: a name such as 'NOT_LEADER_OR_FOLLOWER', or its code. */
+  /** Effect: rejects the request with this Kafka error, given by name ('NOT_LEADER_OR_FOLLOWER') or by code. */
   readonly error?: string | number | undefined
-  /** Closes the connection instead of doing the work. */
+  /** Effect: closes the connection without processing the request. */
   readonly disconnect?: boolean | undefined
-  /** Neither does the work nor responds. The connection stays open and silent until the fault is removed. */
+  /** Effect: ignores the request. The connection stays open but silent until the fault is removed. */
   readonly noResponse?: boolean | undefined
-  /** Does the work, then closes the connection instead of responding. */
+  /** Effect: processes the request, then closes the connection without a response. Use it to test retries. */
   readonly loseResponse?: boolean | undefined
-  /** Waits first: milliseconds or text such as '2s', in real time. Use it alone or with one of the other effects. */
+  /** Effect: delays the request, before any other effect. Milliseconds or text such as '2s', in real time. */
   readonly delay?: number | string | undefined
 
-  /** The fault ends after so many hits. By default it lasts until it is removed. */
+  /** Ends the fault after this many hits. By default it lasts until `remove` or `reset`. */
   readonly times?: number | undefined
-  /** The share of the matching requests that is hit, from 0 to 1. Default: 1. */
+  /** The chance that a matching request is hit, from 0 to 1. Default: 1. */
   readonly probability?: number | undefined
-  /** An integer. With the same seed, `probability` hits the same ones of the matching requests. Default: 0. */
+  /** The integer seed for `probability`. The same seed gives the same sequence of hits. Default: 0. */
   readonly seed?: number | undefined
 }
 
+/** An injected fault, as returned by `fault`. */
 export interface Fault {
   /** The number of requests that the fault has hit. */
   readonly hits: number
-  /** Ends the fault. Requests that it delays continue at once, and connections that it keeps silent are closed. */
+  /** Ends the fault. Delayed requests continue at once, and connections silenced by `noResponse` are closed. */
   remove(): void
 }
 
 export interface FaultControls {
-  /** Makes requests of clients fail from now on. Throws if the options are invalid. */
+  /**
+   * Makes matching client requests fail or wait from now on. Throws if the options are invalid.
+   *
+   * @example const fault = kafka.fault({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', times: 2 })
+   */
   fault(options: FaultOptions): Fault
 }
 
 export interface PartitionControls {
   /**
-   * Cuts the network between nodes that are on different sides: `partition([1], [2, 3])`. Clients, and nodes that are
-   * on no side, still reach all nodes. Earlier cuts stay.
+   * Cuts the network between groups of node ids: `partition([1], [2, 3])` isolates node 1 from nodes 2 and 3. Clients
+   * and unlisted nodes still reach every node. Cuts add up until `heal` is called.
    */
   partition(...sides: readonly (readonly number[])[]): void
-  /** Ends all cuts between nodes. */
+  /** Restores all network links that `partition` has cut. */
   heal(): void
 }

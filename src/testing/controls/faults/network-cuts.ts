@@ -4,9 +4,9 @@ import type { NodeAddresses } from './node-addresses.js'
 import { knownNodeId } from './request-filter.js'
 
 /**
- * Cuts between nodes. A cut drops packets and tells nobody: connections stay open and silent, new ones time out, and
- * after `heal` the open ones continue where they stopped. The side that connects does all of this, so nodes in
- * different processes must each be told of the cut.
+ * Simulates network partitions between nodes. A cut acts like dropped packets: open connections go silent, new ones
+ * time out, and after `heal` the open ones continue. Only outgoing connections are intercepted, so if nodes run in
+ * different processes, each process must be told of the cut.
  */
 export class NetworkCuts {
   readonly #addresses: NodeAddresses
@@ -18,7 +18,7 @@ export class NetworkCuts {
     this.#addresses = addresses
   }
 
-  /** Throws, and cuts nothing, if the sides are invalid. */
+  /** Cuts all links between different sides. If the sides are invalid, it throws and cuts nothing. */
   cut(sides: readonly unknown[]): void {
     if (sides.length < 2 || sides.some(side => !Array.isArray(side) || side.length === 0)) {
       throw new TypeError('partition: pass at least two lists of node ids, such as partition([1], [2, 3])')
@@ -44,7 +44,7 @@ export class NetworkCuts {
     for (const proceed of waiting) proceed()
   }
 
-  /** The network as one node sees it. */
+  /** Wraps a node's network so that its outgoing connections obey the cuts. */
   networkOf(nodeId: number, network: Network, clock: Clock): Network {
     const { loadTls } = network
     return {
@@ -82,7 +82,7 @@ export class NetworkCuts {
   }
 }
 
-/** TLS takes over the socket of a connection, so the cut has to move to the TLS connection. */
+/** Wraps a TLS engine so that TLS connections can be cut too. TLS takes over the socket of the plain connection. */
 function belowCuts(engine: TlsEngine): TlsEngine {
   return {
     cipherSuites: engine.cipherSuites,

@@ -6,10 +6,10 @@ interface Address {
   readonly port: number
 }
 
-/** Which node has which address, as far as the nodes of this process know. */
+/** Maps network addresses to node ids, using the metadata and listeners of the nodes in this process. */
 export class NodeAddresses {
   readonly #local = new Map<number, { image: () => MetadataImage; voters: readonly QuorumVoter[] }>()
-  /** The node of this process that listens on a port, or did so last. */
+  /** Maps each port to the local node that most recently listened on it. */
   readonly #listening = new Map<number, number>()
 
   onNode(nodeId: number, image: () => MetadataImage, voters: readonly QuorumVoter[]): void {
@@ -24,9 +24,7 @@ export class NodeAddresses {
     return new Set([...this.#local.keys(), ...this.#known().map(({ id }) => id)].sort((a, b) => a - b))
   }
 
-  /**
-   * Finds the node at an address. The port alone is only the last resort, because containers all use the same ports.
-   */
+  /** Finds the node at an address. The port alone is only a fallback, because containers all use the same ports. */
   nodeAt({ host, port }: Address): number | undefined {
     const found = this.#known().find(({ endpoints }) => endpoints.some(one => one.host === host && one.port === port))
     return found?.id ?? this.#listening.get(port)

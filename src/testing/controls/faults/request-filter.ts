@@ -7,7 +7,7 @@ export const FILTER_OPTIONS = ['api', 'topic', 'group', 'clientId', 'nodeId']
 
 const SHOWN_LENGTH_MAX = 100
 
-/** A value of the user in an error message. */
+/** Formats a user's value for an error message. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return `'${printable(value.slice(0, SHOWN_LENGTH_MAX))}'`
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object'

@@ -6,15 +6,15 @@ import {
   SESSIONLESS,
 } from '../../../services/trace/client-request.js'
 
-/** The limit of a broker for all of its fetch sessions. */
+/** The most partitions tracked for one session. It equals a broker's limit for all of its fetch sessions. */
 const PARTITIONS_MAX = 500_000
 
-/** The partitions of the fetch session on one connection. Its requests name only those that changed (KIP-227). */
+/** Tracks the partitions of a connection's fetch session, whose requests name only the changes (KIP-227). */
 export class SessionPartitions {
-  /** By topic name or id, then by index: the elements as the client last sent them. */
+  /** The partition entries that the client last sent, by topic name or id and then by partition index. */
   readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, ApiBody> }>()
   #count = 0
-  /** Null if the partitions are not known, because the session began on another connection. */
+  /** The session epoch expected next; null if the session is unknown, as when it began on another connection. */
   #nextEpoch: number | null = null
 
   onFetch(request: ClientRequest, frame: Buffer): void {

@@ -19,9 +19,9 @@ import { SessionPartitions } from './session-partitions.js'
 export interface TapParts extends TappedNode {
   readonly faults: FaultList
   readonly trace: TraceLog
-  /** Real time, in which the timeouts of clients run. */
+  /** The real clock. Delays use it, because the timeouts of clients run in real time. */
   readonly clock: Clock
-  /** The time of the node. */
+  /** The node's wall time, for the timestamps in the trace. */
   readonly wallTime: () => Millis
 }
 
@@ -30,7 +30,7 @@ interface Exchange {
   readonly request: ClientRequest
   readonly entry: RequestEntry
   readonly plan: FaultPlan | null
-  /** `FaultList.added` when the request arrived. */
+  /** The number of faults added before this request arrived. It shows whether a fault was added while it waited. */
   readonly faultsAdded: number
 }
 
@@ -44,10 +44,10 @@ interface Exchange {
 export class TappedConnection implements ResponseOutput {
   readonly #connection: ServerConnection
   readonly #parts: TapParts
-  /** In the order of the requests. The server limits their number. */
+  /** The requests that await a response, oldest first. The server limits their number. */
   readonly #exchanges: Exchange[] = []
   readonly #session = new SessionPartitions()
-  /** Responses keep their order, so a request without a response is the last one that the connection handles. */
+  /** Set once a `noResponse` fault has hit. All later requests are ignored, because responses must stay in order. */
   isSilent = false
 
   constructor(connection: ServerConnection, parts: TapParts) {
@@ -56,7 +56,7 @@ export class TappedConnection implements ResponseOutput {
     connection.responses.redirect(this)
   }
 
-  /** `frame` is valid only in this turn. */
+  /** Traces a request and applies the faults. `frame` must be copied if it is needed after this call. */
   onRequest(request: ClientRequest, frame: Buffer): void {
     const { faults, trace, wallTime } = this.#parts
     const entry = trace.addRequest(request, frame, wallTime())
@@ -152,7 +152,7 @@ export class TappedConnection implements ResponseOutput {
     return true
   }
 
-  /** Returns what the client gets. Both frames begin with their size. */
+  /** Applies the faults to a response frame, which includes its size. Returns the frame to send, or null to drop it. */
   #onResponse(frame: Buffer): Buffer | null {
     const exchange = this.#exchanges[0]
     const correlationId = frame.length < 2 * FRAME_SIZE_BYTES ? null : frame.readInt32BE(FRAME_SIZE_BYTES)
@@ -168,8 +168,8 @@ export class TappedConnection implements ResponseOutput {
   }
 
   /**
-   * A consumer nearly always has a Fetch waiting. If that returned the records that a test produces after it has added
-   * a fault, the fault would come too late. So it returns none, and the consumer fetches again.
+   * Whether a matching fault was added while this Fetch was waiting. Such a Fetch is answered without records, so that
+   * the consumer fetches again. Otherwise records produced after the fault would slip past it.
    */
   #hasMissedFault({ request, faultsAdded }: Exchange): boolean {
     const { faults } = this.#parts
@@ -189,7 +189,7 @@ function requestFrame(request: ClientRequest, body: ApiBody): Buffer {
 }
 
 function responseFrame({ api, version, correlationId }: ClientRequest, body: ApiBody): Buffer {
-  // Clients read this error in version 0, which every broker knows.
+  // Send UNSUPPORTED_VERSION for ApiVersions in version 0, as a broker does and as clients expect.
   const isVersionError = api.name === 'ApiVersions' && body.errorCode === ErrorCode.UNSUPPORTED_VERSION
   return Buffer.concat(encodeResponse(api, isVersionError ? 0 : version, correlationId, body))
 }

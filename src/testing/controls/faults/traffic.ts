@@ -16,7 +16,7 @@ import { NodeAddresses } from './node-addresses.js'
 import { FILTER_OPTIONS, filterOf, optionsOf } from './request-filter.js'
 import { type TapParts, TappedConnection } from './tapped-connection.js'
 
-/** The faults, network cuts and trace of a cluster. They work through the ports of its nodes, and outlast restarts. */
+/** A cluster's faults, network cuts and trace. They hook into each node's `BrokerPorts`, and survive restarts. */
 export class Traffic implements FaultControls, PartitionControls, TraceControls {
   readonly #clock: Clock
   readonly #nodeIds = new Set<number>()
@@ -25,13 +25,13 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   readonly #cuts = new NetworkCuts(this.#addresses)
   readonly #trace: TraceLog
 
-  /** `clock`: real time, for delays and durations. */
+  /** `clock` must run in real time. It is used for delays and durations. */
   constructor(clock: Clock) {
     this.#clock = clock
     this.#trace = new TraceLog(clock)
   }
 
-  /** The ports with which a node has to be created. `voters`: its `controller.quorum.voters`. */
+  /** Wraps a node's ports to add faults, cuts and tracing. `voters` is its `controller.quorum.voters`. */
   portsOf(nodeId: number, ports: BrokerPorts, voters: readonly QuorumVoter[] = []): BrokerPorts {
     this.#nodeIds.add(nodeId)
     const trace = this.#trace
@@ -63,7 +63,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     return this.#trace.read(filterOf('trace', optionsOf('trace', options, FILTER_OPTIONS), this.#nodeIds))
   }
 
-  /** Removes all faults and cuts, and empties the trace. Call it also before the nodes stop: cuts keep sockets open. */
+  /** Removes all faults and cuts, and clears the trace. Call it before stopping nodes too: cuts keep sockets open. */
   reset(): void {
     this.#faults.clear()
     this.#cuts.heal()

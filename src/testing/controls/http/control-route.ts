@@ -5,7 +5,7 @@ import { parseRecordsBody } from '../../../services/http/body.js'
 import { type HttpRequest, type HttpResponse, json, type Route } from '../../../services/http/route.js'
 import { isContent, withContents } from '../data/json-records.js'
 
-/** The properties of the body. The controls check their types, as they do for callers in JavaScript. */
+/** The JSON body of a request. It is untyped here, because the controls validate their own arguments. */
 // biome-ignore lint/suspicious/noExplicitAny: unchecked JSON
 export type Body = Readonly<Record<string, any>>
 
@@ -25,10 +25,10 @@ const STATUSES = [
 ] as const
 
 /**
- * The route `POST /test/NAME`. `fields`: the allowed properties of the body, or null if the control checks them.
+ * Creates the route `POST /test/NAME`. `fields` lists the allowed body properties; null if the control checks them.
  *
- * Routes that only read use POST too. A browser sends Origin with every POST, but not with a GET to a host name that
- * the page's owner has pointed at this machine.
+ * Even routes that only read use POST, so that web pages can be refused: a browser sends Origin with every POST, but
+ * not with a GET after DNS rebinding.
  */
 export function controlRoute(
   name: string,

@@ -9,7 +9,7 @@ import { BODY, controlRoute } from './control-route.js'
 /** A long response is made in pieces of about this many characters, because the length of a string is limited. */
 const PIECE_LENGTH = 65536
 
-/** Topics, records and groups. A wait ends when its client disconnects. */
+/** The routes for topics, records and groups. A waiting call is aborted when its HTTP client disconnects. */
 export function dataRoutes(controls: DataControls): Route[] {
   return [
     controlRoute('createTopics', ['topics', 'timeout'], async ({ topics, timeout }, { signal }) => {

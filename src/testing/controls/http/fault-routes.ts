@@ -4,10 +4,10 @@ import type { Fault, FaultControls, PartitionControls } from '../faults/fault-ty
 import { BODY, controlRoute } from './control-route.js'
 import { Handles } from './handles.js'
 
-/** With more faults than this, the oldest one that has ended is forgotten. The controls limit the active ones. */
+/** The number of fault ids that are remembered. Beyond it, the oldest faults that have ended are forgotten. */
 const KEPT_MAX = 10_000
 
-/** Faults of requests, and cuts between nodes. */
+/** The routes for request faults and for network cuts between nodes. */
 export class FaultRoutes {
   readonly routes: readonly Route[]
   /** The faults by id. `times` is set to 0 when a fault is removed. */
@@ -32,7 +32,7 @@ export class FaultRoutes {
     ]
   }
 
-  /** A reset has removed all faults. */
+  /** Marks all faults as ended, because a reset removes them. */
   onReset(): void {
     for (const kept of this.#faults.byId.values()) kept.times = 0
   }

@@ -16,7 +16,7 @@ export class Handles<T> {
     return this.#lastId
   }
 
-  /** Throws for an invalid or unknown id. */
+  /** Returns the object with this id. Throws if the id is invalid or unknown. */
   get(id: unknown): T {
     const item = this.byId.get(BODY.at('id').integer(id ?? null, 1)!)
     if (item === undefined) throw new HttpError(404, `there is no ${this.#noun} with the id ${id}`)

@@ -8,7 +8,7 @@ import { Handles } from './handles.js'
 const SNAPSHOTS_MAX = 1000
 const SNAPSHOT_BYTES_MAX = 1024 * 1048576
 
-/** The clock, stop and start, reset and snapshots. `onReset` is called after `reset` and `restore`. */
+/** The routes for the clock, stop, start, reset and snapshots. `onReset` is called after `reset` and `restore`. */
 export function lifecycleRoutes(controls: HttpControls, onReset: () => void): Route[] {
   const snapshots = new Handles<Snapshot>('snapshot')
   const keep = (snapshot: Snapshot): number => {

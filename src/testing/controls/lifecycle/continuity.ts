@@ -25,7 +25,7 @@ export class Continuity {
   #nextProducerId = 0
   #leaderEpoch = 0
 
-  /** Notes the numbers that clients may have seen. */
+  /** Records the highest producer id and leader epoch that clients may have seen. */
   remember(image: MetadataImage): void {
     this.#nextProducerId = Math.max(this.#nextProducerId, image.producerIds.nextProducerId)
     for (const { partitions } of image.topics.all()) {
@@ -41,7 +41,7 @@ export class Continuity {
         offset = await runOnActive(nodes, command)
         return offset !== -1
       })
-    // A second election during the start ends the new sessions, too.
+    // Wait until all brokers are unfenced: a second controller election during the start expires their sessions.
     await until('the heartbeats of the brokers', () =>
       nodes.every(({ broker, image }) => broker === null || !image().cluster.broker(broker.replicas.nodeId)?.fenced),
     )
@@ -54,9 +54,9 @@ export class Continuity {
     for (const { broker, controller } of nodes) {
       if (controller !== null) controller.driver.uncleanElections = 0
       if (broker === null) continue
-      // The producers are expired, because a log accepts any sequence number from a producer that it does not know.
+      // Forget all producer state, so that running producers can continue with any sequence number.
       for (const { log } of broker.replicas.onlinePartitions()) log.state.producers.expire(Number.POSITIVE_INFINITY, 0)
-      // The saved members are removed, because new consumers would have to wait until their sessions expire.
+      // Remove the snapshot's group members. Otherwise new consumers would wait for their sessions to expire.
       await until('the group coordinator', () => broker.groups.removeMembers('a snapshot was restored'))
     }
   }
@@ -68,7 +68,7 @@ export class Continuity {
     return { records: [{ type: 'ProducerIdsRecord', version: 0, value }], response: nextOffset }
   }
 
-  /** The restart has shrunk each ISR as after a crash. But no replica has lost a record, so the saved ISR is valid. */
+  /** Restores each partition's saved leader and ISR with a higher epoch. That is safe: no replica lost a record. */
   #electAgain(partitions: readonly { topicId: string; index: number; was: PartitionImage }[]): Command<number> {
     return ({ image, nextOffset }) => {
       const records: MetadataRecord[] = []
@@ -90,8 +90,8 @@ export class Continuity {
 }
 
 /**
- * A new controller gives each broker a full session, and refuses its next process until that is over. Call this when a
- * node starts from a snapshot: all earlier processes have ended.
+ * Expires the broker sessions from a snapshot whenever a controller becomes active during the restore. Otherwise the
+ * controller would refuse the restarted brokers until their old sessions time out.
  */
 export function endOldSessions({ quorum, controller, ports }: NodeParts, isRestoring: () => boolean): void {
   const expire: Command<void> = ({ image, sessions }) => {
@@ -100,7 +100,7 @@ export function endOldSessions({ quorum, controller, ports }: NodeParts, isResto
   }
   const onLeaderChange = (): void => {
     if (!isRestoring()) return
-    // The controller must hear of the change first. It refuses the command if another node leads.
+    // Defer the command until the controller has handled the leader change. It is refused if another node leads.
     Promise.resolve()
       .then(() => controller?.driver.run(expire))
       .catch(error => {
@@ -110,7 +110,7 @@ export function endOldSessions({ quorum, controller, ports }: NodeParts, isResto
   quorum.register({ onSnapshot: () => {}, onCommitted: () => {}, onLeaderChange })
 }
 
-/** Returns the response, or -1 if no controller is active. */
+/** Runs a command on the active controller. Returns its response, or -1 if no controller is active. */
 async function runOnActive(nodes: readonly NodeParts[], command: Command<number>): Promise<number> {
   for (const { controller } of nodes) {
     try {

@@ -1,39 +1,42 @@
 export interface ClockOptions {
-  /** 'virtual' allows `clock.advance`. A virtual clock also runs by itself, at the speed of real time. */
+  /** Pass 'virtual' to allow `clock.advance`. Between advances, the clock runs at real speed. Default: 'real'. */
   readonly clock?: 'real' | 'virtual'
 }
 
+/** The clock that the broker uses for retention, groups and transactions. */
 export interface BrokerClock {
   /** The broker's time in milliseconds since 1970: real time plus all advances. */
   now(): number
   /**
-   * Skips time: milliseconds, or text such as '8d'. Resolves when retention, compaction, the expiry of offsets, and
-   * session and transaction timeouts have happened. Needs `clock: 'virtual'`. Timers of clients stay in real time.
+   * Moves the broker's time forward by milliseconds, or by text such as '8d'. Resolves after retention, compaction,
+   * offset expiry, and session and transaction timeouts have run. Needs `clock: 'virtual'`. Clients stay in real time.
    */
   advance(duration: number | string): Promise<void>
 }
 
 /** The data of a broker or cluster at one moment. It stays in memory as long as this object is referenced. */
 export interface Snapshot {
-  /** The size of the data. */
+  /** The size of the saved data, in bytes. */
   readonly bytes: number
 }
 
-/** Calls that overlap run one after the other, in the order in which they were made. */
+/** Controls time, resets and snapshots. Concurrent calls run one after the other, in the order of the calls. */
 export interface LifecycleControls {
   readonly clock: BrokerClock
   /**
-   * Returns to the state right after the start, with the topics, records and users of the arguments. Removes faults and
-   * empties the trace. Addresses stay the same. Running consumers join their group again: wait with `groupStable`.
+   * Returns to the state right after the start, with the initial topics, records and users. Removes all faults and
+   * clears the trace. Addresses stay the same. Running consumers rejoin their group; `groupStable` waits for that.
+   *
+   * @example beforeEach(() => kafka.reset())
    */
   reset(): Promise<void>
-  /** Saves topics, records, offsets, configs, users, ACLs and the clock. Clients notice nothing. */
+  /** Saves topics, records, offsets, configs, users, ACLs and the clock for `restore`. Clients are not disturbed. */
   snapshot(): Promise<Snapshot>
   /** Like `reset`, but returns to a snapshot of this broker or cluster. A snapshot can be restored many times. */
   restore(snapshot: Snapshot): Promise<void>
 }
 
-/** Takes a broker down and brings it back. Both calls do nothing if it is in that state already. */
+/** Stops and restarts a broker. Stopping a stopped broker, or starting a running one, does nothing. */
 export interface NodeSwitch {
   /** Shuts the broker down, so that clients lose their connections and new ones are refused. Its data stays. */
   stop(): Promise<void>

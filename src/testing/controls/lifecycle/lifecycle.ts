@@ -33,11 +33,11 @@ interface SavedState {
 export interface LifecycleOptions extends Pick<BrokerPorts, 'clock' | 'disk'> {
   readonly nodes: NodeSet
   readonly isVirtual: boolean
-  /** The folder of tiered storage, if it ends with the nodes. Snapshots include no other store. */
+  /** The temporary folder of tiered storage, if any. It is the only kind of object store that snapshots include. */
   readonly temporaryStore?: string | undefined
-  /** Called before the nodes end for a restore. */
+  /** Called when a restore begins, before the nodes are killed. */
   readonly onRestore: () => void
-  /** Called before clients reach the new nodes. */
+  /** Called when a restore ends, before clients reach the new nodes. */
   readonly onRestored: () => void
 }
 
@@ -52,9 +52,9 @@ export class Lifecycle implements LifecycleControls {
   readonly #gate = new RestartGate()
   readonly #continuity = new Continuity()
   readonly #snapshots = new WeakMap<Snapshot, SavedState>()
-  /** The metadata of the latest process of each node, also if it has stopped. */
+  /** By node id, a getter for the metadata of the node's latest run, even if the node has stopped. */
   readonly #images = new Map<number, () => MetadataImage>()
-  /** The state after the start, or why it was not saved. */
+  /** The state to which `reset` returns, or the error that prevented saving it. */
   #initial: SavedState | Error = new RefusedError('the broker has not started yet')
   #keptDirectory: string | null = null
   #hasKeptStore = false
@@ -72,7 +72,7 @@ export class Lifecycle implements LifecycleControls {
     return this.#last
   }
 
-  /** Call it before new directories are formatted. Data that an earlier run has left is never replaced. */
+  /** Disables resets if a directory has data from an earlier run. Call it before new directories are formatted. */
   protectKeptData(directories: readonly string[]): void {
     this.#keptDirectory ??= directories.find(path => this.#options.disk.exists(`${path}/${metaPropertiesName}`)) ?? null
   }
@@ -91,7 +91,7 @@ export class Lifecycle implements LifecycleControls {
     }
   }
 
-  /** Starts a node that has the ports of `portsOf`. */
+  /** Starts a node, which must have been created with the result of `portsOf`. */
   start(broker: Broker): Promise<void> {
     const started = broker.start()
     const { parts, nodeId } = broker
@@ -158,10 +158,10 @@ export class Lifecycle implements LifecycleControls {
       throw new TypeError('restore: allowed is the result of `await snapshot()` of the same broker or cluster')
     })
 
-  /** Stops the only node. It stays in order with resets, which start it again. */
+  /** Stops a single broker. The stop is queued with resets, because a reset starts the broker again. */
   stopAlone(stop: () => Promise<void>): Promise<void> {
     return this.#inOrder('stop', () => {
-      // While this node is stopped, `reset` could not tell that there are others.
+      // Check for nodes in other processes now, because `reset` cannot detect them once this node is stopped.
       this.#expectWholeCluster()
       if (this.#options.isVirtual) this.#time.beforeStop()
       return stop()
@@ -225,7 +225,7 @@ export class Lifecycle implements LifecycleControls {
     const image = newestImage(this.#serving)
     if (image === undefined) throw new RefusedError('no node is running')
     for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
-      // DeleteRecords changes only the memory until the next checkpoint.
+      // Write a checkpoint, because a start offset from DeleteRecords may so far be only in memory.
       if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
     }
     const open = this.#serving.flatMap(({ directories }) => directories.all)
@@ -246,7 +246,7 @@ export class Lifecycle implements LifecycleControls {
     try {
       onRestore()
       await nodes.kill()
-      // The killed nodes close their connections, and end what they had scheduled for this turn.
+      // Wait one turn of the event loop, in which the killed nodes close their connections and finish scheduled work.
       await nextTurn(clock)
       for (const image of this.#images.values()) this.#continuity.remember(image())
       this.#images.clear()

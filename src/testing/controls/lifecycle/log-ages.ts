@@ -9,14 +9,14 @@ export interface Moment {
   readonly skippedMs: Millis
 }
 
-/** The records between the previous mark and `endOffset` were written between the previous advance and this moment. */
+/** A log's end offset just before an advance of the clock. It dates the records since the previous mark. */
 interface Mark extends Moment {
   readonly endOffset: number
 }
 
 export interface SegmentRange {
   readonly baseOffset: number
-  /** Exclusive. */
+  /** The offset after the segment's last record. */
   readonly endOffset: number
   readonly largestTimestamp: number
 }
@@ -29,18 +29,18 @@ export interface DatedSegment {
 }
 
 /**
- * Knows the virtual time of records. Their timestamps do not tell it: clients stamp records with real time, so after an
- * advance of eight days each new record would look eight days old. A record ages only by the advances after its append.
+ * Tracks how old records are in virtual time. A record ages only by the advances after its append. Its timestamp cannot
+ * show that: clients use real time, so after an advance of eight days every new record would look that old.
  */
 export class LogAges {
-  /** By topic id and partition, in the order of their offsets. */
+  /** The marks of each log in offset order, keyed by topic id and partition. */
   readonly #marks: ReadonlyMap<string, readonly Mark[]>
 
   constructor(marks: ReadonlyMap<string, readonly Mark[]> = new Map()) {
     this.#marks = marks
   }
 
-  /** Adds the present ends of these logs. Forgets deleted records, and topics for which `exists` is false. */
+  /** Returns a copy with a mark at the current end of each log, and without the marks of deleted records and topics. */
   marked(logs: Iterable<PartitionLog>, moment: Moment, exists: (topicId: string) => boolean): LogAges {
     const marks = new Map([...this.#marks].filter(([key]) => exists(key.split(' ')[0]!)))
     for (const log of logs) {
@@ -51,7 +51,7 @@ export class LogAges {
     return new LogAges(marks)
   }
 
-  /** The closed segments of a log up to its last mark, oldest first. `remote` has those before the local ones. */
+  /** Dates a log's closed segments up to its last mark, oldest first. `remote` lists its segments in tiered storage. */
   segmentsOf(log: PartitionLog, remote: readonly SegmentRange[] = []): DatedSegment[] {
     const marks = this.#marks.get(keyOf(log)) ?? []
     const { segments } = log.state
@@ -64,7 +64,7 @@ export class LogAges {
       while (at < marks.length && marks[at]!.endOffset < endOffset) at++
       const mark = marks[at]
       if (mark === undefined) break
-      // Some timestamps are in virtual time already. Adding the skipped time must not move them behind the mark.
+      // Add the skipped time, but never go past the mark's time: some timestamps are already in virtual time.
       const wallTime = Math.min(largestTimestamp + mark.skippedMs, Math.max(largestTimestamp, mark.wallTime))
       dated.push({ baseOffset, endOffset, wallTime })
     }

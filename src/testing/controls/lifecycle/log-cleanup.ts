@@ -8,7 +8,7 @@ import type { Millis } from '../../../runtime/ports.js'
 import type { LogAges, SegmentRange } from './log-ages.js'
 import { nextTurn } from './settle.js'
 
-/** The usable replicas of a node, except those of coordinators. */
+/** Yields a node's online replicas, except those of __consumer_offsets and __transaction_state. */
 export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
   for (const partition of broker?.replicas.onlinePartitions() ?? []) {
     const { name } = partition.topic
@@ -16,18 +16,18 @@ export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
   }
 }
 
-/** Does the retention and compaction of a span of virtual time. The chores of the node use real time. */
+/** Runs retention and compaction for a span of virtual time. The node's own periodic cleanup uses real time. */
 export async function cleanLogs(node: NodeParts, ages: LogAges, from: Millis, wallTime: Millis): Promise<void> {
   await node.broker?.replicas.cleaner.exclusively(async () => {
     for (const partition of userReplicas(node)) {
       enforceRetention(node, partition, ages, wallTime)
       if (!partition.config.cleanupPolicy.compact || !node.config().get('log.cleaner.enable')) continue
       try {
-        // The first compaction of a tombstone starts its `delete.retention.ms`, and a later one removes it.
+        // Compact twice: the first pass starts a tombstone's `delete.retention.ms`, and the second can remove it.
         const first = Math.min(from + partition.config.minCompactionLagMs, wallTime)
         for (const time of new Set([first, wallTime])) await compactAll(node, partition, ages, time)
       } catch (error) {
-        // The topic was deleted, or the node was stopped.
+        // Ignore an aborted compaction: the topic was deleted, or the node was stopped.
         if (!(error instanceof CompactionAbortedError)) throw error
       }
     }
@@ -47,7 +47,7 @@ function enforceRetention({ broker, ports }: NodeParts, partition: Partition, ag
   if (log.logStartOffset !== startBefore) broker!.replicas.onLogStartMoved(partition)
 }
 
-/** The segments that are only in the object store. Its expiry deletes those behind which the log start has moved. */
+/** Lists the segments that are only in the object store. Tiering deletes them once the log start has passed them. */
 function remoteSegmentsOf(tier: Tier | null, { topic, index, log }: Partition): SegmentRange[] {
   const { logStartOffset, localStartOffset, logEndOffset } = log
   if (tier === null || logStartOffset >= localStartOffset) return []
@@ -62,7 +62,7 @@ function remoteSegmentsOf(tier: Tier | null, { topic, index, log }: Partition): 
     }))
 }
 
-/** Ignores the dirty ratio, so that the result does not depend on the sizes of records. */
+/** Compacts a partition regardless of its dirty ratio, so that the result does not depend on record sizes. */
 async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, wallTime: Millis): Promise<void> {
   const { log, config, directory } = partition
   if (partition.future !== null) return
@@ -72,7 +72,7 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
   const endOffset = Math.min(partition.lastStableOffset, young?.baseOffset ?? segments.at(-1)?.endOffset ?? 0)
   const options = node.config()
   const pace = (): Promise<void> => nextTurn(node.ports.clock)
-  // One round ends early if its keys do not fit into the map.
+  // Repeat until done, because a round ends early if its keys do not fit into the offset map.
   for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
     const plan = planCompaction(log.state, offset, endOffset, Number.POSITIVE_INFINITY)
     if (plan.cleanableBytes === 0) return

@@ -2,8 +2,8 @@ import { FrameCounter } from '../../../base/frame-counter.js'
 import type { Connection, ConnectionHandler } from '../../../runtime/ports.js'
 
 /**
- * An accepted connection without TLS and login. While it is idle, a node knows nothing about it, so the next node can
- * take it over. That spares the client a reconnect, which takes librdkafka up to two seconds.
+ * A plaintext client connection that can pass to the restarted node during a reset. An idle one has no state in the
+ * node, so it can stay open. That spares the client a reconnect, which takes librdkafka up to two seconds.
  */
 export class MovableConnection implements Connection {
   readonly remoteAddress: string
@@ -47,7 +47,7 @@ export class MovableConnection implements Connection {
   #onData(buffer: Buffer, start: number, end: number): boolean {
     this.#requests.add(buffer, start, end)
     if (this.#handler !== null) return this.#handler.onData(buffer, start, end)
-    // No node has the connection now. It is closed, because the request may be meant for the previous node.
+    // Close the connection if data arrives during the restart: the request may be meant for the previous node.
     this.destroy()
     return false
   }
@@ -82,7 +82,7 @@ export class MovableConnection implements Connection {
     const isAnswered = this.#requests.begun === this.#responses.begun && this.#responses.isBetweenFrames
     const isIdle = isAnswered && this.bytesWaiting === 0 && !this.#isEnding && this.#handler !== null
     if (isIdle && this.#keep(this)) {
-      // The old node is told that the connection is closed. Otherwise each node would keep its successor in memory.
+      // Tell the old node that the connection is closed. Otherwise it would keep the new node in memory through it.
       void Promise.resolve(this.#handler).then(handler => handler?.onClose(null))
       this.#handler = null
       this.#inner.resume()

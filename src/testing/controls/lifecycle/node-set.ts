@@ -6,13 +6,13 @@ import type { NodeSwitch } from './lifecycle-types.js'
 export interface NodeSet {
   /** The nodes that run or are starting. */
   running(): readonly Broker[]
-  /** The node with this id; null stands for the only one. Throws TypeError if there is no such node. */
+  /** Returns the node with this id, or the only node for null. Throws TypeError if there is no such node. */
   node(nodeId: number | null): NodeSwitch
   /** The log directories of all nodes, also of stopped ones. */
   directories(): readonly string[]
   /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
   kill(): Promise<void>
-  /** Returns a function that goes back to the present list of nodes, and starts them. Call that after `kill`. */
+  /** Saves the list of nodes. Call the returned function after `kill` to restore that list and start its nodes. */
   save(): () => Promise<void>
 }
 

@@ -1,7 +1,7 @@
 import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from '../../../runtime/ports.js'
 import { MovableConnection } from './movable-connection.js'
 
-/** Connections that wait for the end of a restart. Further ones are closed. */
+/** The most connections that may wait for a restart to end. Further connections are closed. */
 const WAITING_MAX = 10_000
 
 type Accept = (connection: Connection) => void
@@ -11,12 +11,12 @@ interface Owner {
   readonly isPlaintext: boolean
 }
 
-/** An open port. It refers only to its current node, so that earlier ones do not stay in memory. */
+/** A listening port. It refers only to the node's current run, so that earlier runs can be garbage-collected. */
 interface Port extends Owner {
   options: ListenOptions
   /** Null while the port is being opened. */
   listener: Listener | null
-  /** Null between the end of a node and its next start. */
+  /** Hands a connection to the node; null between the end of the node and its next start. */
   accept: Accept | null
 }
 
@@ -25,10 +25,10 @@ interface Port extends Owner {
  * Clients wait until the data is complete. Only the nodes can reach each other meanwhile.
  */
 export class RestartGate {
-  /** In the order in which they were opened. */
+  /** The listening ports, in the order in which they were opened. */
   readonly #ports = new Set<Port>()
   readonly #waiting = new Map<Connection, Port>()
-  /** Both port numbers of each connection that a node has opened during the restart. */
+  /** The connections that nodes have opened during the restart, as 'localPort remotePort'. They may pass the gate. */
   readonly #ownConnections = new Set<string>()
   #isShut = false
 
@@ -36,7 +36,7 @@ export class RestartGate {
     return this.#isShut
   }
 
-  /** `isPlaintext`: the node has neither TLS nor logins, so its idle connections can stay open. */
+  /** Wraps a node's network with the gate. With `isPlaintext`, the node's idle connections survive a restart. */
   networkOf(nodeId: number, network: Network, isPlaintext: boolean): Network {
     return {
       listen: (options, accept) => this.#listen(network, { nodeId, isPlaintext }, options, accept),
@@ -46,7 +46,7 @@ export class RestartGate {
     }
   }
 
-  /** Call it before the nodes end. */
+  /** Begins to hold back client connections. Call it before the nodes are killed. */
   shut(): void {
     this.#isShut = true
   }
@@ -62,7 +62,7 @@ export class RestartGate {
   }
 
   async #listen(network: Network, owner: Owner, options: ListenOptions, accept: Accept): Promise<Listener> {
-    // A node opens its listeners in the same order each time, so those on "any port" get their previous ones.
+    // Reuse the first matching port. Nodes open listeners in a fixed order, so port 0 maps to the same port again.
     const isSame = (kept: Port): boolean =>
       kept.accept === null &&
       kept.nodeId === owner.nodeId &&
@@ -88,7 +88,7 @@ export class RestartGate {
   }
 
   async #connect(network: Network, { tls, ...options }: ConnectOptions): Promise<Connection> {
-    // The other node must admit the connection before a handshake can succeed.
+    // Connect without TLS first: the gate must admit the connection before the handshake can succeed.
     const connection = await network.connect(options)
     if (this.#isShut) this.#ownConnections.add(`${connection.localPort} ${options.port}`)
     this.#admit()

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../runtime/ports.js'
 
-/** Lowers info and warn lines to debug during a restore. The new nodes would report a crash and lost records. */
+/** Logs info and warn lines as debug during a restore, in which the new nodes would wrongly report a crash. */
 export function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
   return {
     trace: (fields, message) => logger.trace(fields, message),

@@ -1,8 +1,8 @@
 import type { Disk, DiskThreads } from '#storage/disk.js'
 
 /**
- * The disk of a node between its start and its end. Asynchronous operations continue after the node was killed, unlike
- * after `kill -9`. So `kill` prevents new operations, and the next start of the node waits for those in progress.
+ * Wraps the disk for one run of a node, to imitate `kill -9`. A node killed in-process would continue its asynchronous
+ * I/O. So `kill` blocks new operations, and lets the next start wait for those in progress.
  */
 export class RunDisk {
   readonly disk: Disk
@@ -18,7 +18,7 @@ export class RunDisk {
     })
   }
 
-  /** Resolves when all operations in progress have ended. */
+  /** Blocks new operations. Resolves when all operations in progress have ended. */
   async kill(): Promise<void> {
     this.#isKilled = true
     await Promise.allSettled(this.#underWay)
@@ -43,8 +43,8 @@ export class RunDisk {
   }
 
   /**
-   * After the kill, operations fail: if they seemed to succeed, the node would acknowledge records that it has not
-   * written. Only `close` still works, so that no descriptor stays open.
+   * Wraps the disk's threaded operations so that they fail after the kill. If they seemed to succeed, the node would
+   * acknowledge unwritten records. Only `close` still works, so that no descriptor stays open.
    */
   #watchedThreads(threads: DiskThreads | null): DiskThreads | null {
     if (threads === null) return null

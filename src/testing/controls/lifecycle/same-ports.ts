@@ -1,10 +1,10 @@
 import type { Network } from '../../../runtime/ports.js'
 
-/** Gives each run of a node the ports that its first run got for "any port". It opens them in the same order. */
+/** Gives a restarted node the ports that it first got for port 0. Listeners are matched by their opening order. */
 export class SamePorts {
   readonly #ports: number[] = []
 
-  /** The network for one run. */
+  /** Wraps the network for one run of the node. */
   networkOf(network: Network): Network {
     let count = 0
     return {

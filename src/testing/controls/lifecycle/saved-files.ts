@@ -15,7 +15,7 @@ import { COMMITTED_NAME, HISTORY_NAME } from '../../../raft/history/history-file
 const MIB = 1048576
 const SNAPSHOT_BYTES_MAX = 512 * MIB
 
-/** The names that a node writes. Files with other names, and the lock file, are neither saved nor deleted. */
+/** The files that a node writes in a log directory. Unknown files and the lock file are neither saved nor deleted. */
 const DIRECTORY_FILES = new Set([
   metaPropertiesName,
   'bootstrap.checkpoint',
@@ -35,8 +35,8 @@ const PARTITION_FILES = new Set([
 const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
 const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
 /**
- * A snapshot leaves out the files that are being written or removed in the background. It also leaves out the votes of
- * the quorum: all voters start again together, and would first wait for their old leader.
+ * Files that a snapshot omits: temporary files of background work, and quorum-state. With quorum-state, the restarted
+ * voters would first wait for their old leader.
  */
 const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$|\/quorum-state$/
 
@@ -49,7 +49,7 @@ export interface SavedFiles {
 
 type Reads = Pick<Disk, 'exists' | 'list' | 'fileSize' | 'readFile'>
 
-/** Reads the open directories through their own disks, which include the writes that wait in their queues. */
+/** Returns a view of the disk that includes the writes still waiting in the queues of the open log directories. */
 export function withQueuedWrites(disk: Disk, open: readonly LogDirectory[]): Reads {
   const innermostFirst = open.toSorted((left, right) => right.path.length - left.path.length)
   const diskOf = (path: string): Disk =>
@@ -77,7 +77,7 @@ export function expectSnapshotSize(bytes: number, bytesMax = SNAPSHOT_BYTES_MAX)
   }
 }
 
-/** Replaces the files of stopped nodes. `directories`: all that may have data now. */
+/** Replaces the files of stopped nodes by saved ones. `directories` must include all that may have data now. */
 export function restoreFiles(disk: Disk, directories: readonly string[], saved: SavedFiles): void {
   const { folders, paths } = listOwn(disk, directories, { withDeleted: true })
   for (const path of paths) if (!saved.files.has(path)) disk.remove(path)
@@ -88,7 +88,7 @@ export function restoreFiles(disk: Disk, directories: readonly string[], saved: 
   for (const [path, content] of saved.files) restoreFile(disk, path, content)
 }
 
-/** Most files are unchanged or have only grown. Comparing them is cheaper than writing them. */
+/** Restores one file. If it is unchanged or has only grown, it is just truncated, which is cheaper than writing. */
 function restoreFile(disk: Disk, path: string, content: Buffer): void {
   const file = disk.open(path, { create: true })
   try {

@@ -7,8 +7,8 @@ import { expectSnapshotSize } from './saved-files.js'
 export type SavedObjects = ReadonlyMap<string, Buffer>
 
 /**
- * Call this in the same turn as `saveFiles`. A file that comes or goes meanwhile belongs to a copy or a deletion that
- * the saved metadata shows as unfinished, so the restored nodes do not need it.
+ * Reads all objects of tiered storage. Call it synchronously after `saveFiles`. Objects may appear or vanish meanwhile,
+ * but the saved metadata shows their upload or deletion as unfinished, so restored nodes do not need them.
  */
 export function saveObjects(disk: Disk, folder: string, bytesBefore: number): SavedObjects {
   const saved = new Map<string, Buffer>()

@@ -3,10 +3,10 @@ import type { MetadataImage } from '../../../metadata/image.js'
 import { pauseUntil } from '../../../runtime/pause.js'
 import type { Clock, Millis } from '../../../runtime/ports.js'
 
-/** Most conditions hold after a few turns of the event loop, which take less time than the shortest timer. */
+/** How many event loop turns `settle` polls before it uses a timer. Turns are faster, and usually enough. */
 const TURNS_MAX = 50
 const POLL_MS = 2
-/** Followers that do not catch up in this time are stopped or cut off. */
+/** How long to wait for replication. A follower that takes longer is assumed to be stopped or cut off. */
 const REPLICATION_MS_MAX = 1000
 
 export function nextTurn(clock: Clock): Promise<void> {
@@ -24,7 +24,7 @@ export async function settle(clock: Clock, msMax: Millis, holds: () => boolean |
   return true
 }
 
-/** Gives the replicas a moment to learn that the records they have now are committed. */
+/** Waits briefly until the high watermark of each replica has reached its current log end offset. */
 export async function settleReplication(
   clock: Clock,
   nodes: readonly NodeParts[],

@@ -15,7 +15,7 @@ function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
   })
 }
 
-/** A disk that never waits for the device. Only for data that is deleted when the process ends. */
+/** Wraps a disk so that it skips every fsync. Use it only for data that is deleted when the process ends. */
 export function unsyncedDisk(disk: Disk): Disk {
   // Files are overwritten in place, because ext4 starts writing to the device when a file is replaced by a rename, or
   // emptied and written again.

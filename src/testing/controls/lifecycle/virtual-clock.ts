@@ -6,7 +6,7 @@ interface Alarm {
   timer: Timer | null
 }
 
-/** A clock that runs like another one, and can skip time. */
+/** A clock that follows a real clock, and can jump ahead of it. */
 export class VirtualClock implements Clock {
   readonly #real: Clock
   readonly #alarms = new Set<Alarm>()
@@ -43,7 +43,7 @@ export class VirtualClock implements Clock {
     }
   }
 
-  /** Returns to an earlier value of `skippedMs`, and drops all timers. Only while no node runs. */
+  /** Returns to an earlier value of `skippedMs`, and drops all timers. Call it only while no node runs. */
   restore(skippedMs: Millis): void {
     for (const alarm of this.#alarms) this.#remove(alarm)
     this.#skippedMs = skippedMs

@@ -7,26 +7,26 @@ import { newestImage, settleReplication } from './settle.js'
 import { VirtualClock } from './virtual-clock.js'
 
 /**
- * One timeout starts the next: offsets expire a week after the last session of their group. So an advance begins with
- * steps of growing length, until sessions and transactions are over.
+ * An advance covers its first hour in steps that double from this length, because one timeout can start another. For
+ * example, a group's offsets begin to expire only after its last session has timed out.
  */
 const STEP_MS_FIRST = 1000
 const STEPPED_MS_MAX = 3_600_000
-/** Coordinators that take longer cannot commit, because nodes are stopped or cut off. They finish later. */
+/** How long an advance waits for the coordinators. They cannot finish while nodes are stopped or cut off. */
 const COORDINATORS_MS_MAX = 5000
 const YEARS_MAX = 1000
 const YEAR_MS = 365 * 86_400_000
 
 /**
- * The time of a cluster's data. The quorum, heartbeats of brokers, replication and connections stay in real time: their
- * peers could not keep up with a jump.
+ * Advances the virtual time that retention, groups and transactions use. The quorum, broker heartbeats, replication and
+ * connections stay in real time, because a jump would make all their timeouts fire.
  */
 export class VirtualTime {
   readonly clock: VirtualClock
   readonly #real: Clock
   readonly #nodes: () => readonly NodeParts[]
   #ages = new LogAges()
-  /** The start of the advances that no node has seen; null if there are none. */
+  /** The virtual time before the first advance made while no node was running; null if there was no such advance. */
   #missedFrom: Millis | null = null
 
   constructor(real: Clock, nodes: () => readonly NodeParts[]) {
@@ -35,7 +35,7 @@ export class VirtualTime {
     this.#nodes = nodes
   }
 
-  /** Returns a function that brings back the present time, while no node runs. */
+  /** Saves the virtual time. The returned function restores it, and must be called while no node runs. */
   save(): () => void {
     const ages = this.#ages
     const { skippedMs } = this.clock
@@ -55,7 +55,7 @@ export class VirtualTime {
     const from = this.clock.wallTime()
     if (this.#nodes().length === 0) this.#missedFrom ??= from
     const deadline = this.#real.now() + COORDINATORS_MS_MAX
-    // Coordinators that are loading start their sessions now, not after the first step.
+    // Wait for coordinators that are still loading, so that their session timeouts start before the first step.
     await this.#checkTimeouts(deadline)
     for (let done = 0; done < ms; ) {
       const step = Math.min(ms - done, done < STEPPED_MS_MAX ? Math.max(done, STEP_MS_FIRST) : ms)
@@ -66,12 +66,12 @@ export class VirtualTime {
     for (const node of this.#nodes()) await cleanLogs(node, this.#ages, from, this.clock.wallTime())
   }
 
-  /** Dates the records of the only node, so that they age by the advances during which it is stopped. */
+  /** Marks the logs before a single broker stops, so that its records also age by advances during the stop. */
   beforeStop(): void {
     this.#closeSegments()
   }
 
-  /** Does the retention and compaction of those advances. */
+  /** Catches up on the timeouts, retention and compaction of advances made while the broker was stopped. */
   async afterStart(): Promise<void> {
     const from = this.#missedFrom
     if (from === null) return
@@ -80,7 +80,7 @@ export class VirtualTime {
     for (const node of this.#nodes()) await cleanLogs(node, this.#ages, from, this.clock.wallTime())
   }
 
-  /** Retention and compaction work on closed segments. */
+  /** Rolls and marks all user logs, because retention and compaction work only on closed segments. */
   #closeSegments(): void {
     const image = newestImage(this.#nodes())
     const logs = this.#nodes().flatMap(node => {

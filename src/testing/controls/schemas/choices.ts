@@ -1,4 +1,4 @@
-/** Checks `EncodingOptions`. */
+/** Validates the `EncodingOptions` of a call, and reads the schemas that they name. */
 import { listed, type Place } from '../../../base/place.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import type { PartChoice } from '../../../serde/record-codec.js'
@@ -13,14 +13,14 @@ const FORMATS = ['auto', 'schema', ...PLAIN_FORMATS] as const
 
 export interface Choice extends PartChoice {
   readonly version: number | null
-  /** The name of an option that asks for the registry, if there is one. */
+  /** The name of the option that makes this choice need a registry, if any. It appears in error messages. */
   readonly registryOption: string | undefined
 }
 
-/** Null for a part that no option mentions. */
+/** The chosen encoding of keys and of values; null if no option sets it. */
 export type Choices = Readonly<Record<Part, Choice | null>>
 
-/** Relative paths begin at `folder`; null refuses all paths. Rejects with TypeError. */
+/** Reads the encoding options, or rejects with TypeError. Paths are relative to `folder`; null forbids paths. */
 export async function choicesOf(options: GivenOptions, place: Place, folder: string | null): Promise<Choices> {
   const key = await choiceOf(options, 'key', place, folder)
   return { key, value: await choiceOf(options, 'value', place, folder) }

@@ -1,4 +1,4 @@
-/** Completes pending records with the reader and the encoder of `ottla produce`. */
+/** Encodes the records that need a format or schema, with the same code as `ottla produce`. */
 import { yieldToOthers } from '../../../base/concurrency.js'
 import type { Place } from '../../../base/place.js'
 import { buildRecord } from '../../../serde/files/json-record.js'
@@ -15,24 +15,24 @@ import { jsonOfPieces } from '../data/json-input.js'
 import type { InputRecord, PendingContent, TopicRecords } from '../data/record-input.js'
 import { PARTS } from './choices.js'
 
-/** After this many records, the broker and the clients of the process get their turn. */
+/** Yield to the event loop after this many records, so that the broker and clients in this process can run. */
 export const RECORDS_PER_TURN = 200
 
 /** How one key or value is written. */
 export interface Plan {
   readonly input: TextInput
-  /** Plans that share this object share an encoder. Null writes the input as if there were no codec. */
+  /** The format or schema; null writes plain text or JSON. Encoders are cached by the identity of this object. */
   readonly choice: PartChoice | null
 }
 
-/** `hasIdHeader`: a header names the schema. May throw FormatError. */
+/** Chooses how to write a key or value. `hasIdHeader` says that a header has its schema id. May throw FormatError. */
 export type Planner = (input: TextInput, part: Part, hasIdHeader: boolean) => Plan
 
 export function isMarked({ format, subject, schemaId, message, original }: TextInput): boolean {
   return (format ?? subject ?? schemaId ?? message ?? original) !== undefined
 }
 
-/** Replaces the schema that an input names. An input that names none gets the id from the choice of its plan. */
+/** Points an input that names a schema to `schemaId`. Any other input is returned unchanged. */
 export function withSchemaId(input: TextInput, schemaId: number): TextInput {
   if (!namesSchema(input)) return input
   const { original, schemaId: before } = input
@@ -45,13 +45,13 @@ export function namesSchema({ format, subject, schemaId, message }: TextInput): 
   return format === 'schema' || (subject ?? schemaId ?? message) !== undefined
 }
 
-/** `topics` and `records` have the names of topics, so people give these to `schemas` too. */
+/** The error for a common mistake: a subject in `schemas` is named TOPIC instead of TOPIC-value. */
 export function misnamedSubject(topic: string): FormatError {
   const remedy = `name it ${topic}-value, or set valueSubject or valueFormat`
   return new FormatError(`value: the subject ${topic} does not apply to the topic of that name: ${remedy}`)
 }
 
-/** Rejects with a TypeError that names the record and the field. */
+/** Encodes all pending records. Rejects with a TypeError that names the record and the field. */
 export async function encodeRecords(input: TopicRecords, lookup: SchemaLookup, plan: Planner): Promise<TopicRecords> {
   const encoder = new PendingEncoder(input.topic, lookup, plan)
   const records: InputRecord[] = []
@@ -66,7 +66,7 @@ export async function encodeRecords(input: TopicRecords, lookup: SchemaLookup, p
   return { ...input, records }
 }
 
-/** The message of the reader or the encoder may begin with a field, whose position the place knows. */
+/** Creates the error for a record. If the message begins with "field: ", the error points to that field. */
 function errorAt(place: Place, message: string): TypeError {
   const [, field, rest] = /^(\w+): (.*)/s.exec(message) ?? []
   return field === undefined ? place.error(message) : place.at(field).error(rest!)
@@ -93,14 +93,14 @@ class PendingEncoder {
       const input = read[part]
       if (input instanceof Uint8Array) encoded[part] = bufferOf(input)
       else if (input !== null) Object.assign(encoded, await this.#encode(input, pending![part]!, part, encoded.headers))
-      // `toJSON` has returned null.
+      // The content is an object whose `toJSON` returned null, so write its plain JSON.
       else if (pending![part]) encoded[part] = plainOf(pending![part])
     }
     return { ...record, ...encoded, timestamp: read.timestamp ?? record.timestamp }
   }
 
   async #encode(given: TextInput, content: PendingContent, part: Part, headers: RecordBytes['headers']) {
-    // YAML does not tell whether 42 is meant as a number or as text, so the schema decides.
+    // Pass scalars as text and let the schema decide, because in YAML 42 may be meant as a number or as a string.
     const kind = given.kind === 'json' && !/^[[{]/.test(given.text) ? 'text' : given.kind
     const { input, choice } = this.#plan({ ...given, kind }, part, idHeaderOf(headers, part) !== undefined)
     if (choice === null) return { [part]: plainOf(content) }
@@ -115,14 +115,14 @@ class PendingEncoder {
   }
 
   async #open(part: Part, choice: PartChoice): Promise<PartEncoder> {
-    // With the format 'text' for the other part, the encoder does not look for its subject.
+    // This codec encodes only `part`. The other part is set to 'text', so that its subject is not looked up.
     const codec = new RecordCodec(this.#topic, this.#lookup, { key: AS_TEXT, value: AS_TEXT, [part]: choice })
     const opened = { codec, encoder: await RecordEncoder.open(codec) }
     this.#encoders[part].set(choice, opened)
     return opened
   }
 
-  /** A failure gives null, because the encoder will report it. */
+  /** Finds the schema that an input will be encoded with. Lookup errors are left for the encoder to report. */
   async #schemaOf({ schemaId, subject }: TextInput, part: Part, codec: RecordCodec, encoder: RecordEncoder) {
     const choice = codec.choiceOf(part)
     if (choice.schema !== undefined || choice.subject !== undefined) return encoder.schemaOf(part)

@@ -1,14 +1,14 @@
-/** JSON as values of JavaScript, without the rounding of `JSON.parse`. `piecesOf` gives the same numbers again. */
+/** Converts JSON to JavaScript values without rounding numbers, as `JSON.parse` would. */
 import { type Json, JsonNumber, parseJson } from '../../../serde/formats/json-text.js'
 import { RawJson } from '../data/json-input.js'
 
-/** Text with fewer digits in a row, and no exponent, has only numbers that a double keeps. */
+/** Matches numbers that a double may not hold exactly: those with 16 or more digits, or with an exponent. */
 const LONG_NUMBER = /[\d.]{16}|\d[eE]/
 
 /**
- * A number is a bigint if it is an integer beyond 2^53. If it has a fraction and a double would lose digits, it is what
- * `inexact` makes of its text. `typed` gives the `Value` of the same content, which tells doubles from integers.
- * Throws FormatError for JSON beyond the limits of the parser.
+ * Parses JSON without losing digits. An integer beyond 2^53 becomes a bigint, and a decimal that a double would round
+ * is passed to `inexact`. `typed` returns the same content as its schema decodes it, which shows the fields that really
+ * are doubles. Throws FormatError if the JSON exceeds the parser's limits.
  */
 export function parseExactly(json: string, inexact: (text: string) => unknown, typed: () => unknown): unknown {
   if (!LONG_NUMBER.test(json)) return JSON.parse(json)
@@ -20,7 +20,7 @@ export function parseExactly(json: string, inexact: (text: string) => unknown, t
   })
 }
 
-/** The value of RawJson. A number whose text would change stays RawJson, so that a schema keeps its text. */
+/** Parses RawJson, and returns other values unchanged. Numbers such as 1.0 stay RawJson to keep their spelling. */
 export function unwrapped(given: unknown): unknown {
   if (!(given instanceof RawJson)) return given
   return mapNumbers(parseJson(given.rawJSON), null, ({ text, value }) =>
@@ -28,7 +28,7 @@ export function unwrapped(given: unknown): unknown {
   )
 }
 
-/** `convert` also gets what `typed` has at the place of the number. */
+/** Converts JSON to plain values. `convert` gets each number, and the value at the same path in `typed`. */
 function mapNumbers(json: Json, typed: unknown, convert: (number: JsonNumber, typed: unknown) => unknown): unknown {
   if (json instanceof JsonNumber) return convert(json, typed)
   if (Array.isArray(json)) return json.map((item, at) => mapNumbers(item, Array.isArray(typed) && typed[at], convert))

@@ -6,14 +6,14 @@ import { NotYet, type Operation } from '../data/operation.js'
 
 export const TURN_ON = 'start with registry: true, --registry PORT or the option registry.listener'
 
-/** Its entries are found by the text of a schema, so all brokers of the process can share it, also across resets. */
+/** Parsed schemas, keyed by their text. All brokers of the process share this cache, even across resets. */
 let parsed: SchemaCache | undefined
 
-/** The registry of the nodes; null if they have none. While it is not available, a request waits for it. */
+/** Wraps the nodes' registry so that requests are retried while it is unavailable. Returns null if there is none. */
 export function patientRegistry(operation: Operation, current: SchemaSupport['registry']): RegistryAccess | null {
   if (current() === null) return null
   const attempt: RegistryAccess['request'] = async (...request) => {
-    // The getter throws if the operation must end.
+    // Reading `nodes` throws if the call was aborted, or if the broker was stopped or reset.
     void operation.nodes
     const asked = current()!
       .request(...request)
@@ -28,7 +28,7 @@ export function patientRegistry(operation: Operation, current: SchemaSupport['re
   return { request: (...request) => operation.retry(() => attempt(...request)) }
 }
 
-/** Each call has its own lookup, because an id stands for another schema after a reset. */
+/** Creates the schema lookup for one call. It is not shared, because an id may mean another schema after a reset. */
 export function lookupIn(registry: RegistryAccess | null): SchemaLookup {
   parsed ??= new SchemaCache()
   return new SchemaLookup(registry, parsed)

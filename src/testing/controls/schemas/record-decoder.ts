@@ -16,14 +16,14 @@ import { openCall } from './produced-records.js'
 
 const SHOWN_LENGTH_MAX = 1024
 
-/** The filter and the formats of one call of `records`. */
+/** Filters and decodes the records for one call of `records`. */
 export class RecordDecoder {
   readonly #operation: Operation
   readonly #codec: RecordCodec
   readonly #settings: DecoderSettings
   #seen = 0
   #hasResult = false
-  /** The records for which the filter has no result, and the first reason. */
+  /** The number of records for which the filter could not be evaluated. `#reason` explains the first of them. */
   #undecided = 0
   #reason = ''
 
@@ -33,7 +33,7 @@ export class RecordDecoder {
     this.#settings = settings
   }
 
-  /** Rejects with TypeError for invalid options. */
+  /** Creates the decoder for a call's options. Rejects with TypeError if they are invalid. */
   static async open(operation: Operation, topic: string, options: GivenOptions, support: SchemaSupport) {
     const { choices, lookup } = await openCall(operation, options, support)
     const codec = new RecordCodec(topic, lookup, { key: choices.key ?? {}, value: choices.value ?? {} })
@@ -51,14 +51,14 @@ export class RecordDecoder {
     const codec = this.#codec
     await codec.load(record)
     const result = this.#settings.filter?.test({ ...record, topic: codec.topic, partition }, codec) ?? true
-    // A tombstone does not match a misspelled field either, so it proves nothing.
+    // A mismatch on a tombstone does not show that the filter works: even a misspelled field gives that result.
     this.#hasResult ||= result === true || (result === false && record.value !== null)
     if (typeof result === 'boolean') return result
     if (this.#undecided++ === 0) this.#reason = `partition ${partition}, offset ${record.offset}: ${result}`
     return false
   }
 
-  /** The key or value for a message, after `accepts`. */
+  /** Formats a key or value for an error message. Call `accepts` for the record first. */
   textOf(record: StoredRecord, part: Part): string | undefined {
     return this.#codec.content(record, part, SHOWN_LENGTH_MAX)?.text
   }
@@ -70,13 +70,13 @@ export class RecordDecoder {
     return [`The filter has seen ${this.#seen} of the topic's records.${undecided}`]
   }
 
-  /** An empty result would let a test with a misspelled field pass. */
+  /** Throws if the filter failed on every record. An empty result would let a test with a misspelled field pass. */
   expectSomeResult(): void {
     if (this.#undecided === 0 || this.#hasResult) return
     throw this.#operation.error(`the filter has no result for any record: ${this.#reason}`)
   }
 
-  /** The key or value, after `accepts`. Undefined if it has neither a chosen format nor a schema. */
+  /** Decodes a key or value; undefined if no format or schema applies. Call `accepts` for the record first. */
   decode(partition: number, record: StoredRecord, part: Part): unknown {
     const bytes = record[part]
     const decoding = this.#settings.choices[part]?.decoding
@@ -108,7 +108,7 @@ export class RecordDecoder {
     if (isNumber && !Number.isFinite(Number(text))) return isOverHttp ? text : Number(text)
     if (isOverHttp) return new RawJson(text)
     if (format === 'float' || format === 'double') return Number(text)
-    // Avro takes a decimal as text. In JSON, that would be another type.
+    // Return a long decimal as a string for Avro, which accepts that as input. Other formats need a raw JSON number.
     return parseExactly(text, digits => (format === 'AVRO' ? digits : { rawJSON: digits }), typed)
   }
 }

@@ -10,14 +10,14 @@ import { jsonOfPieces, piecesOf } from '../data/json-input.js'
 export const SCHEMA_FIELDS = ['file', 'schema', 'type', 'importPaths'] as const
 export type SchemaFields = { readonly [N in (typeof SCHEMA_FIELDS)[number] | 'references']?: unknown }
 
-/** JSON begins with one of these characters, and each useful Protobuf schema has a brace or a semicolon. */
+/** Tells schema text from a file path: text begins with `"` or `[`, or has a brace, a semicolon or a line break. */
 const SCHEMA_TEXT = /^\s*["[]|[{;\n]/
 
-/** The members of a schema that may be a list of types, and those that are data. */
+/** The schema fields that may hold a list of types. DATA lists the fields that hold literal values. */
 const TYPE_LISTS = ['type', 'items', 'values']
 const DATA = ['default', 'const', 'enum', 'examples']
 
-/** Turns the short forms into an object with `file` or `schema`. */
+/** Normalizes a `SchemaInput`, such as a bare path or text, to an object with `file` or `schema`. */
 export function detailsOf(given: unknown): unknown {
   if (typeof given === 'string') return SCHEMA_TEXT.test(given) ? { schema: given } : { file: given }
   if (kindOf(given) === 'URL') return { file: given }
@@ -26,8 +26,8 @@ export function detailsOf(given: unknown): unknown {
 }
 
 /**
- * Relative paths begin at `folder`; null refuses all paths. `references` replace the search for imports. Rejects with
- * TypeError.
+ * Reads and parses a schema, or rejects with TypeError. Paths are relative to `folder`; null forbids paths. If
+ * `references` is given, imports are taken from it instead of from files.
  */
 export async function readSchema(
   { file, schema, type, importPaths: folders }: SchemaFields,
@@ -68,7 +68,7 @@ function schemaTextOf(schema: unknown, place: Place): string {
   }
 }
 
-/** YAML reads the type in `[null, string]` as the value null, where a schema needs the name "null". */
+/** Replaces null in lists of types by the name "null", because YAML reads `[null, string]` with the value null. */
 function withNullTypes(json: Json, isType: boolean): Json {
   if (Array.isArray(json)) return json.map(item => (isType && item === null ? 'null' : withNullTypes(item, false)))
   if (!(json instanceof Map)) return json

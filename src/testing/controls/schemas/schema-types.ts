@@ -1,6 +1,6 @@
 /** The public types for formats and schemas. See docs/reference/api.md. */
 
-/** 'schema' is the topic's subject. The others are the formats of `ottla consume`. */
+/** The encoding of a key or value, as in `ottla consume --value-format`. 'schema' uses the topic's subject. */
 export type ContentFormat =
   | 'auto'
   | 'schema'
@@ -16,25 +16,26 @@ export type ContentFormat =
   | 'double'
   | 'uuid'
 
-/** A schema with details. It has either `file` or `schema`. */
+/** The long form of a schema. Set either `file` or `schema`. */
 export interface SchemaDetails {
-  /** A path, or a `file:` URL. */
+  /** The path or `file:` URL of the schema file. */
   readonly file?: string | { readonly href: string }
-  /** The text, or the object of an Avro schema or a JSON Schema. */
+  /** The schema itself: as text, or as an object for Avro and JSON Schema. */
   readonly schema?: string | object
-  /** By default the extension and the content decide. */
+  /** The schema's type. By default it is detected from the file extension and the content. */
   readonly type?: 'AVRO' | 'PROTOBUF' | 'JSON'
-  /** Further folders for imports and named types. */
+  /** Additional folders in which imports and named types are searched. */
   readonly importPaths?: readonly string[]
-  /** Earlier subjects of `schemas`, instead of files. `version` counts their versions there; by default the last. */
+  /** Resolves imports to earlier subjects in `schemas` instead of files. `version` defaults to the last one. */
   readonly references?: readonly { readonly name: string; readonly subject: string; readonly version?: number }[]
 }
 
-/** The path or URL of an .avsc, .proto or .json file, the text of a schema, or its object. */
+/** A schema: the path or URL of an .avsc, .proto or .json file, or the schema itself as text or as an object. */
 export type SchemaInput = string | SchemaDetails | object
 
+/** A subject in `schemas`, with its versions and its compatibility level. */
 export interface SubjectDefinition extends SchemaDetails {
-  /** Oldest first, instead of `file` or `schema`. */
+  /** Several versions of the subject, oldest first. Use it instead of `file` or `schema`. */
   readonly versions?: readonly SchemaInput[]
   /** The compatibility level, such as 'FULL' or 'NONE'. */
   readonly compatibility?: string
@@ -43,24 +44,28 @@ export interface SubjectDefinition extends SchemaDetails {
 /** Schemas by subject, for example `{ 'orders-value': 'order.avsc' }`. A list has several versions, oldest first. */
 export type SchemaDefinitions = Readonly<Record<string, SchemaInput | SubjectDefinition | readonly SchemaInput[]>>
 
-/** The options of `produce` and `records` that have the names of the flags of `ottla produce` and `ottla consume`. */
+/** How `produce` encodes and `records` decodes keys and values. The names match the flags of `ottla produce`. */
 export interface EncodingOptions {
   readonly keyFormat?: ContentFormat
   readonly valueFormat?: ContentFormat
-  /** A schema that needs no registry. Its records do not begin with a schema id. */
+  /** A schema for keys that is used without a registry. The bytes then do not begin with a schema id. */
   readonly keySchema?: SchemaInput
+  /** A schema for values that is used without a registry. The bytes then do not begin with a schema id. */
   readonly valueSchema?: SchemaInput
-  /** By default TOPIC-key and TOPIC-value. */
+  /** The registry subject for keys. Default: TOPIC-key. */
   readonly keySubject?: string
+  /** The registry subject for values. Default: TOPIC-value. */
   readonly valueSubject?: string
-  /** The Protobuf message; by default the first one of the schema. */
+  /** The name of the Protobuf message for keys. Default: the first message of the schema. */
   readonly keyMessage?: string
+  /** The name of the Protobuf message for values. Default: the first message of the schema. */
   readonly valueMessage?: string
 }
 
 export interface WritingOptions extends EncodingOptions {
-  /** The version of the subject; by default the latest. */
+  /** The version of the key subject to write with. Default: the latest. */
   readonly keyVersion?: number
+  /** The version of the value subject to write with. Default: the latest. */
   readonly valueVersion?: number
 }
 
@@ -76,5 +81,5 @@ export interface RecordEncoding {
   readonly valueMessage?: string | undefined
 }
 
-/** The type of the keys and values that `records` returns: text, or anything if there is the argument `schemas`. */
+/** The type of the keys and values that `records` returns: `any` if `schemas` was set, and otherwise `string`. */
 export type ContentWith<Schemas> = [Schemas] extends [never] ? string : ReturnType<JSON['parse']>

@@ -1,6 +1,6 @@
 /**
- * The records of a seed use only the schemas of that seed, and never what the registry has by now. So they can be
- * checked before the node starts, and they have the same bytes at each start.
+ * Encodes the records of a seed. They use only the seed's own schemas, never others in the registry, so they can be
+ * checked before the node starts and have the same bytes at every start.
  */
 import { dirname } from 'node:path'
 import type { TextInput } from '../../../serde/files/record-input.js'
@@ -17,7 +17,7 @@ import { lookupIn, patientRegistry } from './own-registry.js'
 import { registerSubjects, type SeedSubjects, type SeedVersion, subjectsOf } from './subjects.js'
 
 const AUTO: PartChoice = { decoding: 'auto' }
-/** Stands for the ids until the schemas are registered. */
+/** A placeholder for schema ids, used until the schemas are registered. */
 const SOME_ID = 1
 
 /** Reads the schemas and encodes the records. Rejects with TypeError. */
@@ -45,9 +45,9 @@ export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed
   return { ...seed, records, schemas: { register, topics: topics.filter(each => each.hasIds).map(each => each.name) } }
 }
 
-/** Finds the version of a subject for each key and value of one topic. */
+/** Encodes the seed's records for one topic, and chooses the schema version for each key and value. */
 class SeedTopic {
-  /** Whether `encode` has used an id. */
+  /** Whether any encoded record has a schema id. */
   hasIds = false
   readonly #input: SeedRecords
   readonly #choices: Choices
@@ -88,7 +88,7 @@ class SeedTopic {
     })
   }
 
-  /** The id in an exported record belongs to another registry, so the hash of its schema finds the version. */
+  /** Chooses the schema version for an input. Exported records match by hash, as their ids are another registry's. */
   #versionOf(input: TextInput, part: Part): SeedVersion | undefined {
     const { decoding = 'auto', schema, subject: chosenSubject, version = null } = this.#choices[part] ?? {}
     const isPlain = (input.format ?? 'schema') !== 'schema' || (decoding !== 'auto' && decoding !== 'schema')

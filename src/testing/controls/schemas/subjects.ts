@@ -1,4 +1,4 @@
-/** The section `schemas` of a seed. */
+/** Reads and registers the subjects in the `schemas` section of a seed. */
 
 import { HttpError } from '../../../base/http.js'
 import { listed, type Place, suggestion } from '../../../base/place.js'
@@ -16,7 +16,7 @@ import { detailsOf, readSchema, SCHEMA_FIELDS, type SchemaFields } from './schem
 export interface SeedVersion {
   readonly subject: string
   readonly file: SchemaFile
-  /** The references to other subjects of the seed. Null if the schema found its references in files. */
+  /** Explicit references to other subjects of the seed; null if imports were resolved from files. */
   readonly named: readonly { readonly name: string; readonly target: SeedVersion }[] | null
   readonly place: Place
 }
@@ -82,13 +82,13 @@ function namedReferences(fields: SchemaFields, place: Place, earlier: SeedSubjec
   })
 }
 
-/** The direct and indirect references, each once and after those that it uses. */
+/** Returns the direct and indirect references in dependency order, without duplicates. */
 function textsOf(named: NonNullable<SeedVersion['named']>): ResolvedReference[] {
   const all = named.flatMap(({ name, target }) => [...target.file.references, { name, text: target.file.text }])
   return [...new Map(all.map(reference => [reference.name, reference])).values()]
 }
 
-/** Registers what the registry lacks, and returns the id of each version. Rejects with TypeError after a refusal. */
+/** Registers the missing schemas, and returns each version's id. Rejects with TypeError if the registry refuses one. */
 export async function registerSubjects(
   registry: RegistryAccess,
   subjects: SeedSubjects,
@@ -103,7 +103,7 @@ export async function registerSubjects(
     return (await findVersion(registry, subject, request)) ?? register(registry, subject, request)
   }
   for (const [subject, { level, versions, place }] of subjects) {
-    // The level comes first, because it decides which versions may follow each other.
+    // Set the compatibility level first, because it decides which versions may follow each other.
     if (level !== null) await refusedAt(place, setLevel(registry, subject, level))
     for (const version of versions) registered.set(version, await refusedAt(version.place, registerVersion(version)))
   }

@@ -18,18 +18,16 @@ import { needsRecords, writeRecords } from './seed-records.js'
 export interface SeedTimeouts {
   /** The timeout of each step, such as waiting until enough brokers have started. */
   readonly stepMs: Millis
-  /**
-   * How long to wait for the leaders of existing topics. After that, the node starts without checking their records.
-   */
+  /** How long to wait for the leaders of existing topics before starting without checking their records. */
   readonly leadersMs: Millis
 }
 
 const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
 
 /**
- * Checks a seed against the running cluster, and then adds what is missing. Every step can be repeated, also by several
- * nodes at the same time. Rejects with TypeError, before any change, if the cluster would refuse a part. Only the
- * compatibility of schemas is not known until they are registered, which is the first change.
+ * Checks a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several nodes
+ * run it at once. An invalid seed rejects with TypeError before anything changes. The exception is an incompatible
+ * schema, which is found while the schemas are registered, as the first change.
  */
 export async function applySeed(
   seed: Seed,
@@ -41,7 +39,7 @@ export async function applySeed(
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
   await begin(timeouts.stepMs).run(async operation => {
-    // A controller has no credentials for brokers, and they may wait for it to become ready.
+    // Skip the seed on a pure controller: it cannot log in to brokers, and they may be waiting for it to be ready.
     if (operation.nodes.every(node => node.parts!.broker === null)) {
       return warn(operation, 'this node ignores the seed: only nodes with the role broker apply it')
     }
@@ -50,14 +48,14 @@ export async function applySeed(
     await check(operation, seed, missing)
     if (seed.schemas !== null) {
       const records = await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry)
-      // A seed that was written in part is recognized only by its records with the real ids.
+      // Check again with the real schema ids: a partly written seed is recognized by the hash of its final bytes.
       missing = await missingRecords(begin(timeouts.leadersMs), records)
       operation.restartTimeout()
     }
     await setClusterConfig(operation, seed, 'apply')
     await applyAccess(operation, seed)
     const created = await applyTopics(operation, seed.topics)
-    // Meanwhile the number of partitions may have changed, and others may have written.
+    // Check existing topics again: they may have got more partitions, or other nodes may have written the records.
     const older = missing.filter(({ topic }) => !created.has(topic))
     const stillMissing = new Set(await missingRecords(begin(timeouts.leadersMs), older))
     for (const input of missing) {
@@ -67,7 +65,7 @@ export async function applySeed(
   })
 }
 
-/** Returns the records that can be written. `brief` is for the first attempt. */
+/** Registers the seed's schemas, first with the short timeout of `brief`. Returns the records that can be written. */
 async function registerSchemas(
   operation: Operation,
   brief: Operation,
@@ -79,7 +77,7 @@ async function registerSchemas(
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
     const topic = operation.image.topics.byName(operation.config.get('registry.topic')!)
-    // The other nodes of a new cluster may still be starting. But a node must be able to restart while one is down.
+    // Wait longer, as a new cluster may still be starting. But a leaderless schemas topic must not block a restart.
     if (topic?.partitions[0]?.leader !== NO_LEADER) return await schemas!.register(operation, registry)
     warn(operation, `skipping the seed's schemas and the records that need them: ${error.message}`)
     return records.filter(({ topic }) => !schemas!.topics.includes(topic))
@@ -101,7 +99,7 @@ async function missingRecords(operation: Operation, inputs: readonly TopicRecord
       if (!exists || (await needsRecords(operation, input))) missing.push(input)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      // A node must be able to restart while another one is down.
+      // Only warn, because this node must be able to restart while the topic's leader is down.
       warn(operation, `skipping the seed's records for ${input.topic}: ${error.message}`)
     }
   }
@@ -138,7 +136,7 @@ function setClusterConfig(operation: Operation, { config, place }: Seed, mode: M
   return operation.retry(() => setConfig(operation, ResourceType.BROKER, { name: '', config, place }, mode))
 }
 
-/** The other nodes of a new cluster may still be starting. */
+/** Waits until there are enough brokers for the new topics. Other nodes of a new cluster may still be starting. */
 async function waitForBrokers(operation: Operation, { topics }: Seed, config: BrokerConfig): Promise<void> {
   const brokers = (): number => operation.image.cluster.brokers.size
   for (const { name, replicationFactor, place } of topics) {

@@ -32,12 +32,12 @@ export function checkAccess({ image, config }: Operation, { users, acls, place }
   }
 }
 
-/** Stores the ACLs, and then the users, who must not log in before their rules apply. */
+/** Stores the ACLs and then the users. In this order, no user can log in before their rules apply. */
 export async function applyAccess(operation: Operation, { users, acls }: Seed): Promise<void> {
   for (let at = 0; at < acls.length; at += USER_RECORDS_MAX) {
     const some = acls.slice(at, at + USER_RECORDS_MAX)
     await operation.retry(async () => {
-      // The controller skips ACLs that exist.
+      // Repeating this is safe, because the controller skips ACLs that exist.
       const { results } = await operation.callController(CreateAcls, { creations: some.map(acl => acl.creation) })
       for (const [index, result] of results.entries()) expectAccepted(result, some[index]!.place)
     })
@@ -55,7 +55,7 @@ async function storeUser(
   const stored = operation.image.scram.credential(type, name)
   if (stored && scramKeys(mechanism, await salted(stored.salt, stored.iterations)).storedKey.equals(stored.storedKey))
     return
-  // Nodes that apply the seed at the same time must store the same credential.
+  // Derive the salt, so that nodes that apply the seed at the same time store the same credential.
   const salt = textSalt(`${operation.node.clusterId} ${type} ${name}`)
   const iterations = SCRAM_ITERATIONS_MIN
   const upsertions = [{ name, mechanism: type, iterations, salt, saltedPassword: await salted(salt, iterations) }]

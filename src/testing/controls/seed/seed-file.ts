@@ -15,7 +15,7 @@ import type { ScalarForm } from './yaml-document.js'
 
 const MIB = 1048576
 const SEED_BYTES_MAX = 64 * MIB
-/** The YAML parser needs more than a hundred times the size of a file as memory. */
+/** The limit for YAML is lower, because its parser needs over a hundred times a file's size in memory. */
 const YAML_LENGTH_MAX = 4 * MIB
 /** Names are limited because a string in a Kafka request has at most 32767 bytes. */
 const NAME_BYTES_MAX = 32_000
@@ -53,7 +53,7 @@ async function parse(file: string, text: string): Promise<ParsedDocument> {
   return parseYaml(text, formOf)
 }
 
-/** Where text is expected, YAML values such as 007 or 1.10 must stay as they were written. */
+/** Chooses how the YAML scalar at a path is read. Where text is expected, 007 and 1.10 must keep their spelling. */
 function formOf(path: Path): ScalarForm {
   const [section, item, field] = path
   if (section === 'topics') return field === 'config' || typeof item === 'number' ? 'text' : 'value'

@@ -24,10 +24,10 @@ import type { InputRecord, TopicRecords } from '../data/record-input.js'
  * seed's records, and writing them again would replace newer values.
  */
 
-/** The number of the seed's records that a partition has; null if it has records, but no sign of the seed. */
+/** How many of the seed's records a partition has; null if it has records that cannot be traced to the seed. */
 type Progress = number | null
 
-/** Whether a topic has never had records, or lacks some of this seed. */
+/** Whether the seed must write to this topic: it has never had records, or this seed was only partly written. */
 export async function needsRecords(operation: Operation, input: TopicRecords): Promise<boolean> {
   const { partitions, lists, producerId } = await planOf(operation, input)
   const all = await mapConcurrently(partitions, each => operation.retry(() => progressOf(each, producerId)))
@@ -35,7 +35,7 @@ export async function needsRecords(operation: Operation, input: TopicRecords): P
   return [...lists].some(([index, { length }]) => index >= all.length || (all[index] ?? length) < length)
 }
 
-/** Writes the missing records. `isNew`: this node has just created the topic, so other records are from clients. */
+/** Writes the missing records. If this node just created the topic (`isNew`), clients' records do not prevent that. */
 export async function writeRecords(operation: Operation, input: TopicRecords, isNew: boolean): Promise<void> {
   const { partitions, lists, producerId } = await planOf(operation, input)
   const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, input.topic))
@@ -66,7 +66,7 @@ async function planOf(operation: Operation, { topic, records }: TopicRecords) {
   return { partitions, lists: byPartition(records, length), producerId: producerIdOf(records, length) }
 }
 
-/** The hash includes the number of partitions, because that decides where each key goes. */
+/** Hashes the records to a producer id. The partition count is included, because it decides where each key goes. */
 function producerIdOf(records: readonly InputRecord[], partitions: number): number {
   const hash = createHash('sha256').update(`${partitions};`)
   for (const { key, value, headers, partition, timestamp } of records) {
@@ -79,7 +79,7 @@ function producerIdOf(records: readonly InputRecord[], partitions: number): numb
 
 async function progressOf(partition: PartitionRequests, producerId: number): Promise<Progress> {
   const { operation, topic, index } = partition
-  // The end offset comes first: the state of the producer then includes all that other nodes wrote before it.
+  // Read the end offset first, so that the producer state, which is read next, covers all records up to it.
   const end = await partition.offset('end')
   if (end === 0) return 0
   const request = { topics: [{ name: topic.name, partitionIndexes: [index] }] }

@@ -7,20 +7,20 @@ import type { Operation } from '../data/operation.js'
 import { recordsOf, type TopicRecords } from '../data/record-input.js'
 import { type InputTopic, topicOf, topicsOf } from '../data/topic-input.js'
 
-/** What a cluster must contain. Everything that can be checked without the cluster has been checked. */
+/** The initial content of a cluster. It has passed all checks that need no running cluster. */
 export interface Seed {
-  /** The path of the file; null for arguments. */
+  /** The path of the seed file; null if the seed comes from the options of `startBroker` or `startCluster`. */
   readonly file: string | null
   readonly place: Place
   /** Dynamic options of all brokers. */
   readonly config: ConfigMap
-  /** Includes the topics that only `records` names. */
+  /** All topics to create, including those that appear only under `records`. */
   readonly topics: readonly InputTopic[]
   readonly users: readonly SeedUser[]
   readonly acls: readonly SeedAcl[]
-  /** Their schema ids are placeholders. */
+  /** The encoded records. Their schema ids are placeholders until `schemas.register` has run. */
   readonly records: readonly TopicRecords[]
-  /** Null without the section `schemas`. */
+  /** The schemas to register; null if the seed has no `schemas` section. */
   readonly schemas: SeedSchemas | null
 }
 
@@ -31,7 +31,7 @@ export interface SeedSchemas {
   register(operation: Operation, registry: SchemaSupport['registry']): Promise<readonly TopicRecords[]>
 }
 
-/** A seed whose schemas have not been read yet, and whose records may be pending. */
+/** A seed whose schemas have not been read yet, and whose records may still need encoding. */
 export interface GivenSeed extends Omit<Seed, 'records' | 'schemas'> {
   readonly records: readonly SeedRecords[]
   readonly schemas: unknown
@@ -62,14 +62,14 @@ export async function seedOfArguments(sections: Sections): Promise<Seed> {
   return completed({ file: null, place, config: new Map(), users: [], acls: [], ...contentOf(sections, place) })
 }
 
-/** Loads the codec only if the seed needs it. */
+/** Reads a seed's schemas and encodes its pending records. The codec is loaded only if the seed needs it. */
 export async function completed(seed: GivenSeed): Promise<Seed> {
   const isPending = ({ records }: SeedRecords): boolean => records.some(record => record.pending !== undefined)
   if (seed.schemas === undefined && !seed.records.some(isPending)) return { ...seed, schemas: null }
   return (await import('../schemas/seed-schemas.js')).withSchemas(seed)
 }
 
-/** `unwrap` prepares the entry of each topic in `records`. */
+/** Validates the sections `topics` and `records`. `unwrap` is applied first to each topic's entry in `records`. */
 export function contentOf(
   { topics: givenTopics, records: givenRecords, schemas }: Sections,
   root: Place,

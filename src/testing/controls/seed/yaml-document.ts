@@ -3,13 +3,11 @@ import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../../../base/doc
 import { kindOf, type Path, Place } from '../../../base/place.js'
 import { JSON_NUMBER, RawJson } from '../data/json-input.js'
 
-/**
- * The size limit after aliases are expanded. It counts the characters of all text, and a fixed amount for each value.
- */
+/** The size limit after aliases are expanded. Each value counts with its characters plus VALUE_SIZE. */
 const EXPANDED_SIZE_MAX = 64 * 1048576
 const VALUE_SIZE = 30
 const QUOTE = 'put text with special characters in quotes'
-/** These texts replace the messages of the parser, which may quote the file. */
+/** Replacements for the parser's error messages, which may quote a password from the file. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: 'unknown escape in double quotes',
   BAD_INDENT: 'wrong indentation, or a bracket is not closed',
@@ -30,9 +28,9 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
  */
 export type ScalarForm = 'text' | 'content' | 'exact' | 'value'
 
-/** Throws DocumentError. */
+/** Parses YAML. `formOf` says how to read the scalar at each path. Throws DocumentError. */
 export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): ParsedDocument {
-  // The parser's own check for repeated names takes quadratic time.
+  // Turn `uniqueKeys` off, because that check takes quadratic time. `YamlValues` finds repeated names instead.
   const options = { schema: 'core', resolveKnownTags: false, merge: false, uniqueKeys: false, prettyErrors: false }
   const { contents, errors, warnings } = parseDocument(text, options)
   const problem = errors[0] ?? warnings[0]
@@ -47,7 +45,7 @@ export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): Par
 class YamlValues {
   readonly #formOf: (path: Path) => ScalarForm
   readonly #anchors = new Map<string, ParsedNode>()
-  /** Anchors can be defined again. An alias keeps the node that it had at its place in the file. */
+  /** The target of each alias when it was first resolved. It is kept because an anchor can be redefined later. */
   readonly #targets = new Map<ParsedNode, ParsedNode>()
   readonly #anchored = new Set<ParsedNode>()
   #size = 0
@@ -120,7 +118,7 @@ class YamlValues {
   }
 }
 
-/** Whether a number has the digits that were written. Leading zeros count, as in the postal code 01234. */
+/** Whether the parsed number keeps all digits of its source, including leading zeros as in the postal code 01234. */
 function isExact(value: number, source: string): boolean {
   if (!Number.isFinite(value) || /^[+-]?0\d/.test(source)) return false
   if (/^([+-]?\d+$|0[xo])/.test(source)) return Number.isSafeInteger(value)
