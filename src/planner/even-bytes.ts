@@ -2,20 +2,29 @@
  * Evens out bytes without making the replica counts less even. A heavy node swaps a large replica for a small one of a
  * light node. Each swap lowers the sum of the squared loads, so the search ends.
  */
+
 import { sortedBy, sum } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
 import { allCandidates, type CopyCost, placeFor } from './candidates.js'
 import { marginalCost } from './even-counts.js'
 import type { Placement, PlannedNode } from './placement.js'
-import { byOriginalDirectory, byRole, findBestSwap, type SwapCandidates } from './swap-candidates.js'
+import { hasSeveralDirectories } from './placement.js'
+import {
+  byOriginalDirectory,
+  byRole,
+  findBestSwap,
+  type Shift,
+  type Swap,
+  type SwapCandidates,
+} from './swap-candidates.js'
 
 /** Two nodes are uneven if the ratio of their loads is above this. */
-const UNEVEN = 1.1
+const UNEVEN_RATIO = 1.1
 /** Once a plan copies for balance, it aims at this lower ratio, so that a little growth needs no new plan. */
-const AIM = 1.08
+const TARGET_RATIO = 1.08
 /** The target ratio for swaps that add no copy to the plan. */
-const FREE_AIM = 1.02
-const DETOUR_AIMS = [1.05, 1.01]
+const FREE_TARGET_RATIO = 1.02
+const DETOUR_RATIOS = [1.05, 1.01]
 /** Two nodes whose loads differ by no more than this count as even. */
 const DIFFERENCE_BYTES_MIN = 64 * 1024
 /** A swap must shift at least this share of an average replica's size, which rules out many useless swaps. */
@@ -45,16 +54,16 @@ export function* evenBytes(placement: Placement, { mayCopy, keepsLeaders }: Byte
   const balancer = new ByteBalancer(placement, keepsLeaders)
   const all = [...FREE, ...PAID]
   const isEven = () => haveEvenBytes(placement.openNodes)
-  yield* balancer.evenOut(FREE_AIM, FREE)
+  yield* balancer.evenOut(FREE_TARGET_RATIO, FREE)
   if (!mayCopy || isEven()) return
-  if (yield* balancer.evenOut(UNEVEN, all)) {
-    yield* balancer.evenOut(FREE_AIM, FREE)
-    yield* balancer.evenOut(AIM, all)
+  if (yield* balancer.evenOut(UNEVEN_RATIO, all)) {
+    yield* balancer.evenOut(FREE_TARGET_RATIO, FREE)
+    yield* balancer.evenOut(TARGET_RATIO, all)
   }
-  if (isEven() || (placement.partitions.at(-1)?.bytes ?? 0) > UNEVEN * balancer.meanLoad) return
+  if (isEven() || (placement.partitions.at(-1)?.bytes ?? 0) > UNEVEN_RATIO * balancer.meanLoad) return
   // The heaviest and lightest nodes cannot swap. Try swaps among the others, and keep them only if all end up even.
   const end = placement.trial()
-  for (const ratio of DETOUR_AIMS) yield* balancer.evenOut(ratio, all, isEven)
+  for (const ratio of DETOUR_RATIOS) yield* balancer.evenOut(ratio, all, isEven)
   end(isEven())
 }
 
@@ -62,7 +71,7 @@ type Loaded = Pick<PlannedNode, 'bytes' | 'weight'>
 
 export function haveEvenBytes(all: readonly Loaded[]): boolean {
   const lightestFirst = sortedBy(all, loadOf)
-  return all.length < 2 || !isUneven(lightestFirst.at(-1)!, lightestFirst[0]!, UNEVEN)
+  return all.length < 2 || !isUneven(lightestFirst.at(-1)!, lightestFirst[0]!, UNEVEN_RATIO)
 }
 
 function loadOf({ bytes, weight }: Loaded): number {
@@ -102,7 +111,7 @@ class ByteBalancer {
           const pair = indexes.get(heavy)! * openNodes.length + indexes.get(light)!
           if (failed[pair]! >= Math.max(heavy.version, light.version)) continue
           const { version } = placement
-          yield* this.#tradeCheapest(heavy, light, ratio, costs)
+          yield* this.#swapCheapest(heavy, light, ratio, costs)
           if (placement.version !== version) continue search
           failed[pair] = version
         }
@@ -112,9 +121,11 @@ class ByteBalancer {
     return placement.version !== first
   }
 
-  *#tradeCheapest(heavy: PlannedNode, light: PlannedNode, ratio: number, costs: readonly Costs[]): Steps {
+  /** Tries the cost limits in order, and stops at the first that allows a swap between the two nodes. */
+  *#swapCheapest(heavy: PlannedNode, light: PlannedNode, ratio: number, costs: readonly Costs[]): Steps {
     const placement = this.#placement
     const { version } = placement
+    const hasSwapped = () => placement.version !== version
     for (const [givenCost, takenCost] of costs) {
       const listTaken = () => allCandidates(placement, { from: light, to: heavy, costMax: takenCost })
       // Build the list with the lower cost limit first. It is usually empty, which saves building the other.
@@ -123,40 +134,68 @@ class ByteBalancer {
       yield
       if (given.length === 0) continue
       const whole = { heavy, light, given, taken: cheap ?? listTaken(), mayGiveAlone: cheap === null }
+      // At a cost of -1, this node gets one of its original replicas back, and gives another one away instead.
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
-        for (const part of byOriginalDirectory(candidates, giver)) yield* this.#trade(part, ratio)
-        // A swap across directories makes them uneven, so allow it only if the nodes differ by more than AIM.
-        const isDivided = giver !== null && giver.directories.length > 2
-        if (placement.version === version && (!isDivided || isUneven(heavy, light, AIM)))
-          yield* this.#trade(candidates, ratio)
-        if (placement.version !== version) return
+        for (const part of byOriginalDirectory(candidates, giver)) yield* this.#swapUntilEven(part, ratio)
+        // A swap across directories makes them uneven, so allow it only if the nodes are still far apart.
+        const mayMix = giver === null || !hasSeveralDirectories(giver) || isUneven(heavy, light, TARGET_RATIO)
+        if (!hasSwapped() && mayMix) yield* this.#swapUntilEven(candidates, ratio)
+        if (hasSwapped()) return
       }
     }
   }
 
-  *#trade(candidates: SwapCandidates, ratio: number): Steps {
-    const { heavy, light, given, taken, mayGiveAlone } = candidates
-    const mean = this.meanLoad
-    const toMean = () => Math.min(heavy.bytes - mean * heavy.weight, mean * light.weight - light.bytes)
-    // A holder that passes the mean would have to pass on what it gets.
-    const stopsAtMean = toMean() > 0
-    for (let isFirst = true; isUneven(heavy, light, ratio) && !(stopsAtMean && toMean() <= 0); isFirst = false) {
+  /**
+   * Swaps replicas between a heavy and a light node until their loads are within `ratio`, or no swap helps. A swap
+   * shifts the difference between the sizes of its two replicas. If the nodes lie on opposite sides of the cluster's
+   * mean, swapping ends when either reaches the mean, because it would have to pass further bytes on to a third node.
+   *
+   * For example, the heavy node has 160 GB, the light one 80 GB, the mean is 100 GB, and `ratio` is 1.1:
+   *
+   *   1. Shifting 40 GB would make the two equal, so any shift between 0 and 80 GB brings them closer.
+   *   2. The light node reaches the mean after 20 GB. With a third of the 10 GB tolerance, we want about 23 GB.
+   *   3. The heavy node can give 30 or 50 GB, and take 5 or 15 GB. The closest swap is 30 for 5, which shifts 25 GB.
+   *   4. The nodes now have 135 and 105 GB. The light one has reached the mean, so `evenOut` picks the next pair.
+   */
+  *#swapUntilEven(candidates: SwapCandidates, ratio: number): Steps {
+    const { heavy, light } = candidates
+    const stopsAtMean = this.#bytesToMean(candidates) > 0
+    // Only the first swap may take nothing in return, and only if the replica counts stay as even as they are.
+    let mayTakeNone =
+      candidates.mayGiveAlone && marginalCost(light.count, light) <= marginalCost(heavy.count - 1, heavy)
+    while (isUneven(heavy, light, ratio) && (!stopsAtMean || this.#bytesToMean(candidates) > 0)) {
       yield
-      const even = (heavy.bytes * light.weight - light.bytes * heavy.weight) / (heavy.weight + light.weight)
-      const range = { min: this.#gainBytesMin, max: 2 * even - this.#gainBytesMin }
-      const wanted = stopsAtMean ? Math.min(even, toMean() + (mean * light.weight * (ratio - 1)) / 3) : even
-      const isAlone =
-        isFirst && mayGiveAlone && marginalCost(light.count, light) <= marginalCost(heavy.count - 1, heavy)
-      const trade = findBestSwap(candidates, Math.max(wanted, range.min), range, isAlone)
-      if (trade === null) return
-      const [large] = given.splice(trade.given, 1)
-      const [small] = trade.taken < 0 ? [] : taken.splice(trade.taken, 1)
-      const there = placeFor(large!, light)
-      const here = small && placeFor(small, heavy)
-      if (there === null || here === null) continue
-      this.#placement.move(large!, heavy, light, there)
-      if (here !== undefined) this.#placement.move(small!, light, heavy, here)
+      const swap = findBestSwap(candidates, this.#chooseShift(candidates, ratio, stopsAtMean), mayTakeNone)
+      if (swap === null) return
+      this.#applySwap(candidates, swap)
+      mayTakeNone = false
     }
+  }
+
+  /** The bytes that can shift from the heavy node to the light one before either reaches the mean load. */
+  #bytesToMean({ heavy, light }: SwapCandidates): number {
+    return Math.min(heavy.bytes - this.meanLoad * heavy.weight, this.meanLoad * light.weight - light.bytes)
+  }
+
+  /** Decides how many bytes the next swap should shift from the heavy node to the light one. */
+  #chooseShift(candidates: SwapCandidates, ratio: number, stopsAtMean: boolean): Shift {
+    const { heavy, light } = candidates
+    const toEqual = (heavy.bytes * light.weight - light.bytes * heavy.weight) / (heavy.weight + light.weight)
+    const tolerance = this.meanLoad * light.weight * (ratio - 1)
+    const wanted = stopsAtMean ? Math.min(toEqual, this.#bytesToMean(candidates) + tolerance / 3) : toEqual
+    const min = this.#gainBytesMin
+    return { wanted: Math.max(wanted, min), min, max: 2 * toEqual - min }
+  }
+
+  /** Removes the two replicas from the candidates, and swaps them if both nodes still have room. */
+  #applySwap({ heavy, light, given, taken }: SwapCandidates, swap: Swap): void {
+    const [large] = given.splice(swap.given, 1)
+    const [small] = swap.taken < 0 ? [] : taken.splice(swap.taken, 1)
+    const onLight = placeFor(large!, light)
+    const onHeavy = small && placeFor(small, heavy)
+    if (onLight === null || onHeavy === null) return
+    this.#placement.move(large!, heavy, light, onLight)
+    if (onHeavy !== undefined) this.#placement.move(small!, light, heavy, onHeavy)
   }
 }

@@ -3,6 +3,7 @@ import { type CopyCost, findCandidate, placeFor, type Transfer } from './candida
 import { evenCounts, SAMPLES, samplePosition, spreadGain } from './even-counts.js'
 import {
   directoryOf,
+  hasSeveralDirectories,
   type Placement,
   type PlannedDirectory,
   type PlannedNode,
@@ -49,8 +50,8 @@ export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {
 }
 
 /** The open directory with the most replicas for its size, or null if the node has only one directory. */
-function fullestDirectory({ directories }: PlannedNode): PlannedDirectory | null {
-  if (directories.length <= 2) return null
+function fullestDirectory(node: PlannedNode): PlannedDirectory | null {
+  if (!hasSeveralDirectories(node)) return null
   const levelOf = ({ count, weight, isOpen }: PlannedDirectory) => (isOpen ? count / weight : 0)
-  return directories.reduce((one, other) => (levelOf(other) > levelOf(one) ? other : one))
+  return node.directories.reduce((one, other) => (levelOf(other) > levelOf(one) ? other : one))
 }

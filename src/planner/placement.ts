@@ -215,3 +215,8 @@ export function willBeInSync({ rank, source }: PlannedPartition, { id, original 
 export function isReassigned({ nodes, source, rank }: PlannedPartition): boolean {
   return nodes.length !== source.replicas.length || nodes.some(node => !hasBit(node.original, rank))
 }
+
+/** Whether the node has more than one log directory, not counting the placeholder for unknown ones. */
+export function hasSeveralDirectories({ directories }: PlannedNode): boolean {
+  return directories.length > 2
+}

@@ -1,4 +1,5 @@
 import type { PlannedNode, PlannedPartition } from './placement.js'
+import { hasSeveralDirectories } from './placement.js'
 
 /** The replicas that a heavy node could give to a light one and take from it, each sorted by size. */
 export interface SwapCandidates {
@@ -23,7 +24,7 @@ export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandida
 
 /** Splits the candidates by their original directory on `giver`, so that swaps keep its directories even. */
 export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNode | null): SwapCandidates[] {
-  if (giver === null || giver.directories.length <= 2) return []
+  if (giver === null || !hasSeveralDirectories(giver)) return []
   return giver.directories.map(directory => {
     const isFromThere = ({ originalDirectories }: PlannedPartition) => originalDirectories.includes(directory)
     return {
@@ -35,21 +36,18 @@ export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNo
   })
 }
 
-/**
- * Finds the two replicas whose difference in size is closest to `wanted` and within `range`, and returns their indexes.
- * If `isAlone` is set, `taken` may be -1, which means that no replica is taken in return.
- */
-export function findBestSwap(
-  { given, taken }: SwapCandidates,
-  wanted: number,
-  range: { min: number; max: number },
-  isAlone: boolean,
-) {
-  const first = isAlone ? -1 : 0
+/** The bytes that a swap should ideally shift, and the range in which it is still useful. */
+export type Shift = Readonly<Record<'wanted' | 'min' | 'max', number>>
+/** Indexes into the two lists of `SwapCandidates`. `taken` is -1 if no replica is taken in return. */
+export type Swap = Readonly<Record<'given' | 'taken', number>>
+
+/** Finds the two replicas whose difference in size is closest to `wanted`. Returns null if none is in range. */
+export function findBestSwap({ given, taken }: SwapCandidates, { wanted, min, max }: Shift, mayTakeNone: boolean) {
+  const first = mayTakeNone ? -1 : 0
   if (given.length === 0 || taken.length === first) return null
   const takenBytes = (at: number) => (at < 0 ? 0 : taken[at]!.bytes)
   const largest = given.length - 1
-  let best: { given: number; taken: number } | null = null
+  let best: Swap | null = null
   let bestMiss = Infinity
   // If even the largest difference is at most `wanted`, only the largest replica needs a look.
   const start = given[largest]!.bytes - takenBytes(first) <= wanted ? largest : 0
@@ -60,8 +58,7 @@ export function findBestSwap(
       const gain = bytes - takenBytes(other)
       // Add 1% of the copied bytes as a penalty, so that the smaller of two similar swaps wins.
       const miss = Math.abs(gain - wanted) + (bytes + takenBytes(other)) / 100
-      if (gain >= range.min && gain <= range.max && miss < bestMiss)
-        [best, bestMiss] = [{ given: at, taken: other }, miss]
+      if (gain >= min && gain <= max && miss < bestMiss) [best, bestMiss] = [{ given: at, taken: other }, miss]
     }
   }
   return best

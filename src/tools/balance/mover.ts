@@ -1,4 +1,5 @@
 /** Starts the moves of a plan, a few at a time, and polls the cluster until they have ended. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { backOffMs } from '../../base/back-off.js'
 import { groupBy, sum } from '../../base/lists.js'
@@ -8,6 +9,7 @@ import { Failure, isTemporary, refusal, Status } from '../../kafka-client/failur
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { Move, MoveBlocker } from '../../planner/goal.js'
 import { expectSafeMove } from '../../planner/invariants.js'
+import type { NodeLayout } from '../../planner/layout.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { schedule } from '../../planner/schedule.js'
 import { now, pause } from '../../runtime/node/real-time.js'
@@ -35,6 +37,9 @@ export interface MoverOptions {
   onProgress(progress: MoveProgress): void
   note(sentence: string): void
 }
+
+type PartitionsByName = ReadonlyMap<string, ClusterPartition>
+type NodesById = ReadonlyMap<number, NodeLayout>
 
 interface RunningMove {
   readonly move: Move
@@ -110,42 +115,68 @@ export class Mover {
     if (standing === 'held') return
     this.isReplaced = standing === 'replaced'
     if (this.isReplaced) throw new Failure('another command has taken over, and finishes the moves in progress')
-    const own = [...this.#runningMoves.values()].filter(({ origin }) => origin !== 'found').map(({ move }) => move)
+    const own = this.#listRunning(({ origin }) => origin !== 'found')
     await cancelMoves(this.#client, (await readLayout(this.#client, own)).partitions)
     this.#runningMoves.clear()
     throw new Failure('cancelled by `ottla cluster cancel`')
   }
 
-  /** Resolves with whether a move has started, has ended or was put aside. */
+  /**
+   * Polls the cluster once, and starts as many moves as it may. Resolves with whether a move has started, ended or been
+   * set aside as blocked, in which case `run` polls again soon. Ended moves are noticed first, which frees their slots.
+   * Throttles are set before new moves start, so that no copy runs at full speed even briefly.
+   *
+   * For example, with `parallel` = 2, the moves A and B are running, and C and D are queued. The layout shows that A is
+   * done. C has no room on its target, so it is set aside until another move ends, and D gets the free slot. The
+   * throttles change from A and B to B and D, and then D starts.
+   */
   async #step(): Promise<boolean> {
     const { parallel, signal } = this.#options
-    const running = () => [...this.#runningMoves.values()].map(({ move }) => move)
-    const [before, next] = [running(), this.#failure === null ? this.#queue.next(parallel) : []]
-    const layout = await readLayout(this.#client, [...before, ...next])
+    const candidates = this.#failure === null ? this.#queue.next(parallel) : []
+    const layout = await readLayout(this.#client, [...this.#listRunning(), ...candidates])
     await this.expectClaim()
     const states = new Map(layout.partitions.map(state => [nameOf(state), state]))
-    for (const [name, running] of this.#runningMoves) this.#observe(running, states.get(name), layout)
-    await this.#watchBlocked(layout)
-    const hasEnded = this.#runningMoves.size < before.length
+
+    const hasEnded = await this.#updateRunning(layout, states)
     if (hasEnded) this.#queue.retryBlocked()
-    // While a move is missing, somebody may be cancelling all of them.
-    const isInDoubt = [...this.#runningMoves.values()].some(one => one.missingSince !== null && one.origin === 'own')
-    const mayStart = this.#failure === null && !isInDoubt
-    const { start, blocked } = schedule(layout, mayStart ? next : [], running(), parallel)
-    const stateOf = (move: Move) => states.get(nameOf(move))!
-    const throttled = [...this.#runningMoves.values()]
-      .filter(({ move, origin }) => origin !== 'found' || this.#claim.hasInherited(move))
-      .map(({ move }) => move)
-    const nodes = layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
-    const copying = [...throttled, ...start].filter(move => copiedBytes({ ...move, bytes: stateOf(move).bytes }) > 0)
-    await this.#claim.throttle(nodes, copying)
-    // A move between directories is in no list, and the rate applies to all of them.
-    if (layout.partitions.some(({ stored }) => stored.some(({ isFuture }) => isFuture))) await this.#claim.limit(nodes)
+
+    const { start, blocked } = schedule(layout, this.#mayStart() ? candidates : [], this.#listRunning(), parallel)
+    await this.#updateThrottles(layout, states, start)
     signal?.throwIfAborted()
+
     this.#queue.settle(start, blocked)
-    await this.#launch(start.map(move => this.#track(move, stateOf(move), 'unsure')))
+    await this.#launch(start.map(move => this.#track(move, states.get(nameOf(move))!, 'unsure')))
     this.#report()
     return hasEnded || start.length + blocked.size > 0
+  }
+
+  #listRunning(test: (running: RunningMove) => boolean = () => true): Move[] {
+    return [...this.#runningMoves.values()].filter(test).map(({ move }) => move)
+  }
+
+  /** Compares the running moves with the layout. Resolves with whether any has ended or was cancelled. */
+  async #updateRunning(layout: ClusterLayout, states: PartitionsByName): Promise<boolean> {
+    const countBefore = this.#runningMoves.size
+    const nodes = new Map(layout.nodes.map(node => [node.id, node]))
+    for (const [name, running] of this.#runningMoves) this.#observe(running, states.get(name), nodes)
+    await this.#watchBlocked(nodes)
+    return this.#runningMoves.size < countBefore
+  }
+
+  /** No move starts after a failure, or while one of ours has vanished: somebody may be cancelling all moves. */
+  #mayStart(): boolean {
+    const vanished = this.#listRunning(({ origin, missingSince }) => origin === 'own' && missingSince !== null)
+    return this.#failure === null && vanished.length === 0
+  }
+
+  /** Throttles the starting moves, and the running moves of this command or of one that it has taken over from. */
+  async #updateThrottles(layout: ClusterLayout, states: PartitionsByName, starting: readonly Move[]): Promise<void> {
+    const ours = this.#listRunning(({ move, origin }) => origin !== 'found' || this.#claim.hasInherited(move))
+    const copiesRecords = (move: Move) => copiedBytes({ ...move, bytes: states.get(nameOf(move))!.bytes }) > 0
+    const nodes = layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
+    await this.#claim.throttle(nodes, [...ours, ...starting].filter(copiesRecords))
+    // Moves between directories have no list of throttled replicas. The node's rate alone limits them.
+    if (layout.partitions.some(({ stored }) => stored.some(({ isFuture }) => isFuture))) await this.#claim.limit(nodes)
   }
 
   #track(move: Move, state: ClusterPartition, origin: RunningMove['origin']): RunningMove {
@@ -154,7 +185,8 @@ export class Mover {
     return running
   }
 
-  #observe(running: RunningMove, state: ClusterPartition | undefined, { nodes }: ClusterLayout): void {
+  /** Updates a running move from the state of its partition: it is done, still running, or has vanished. */
+  #observe(running: RunningMove, state: ClusterPartition | undefined, nodes: NodesById): void {
     const { move, origin } = running
     const end = () => void this.#runningMoves.delete(nameOf(move))
     if (state === undefined || state.topicId !== running.state.topicId) return end()
@@ -167,7 +199,7 @@ export class Mover {
       return end()
     }
     const hasFuture = destinations.some(one => isCopiedTo(one, state))
-    const isBlocked = explainBlockedMove(move, state, new Map(nodes.map(node => [node.id, node]))) !== null
+    const isBlocked = explainBlockedMove(move, state, nodes) !== null
     const hasLostFuture = destinations.length > 0 && !hasFuture && (running.hadFuture || origin === 'found')
     running.hadFuture ||= hasFuture
     if (isOnCourse && (isReassigning(state) || isBlocked || !hasLostFuture)) {
@@ -184,10 +216,9 @@ export class Mover {
   }
 
   /** Reports running moves that are blocked, and cancels them or fails after `patienceMs`. */
-  async #watchBlocked({ nodes }: ClusterLayout): Promise<void> {
-    const byId = new Map(nodes.map(node => [node.id, node]))
+  async #watchBlocked(nodes: NodesById): Promise<void> {
     for (const [block, runningMoves] of groupBy(this.#runningMoves.values(), one =>
-      explainBlockedMove(one.move, one.state, byId),
+      explainBlockedMove(one.move, one.state, nodes),
     )) {
       const isNew = runningMoves.every(({ blockedSince }) => blockedSince === null)
       for (const running of runningMoves) running.blockedSince = block === null ? null : (running.blockedSince ?? now())
