@@ -13,7 +13,7 @@ export interface ConnectionOptions {
   readonly timeout: number
 }
 
-const PORT_MAX = 65535
+const PORT_MAX = 65_535
 
 /** Converts the connection flags to client settings. Also returns the properties of --command-config. */
 export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings & { properties: ConfigMap }> {

@@ -8,7 +8,7 @@ import type { Address } from './address.js'
 import { addressText } from './address.js'
 import type { ClientSettings } from './connections.js'
 import { Connections } from './connections.js'
-import { checked, Failure, hasCode, type ResponseStatus, refusal, Status } from './failure.js'
+import { type ApiOutcome, checked, Failure, hasCode, refusal, Status } from './failure.js'
 import { inOrder, leaderless, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
@@ -113,7 +113,7 @@ export class Client implements Transport {
     group: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly ResponseStatus[],
+    outcomesOf: (response: Decoded<R>) => readonly ApiOutcome[],
   ): Promise<Decoded<R>> {
     const subject = `group '${group}'`
     return this.retrying(async () => {
@@ -129,7 +129,7 @@ export class Client implements Transport {
     subject: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly ResponseStatus[],
+    outcomesOf: (response: Decoded<R>) => readonly ApiOutcome[],
   ): Promise<Decoded<R>> {
     return this.retrying(async () => {
       const { controllerId } = await this.metadata([])

@@ -17,7 +17,7 @@ export class Failure extends Error {
   }
 }
 
-export interface ResponseStatus {
+export interface ApiOutcome {
   readonly errorCode: number
   readonly errorMessage?: string | null
 }
@@ -38,20 +38,38 @@ const HINTS: Partial<Record<ErrorName, string>> = {
 }
 
 /** The failure for an error in a response. `subject` is what was refused, such as "topic 'orders'". */
-export function refusal({ errorCode, errorMessage }: ResponseStatus, subject: string): Failure {
+export function refusal({ errorCode, errorMessage }: ApiOutcome, subject: string): Failure {
   const name = errorName(errorCode)
   const parts = [`${subject}: ${name}.`, errorMessage?.replace(/([^.])$/, '$1.'), HINTS[name]]
   return new Failure(parts.filter(Boolean).join(' '), Status.FAILED, errorCode)
 }
 
 /** Throws a Failure if the status has an error code. Otherwise returns it unchanged. */
-export function checked<T extends ResponseStatus>(outcome: T, subject: string): T {
+export function checked<T extends ApiOutcome>(outcome: T, subject: string): T {
   if (outcome.errorCode !== ErrorCode.NONE) throw refusal(outcome, subject)
   return outcome
 }
 
 export function hasCode(error: unknown, ...codes: readonly number[]): boolean {
   return error instanceof Failure && codes.includes(error.code)
+}
+
+/** A handler for `catch` that turns a Failure with one of the codes into `value`, and rethrows other errors. */
+export function fallback<const T>(value: T, ...codes: readonly number[]): (error: unknown) => T {
+  return error => {
+    if (hasCode(error, ...codes)) return value
+    throw error
+  }
+}
+
+export function nullIfFailure(error: unknown): null {
+  if (error instanceof Failure) return null
+  throw error
+}
+
+/** Whether the error is temporary or the cluster is unreachable, as during an election or a node's restart. */
+export function isOutage(error: unknown): boolean {
+  return isTemporary(error) || (error instanceof Failure && error.status === Status.UNREACHABLE)
 }
 
 /** Whether another attempt may succeed. */

@@ -15,7 +15,7 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import type { UnknownTaggedField } from '#protocol/schema.js'
 import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
-import type { ResponseStatus } from './failure.js'
+import type { ApiOutcome } from './failure.js'
 import { byTopic, nameOf, type TopicPartition } from './partitions.js'
 import type { PartitionWithLeader, Transport } from './transport.js'
 
@@ -34,11 +34,12 @@ const ALL_REPLICAS = -1
 /** The timeout in ListOffsets requests. Only brokers with tiered storage use it. */
 const LOOKUP_MS_MAX = 30_000
 /** The error for a requested partition that is missing from the response. */
-const LEFT_OUT: ResponseStatus = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'The response lacks it' }
+const LEFT_OUT: ApiOutcome = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: 'The response lacks it' }
 
+type AbortedTransaction = { readonly producerId: number; readonly firstOffset: number }
 export type LeaderTransport = Pick<Transport, 'toLeader'>
 
-export interface ListedOffset extends ResponseStatus {
+export interface ListedOffset extends ApiOutcome {
   /** The offset that was found, or -1 if all records are older than the timestamp. */
   readonly offset: number
   /** The timestamp of the record at `offset`, if the lookup was by time. */
@@ -110,7 +111,7 @@ export interface FetchLimits {
   readonly responseBytes?: number
 }
 
-export interface FetchOutcome extends ResponseStatus {
+export interface FetchOutcome extends ApiOutcome {
   /** Batches, of which the last one may be cut off. */
   readonly records: Uint8Array
   readonly abortedTransactions: readonly AbortedTransaction[] | null
@@ -162,7 +163,7 @@ export interface PartitionBatch extends PartitionWithLeader {
   readonly records: Buffer
 }
 
-export interface Produced extends ResponseStatus {
+export interface Produced extends ApiOutcome {
   readonly baseOffset: number
 }
 
@@ -209,11 +210,6 @@ class TopicIds {
   partitionName(name: string, topicId: string, partition: number): string {
     return nameOf({ topic: name || (this.#names.get(topicId) ?? ''), partition })
   }
-}
-
-export interface AbortedTransaction {
-  readonly producerId: number
-  readonly firstOffset: number
 }
 
 /** The batches of a fetched partition. Markers and batches of aborted transactions are not visible to consumers. */

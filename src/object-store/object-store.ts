@@ -25,7 +25,7 @@ export interface UnfinishedUpload {
  * of an object must not be a folder in another key.
  *
  * Each call has a time limit and repeats what may succeed later. It rejects with a {@link StoreFailure}, with the error
- * of its `Content`, or with the reason of its signal. A call never waits on the event loop, and does not use the
+ * of its `ObjectContent`, or with the reason of its signal. A call never waits on the event loop, and does not use the
  * caller's buffers after it has settled.
  */
 export interface ObjectStore {
@@ -58,6 +58,8 @@ export interface ObjectStore {
 }
 
 /**
+ * The kinds of failure of a store operation:
+ *
  *   missing       there is no object with this key
  *   damaged       the object is not what it should be
  *   unavailable   all attempts have failed or timed out, and a later call may succeed

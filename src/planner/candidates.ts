@@ -4,7 +4,7 @@ import {
   inRackOf,
   lowestRank,
   type Placement,
-  type PlannedDirectory,
+  type PlannedDir,
   type PlannedNode,
   type PlannedPartition,
 } from './placement.js'
@@ -17,8 +17,8 @@ export function keepsRacks(partition: PlannedPartition, from: PlannedNode, to: P
 export type SpaceLimit = 'fillBytesMax' | 'fullBytes'
 
 /** Chooses the node's open directory with the fewest replicas for its size, among those with room. */
-export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDirectory | null {
-  let best: PlannedDirectory | null = null
+export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDir | null {
+  let best: PlannedDir | null = null
   for (const directory of node.directories) {
     if (!directory.isOpen || directory.usedBytes + bytes > directory[limit]) continue
     if (best === null || (directory.count + 1) / directory.weight < (best.count + 1) / best.weight) best = directory
@@ -31,7 +31,7 @@ export function placeFor(
   partition: PlannedPartition,
   node: PlannedNode,
   limit: SpaceLimit = 'fillBytesMax',
-): PlannedDirectory | null {
+): PlannedDir | null {
   if (!hasBit(node.original, partition.rank)) return node.receives ? openDirectory(node, partition.bytes, limit) : null
   // The node had this replica before the plan, so it would simply keep it. That is safe only if it is in sync.
   const original = partition.originalDirectories[partition.source.replicas.indexOf(node.id)]!

@@ -1,6 +1,6 @@
 /**
- * Evens out a count over holders: of replicas, or of preferred leaders. The fullest holder gives to the emptiest that
- * can take. Where none can, a chain passes one unit on through others, whose counts stay:
+ * Evens out the number of replicas or preferred leaders. The fullest node gives one to the emptiest that can take it.
+ * If no direct shift helps, a chain passes one on through other nodes, whose counts stay the same:
  *
  *     7 --> 6 --> 5      becomes      6     6     6
  *

@@ -4,13 +4,7 @@ import { marginalCost } from './even-counts.js'
 import { evenReplicas } from './even-replicas.js'
 import { buildPlacement } from './initial-placement.js'
 import type { NodeLayout, PartitionLayout } from './layout.js'
-import {
-  directoryOf,
-  type Placement,
-  type PlannedDirectory,
-  type PlannedNode,
-  type PlannedPartition,
-} from './placement.js'
+import { directoryOf, type Placement, type PlannedDir, type PlannedNode, type PlannedPartition } from './placement.js'
 
 /**
  * Evens out the directories of each node. They are planned like a cluster of their own, in which each directory is a
@@ -45,16 +39,16 @@ export function* evenDirectories(placement: Placement, mayCopy: boolean): Steps 
   }
 }
 
-function areEven(directories: readonly PlannedDirectory[]): boolean {
+function areEven(directories: readonly PlannedDir[]): boolean {
   const highest = Math.max(...directories.map(one => marginalCost(one.count - 1, one)))
   return directories.every(one => marginalCost(one.count, one) >= highest) && haveEvenBytes(directories)
 }
 
-function directoryAsNode(_directory: PlannedDirectory, id: number): NodeLayout {
+function directoryAsNode(_directory: PlannedDir, id: number): NodeLayout {
   return { id, rack: null, isUp: true, directories: [{ path: '', isOnline: true, isCordoned: false, space: null }] }
 }
 
-function limitsOf({ fillBytesMax, fullBytes, returnBytesMax, usedBytes }: PlannedDirectory) {
+function limitsOf({ fillBytesMax, fullBytes, returnBytesMax, usedBytes }: PlannedDir) {
   return { fillBytesMax, fullBytes, returnBytesMax, usedBytes }
 }
 

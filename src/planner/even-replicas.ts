@@ -5,7 +5,7 @@ import {
   directoryOf,
   hasSeveralDirectories,
   type Placement,
-  type PlannedDirectory,
+  type PlannedDir,
   type PlannedNode,
   type PlannedPartition,
 } from './placement.js'
@@ -50,8 +50,8 @@ export function* evenReplicas(placement: Placement, mayCopy: boolean): Steps {
 }
 
 /** The open directory with the most replicas for its size, or null if the node has only one directory. */
-function fullestDirectory(node: PlannedNode): PlannedDirectory | null {
+function fullestDirectory(node: PlannedNode): PlannedDir | null {
   if (!hasSeveralDirectories(node)) return null
-  const levelOf = ({ count, weight, isOpen }: PlannedDirectory) => (isOpen ? count / weight : 0)
+  const levelOf = ({ count, weight, isOpen }: PlannedDir) => (isOpen ? count / weight : 0)
   return node.directories.reduce((one, other) => (levelOf(other) > levelOf(one) ? other : one))
 }

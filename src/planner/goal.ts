@@ -11,7 +11,7 @@ export interface Goal {
   /** Only the partitions of these topics count and move. */
   readonly topics?: readonly string[] | undefined
   /** Nodes, or single directories of nodes, that must lose all replicas. They may be down. */
-  readonly leaving?: readonly NodeOrDirectory[] | undefined
+  readonly leaving?: readonly Location[] | undefined
   /** New replication factors by topic. */
   readonly factors?: ReadonlyMap<string, number> | undefined
   /** Whether to move replicas out of full directories. */
@@ -20,7 +20,7 @@ export interface Goal {
   readonly fullPercent?: number | undefined
 }
 
-export interface NodeOrDirectory {
+export interface Location {
   readonly node: number
   readonly directory?: string | undefined
 }

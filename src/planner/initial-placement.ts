@@ -2,14 +2,7 @@ import { entryOf } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
-import {
-  count,
-  Placement,
-  type PlannedDirectory,
-  type PlannedNode,
-  type PlannedPartition,
-  type Rack,
-} from './placement.js'
+import { count, Placement, type PlannedDir, type PlannedNode, type PlannedPartition, type Rack } from './placement.js'
 
 /** A node's directories get equal weights if the smallest has at least this share of the largest's size. */
 const EQUAL_SIZE_SHARE = 0.9
@@ -130,11 +123,11 @@ function createDirectories(node: NodeLayout, goal: Goal): Pick<PlannedNode, 'dir
 }
 
 function createDirectory(
-  { path, isOnline, isCordoned, space }: Omit<DirectoryLayout, 'path'> & Pick<PlannedDirectory, 'path'>,
+  { path, isOnline, isCordoned, space }: Omit<DirectoryLayout, 'path'> & Pick<PlannedDir, 'path'>,
   isLeaving: boolean,
   weight: number,
   { fullPercent = FULL_PERCENT }: Goal,
-): PlannedDirectory {
+): PlannedDir {
   const usedBytes = space === null ? 0 : space.totalBytes - space.freeBytes
   const limitOf = (percent: number) => (space === null ? Infinity : (space.totalBytes * percent) / 100)
   const fillBytesMax = limitOf(fullPercent - HEADROOM_PERCENT)

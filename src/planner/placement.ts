@@ -1,7 +1,7 @@
 import type { PartitionLayout } from './layout.js'
 
 /** The state of a log directory during planning. */
-export interface PlannedDirectory {
+export interface PlannedDir {
   /** The path, or null for the placeholder that holds replicas whose directory is not known. */
   readonly path: string | null
   readonly isOnline: boolean
@@ -29,7 +29,7 @@ export interface PlannedNode {
   readonly id: number
   readonly rack: Rack
   readonly weight: number
-  readonly directories: readonly PlannedDirectory[]
+  readonly directories: readonly PlannedDir[]
   /** Whether the node is up and not being drained. */
   readonly isActive: boolean
   /** Whether the node may receive replicas from other nodes. */
@@ -58,11 +58,11 @@ export interface PlannedPartition {
   readonly topic: number
   readonly bytes: number
   /** Where the replicas were before the plan, in the order of `source.replicas`. */
-  readonly originalDirectories: readonly PlannedDirectory[]
+  readonly originalDirectories: readonly PlannedDir[]
   readonly isFixed: boolean
   /** The nodes that have a replica, in any order. `directories` has the same order. */
   readonly nodes: PlannedNode[]
-  readonly directories: PlannedDirectory[]
+  readonly directories: PlannedDir[]
   /** The preferred leader. */
   leader: PlannedNode | null
 }
@@ -107,14 +107,14 @@ export class Placement {
   }
 
   /** Moves a replica, with its leadership if it has that. If `from` is `to`, only the directory changes. */
-  move(partition: PlannedPartition, from: PlannedNode, to: PlannedNode, directory: PlannedDirectory): void {
+  move(partition: PlannedPartition, from: PlannedNode, to: PlannedNode, directory: PlannedDir): void {
     const leads = partition.leader === from
     this.remove(partition, from)
     this.add(partition, to, directory)
     if (leads) this.lead(partition, to)
   }
 
-  add(partition: PlannedPartition, node: PlannedNode, directory: PlannedDirectory): void {
+  add(partition: PlannedPartition, node: PlannedNode, directory: PlannedDir): void {
     partition.nodes.push(node)
     partition.directories.push(directory)
     this.#count(partition, node, directory, 1)
@@ -164,7 +164,7 @@ export class Placement {
     return null
   }
 
-  #count(partition: PlannedPartition, node: PlannedNode, directory: PlannedDirectory, change: 1 | -1): void {
+  #count(partition: PlannedPartition, node: PlannedNode, directory: PlannedDir, change: 1 | -1): void {
     count(partition, node, directory, change)
     if (hasBit(node.original, partition.rank)) node.lost -= change
     else node.gained += change
@@ -174,12 +174,7 @@ export class Placement {
 }
 
 /** Updates the counters and bit sets after a replica was added to `partition.nodes`, or removed from it. */
-export function count(
-  partition: PlannedPartition,
-  node: PlannedNode,
-  directory: PlannedDirectory,
-  change: 1 | -1,
-): void {
+export function count(partition: PlannedPartition, node: PlannedNode, directory: PlannedDir, change: 1 | -1): void {
   const { rank } = partition
   const level = node.rack[inRackOf(partition, node) - (change > 0 ? 1 : 0)]
   if (level !== undefined) level[rank >> 5]! ^= 1 << rank
@@ -202,7 +197,7 @@ export function lowestRank(word: number, bits: number): number {
   return word * 32 + 31 - Math.clz32(bits & -bits)
 }
 
-export function directoryOf(partition: PlannedPartition, node: PlannedNode): PlannedDirectory {
+export function directoryOf(partition: PlannedPartition, node: PlannedNode): PlannedDir {
   return partition.directories[partition.nodes.indexOf(node)]!
 }
 

@@ -9,7 +9,7 @@ import {
   hasBit,
   inRackOf,
   type Placement,
-  type PlannedDirectory,
+  type PlannedDir,
   type PlannedNode,
   type PlannedPartition,
   willBeInSync,
@@ -91,7 +91,7 @@ function bestPlace(
   limits: readonly SpaceLimit[],
   isAllowed: (node: PlannedNode) => boolean,
 ) {
-  let best: { node: PlannedNode; directory: PlannedDirectory } | null = null
+  let best: { node: PlannedNode; directory: PlannedDir } | null = null
   let bestScore = Infinity
   const countsMax = placement.partitions.length + 1
   for (const node of placement.openNodes) {

@@ -1,4 +1,5 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
+import { entryOf } from '../base/lists.js'
 import { type BlockReason, type Move, PARALLEL_MAX } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
 import { endsBelowMinIsr } from './layout.js'
@@ -15,7 +16,7 @@ export const EMPTY_MOVES_MAX = 200
 export const INSTANT_MOVES_MAX = 5000
 /** A move must leave this much of a file system free, or RESERVE_BYTES_MAX if that is less. */
 const RESERVE_SHARE = 0.02
-const RESERVE_BYTES_MAX = 2 ** 30
+const RESERVE_BYTES_MAX = 1024 * 1024 * 1024
 
 /** A replica that a move creates: on a new node, or in another directory of the same node. */
 export interface Copy {
@@ -77,10 +78,7 @@ class MovesInProgress {
 
   constructor({ nodes, partitions }: Layout, parallel: number) {
     this.#nodes = new Map(nodes.map(node => [node.id, node]))
-    for (const one of partitions) {
-      if (!this.#partitions.has(one.topic)) this.#partitions.set(one.topic, [])
-      this.#partitions.get(one.topic)![one.partition] = one
-    }
+    for (const one of partitions) entryOf(this.#partitions, one.topic, (): PartitionLayout[] => [])[one.partition] = one
     this.#freeSlots = { instant: INSTANT_MOVES_MAX, empty: EMPTY_MOVES_MAX, copying: Math.min(parallel, PARALLEL_MAX) }
   }
 

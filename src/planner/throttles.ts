@@ -1,9 +1,9 @@
 /**
- * The changes of options that throttle moves, and that take this back. Nobody remembers what was set: each value says
- * who set it, so any later run can remove it, wherever an earlier one has ended.
+ * Computes the option changes that set and remove throttles. There is no separate record of them: each value shows
+ * whether a command or automatic balancing has set it, so a later run can clean up after an interrupted one.
  *
  *   a rate             ends in the three digits of its owner                  52428773
- *   a listed replica   has a twin with a partition that cannot exist          7:2,1000000007:2
+ *   a listed replica   has a marker entry for an impossible partition         7:2,1000000007:2
  *   the claim          a rate of the whole cluster, too high to limit         1000123456789773
  *
  * Everything else belongs to a user and is never changed. The claim tells that a command is at work, and which one.

@@ -29,3 +29,9 @@ export function named(items: readonly string[]): readonly string[] {
   if (items.length <= NAMED_MAX) return items
   return [...items.slice(0, NAMED_MAX), `and ${items.length - NAMED_MAX} more`]
 }
+
+/** Joins the first few items for a message: 'a, b, c and 7 more'. */
+export function abridged(items: readonly (string | number)[], shownMax = 5): string {
+  const more = items.length - shownMax
+  return items.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '')
+}

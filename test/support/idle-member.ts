@@ -10,7 +10,7 @@ import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbea
 import { SyncGroup } from '#protocol/messages/sync-group.js'
 import { findGroup } from '#src/kafka-client/admin/groups.js'
 import type { Client } from '#src/kafka-client/client.js'
-import type { ResponseStatus } from '#src/kafka-client/failure.js'
+import type { ApiOutcome } from '#src/kafka-client/failure.js'
 import { getPartitions } from '#src/kafka-client/partitions.js'
 import { joining, subtopology } from './streams-topologies.js'
 import { eventually } from './wait.js'
@@ -19,7 +19,7 @@ export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'] as const
 
 type Leave = () => Promise<unknown>
 
-const whole = (response: ResponseStatus) => [response]
+const whole = (response: ApiOutcome) => [response]
 
 /** The only member of a group. It gets all partitions of the topic, and then sends nothing until it leaves. */
 export async function joinIdle(

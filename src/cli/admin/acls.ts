@@ -6,7 +6,7 @@ import {
   findAcls,
   inWords,
   type Pattern,
-  parseAclHost,
+  parseHost,
   principalOf,
   wordOf,
 } from '../../kafka-client/admin/acls.js'
@@ -60,7 +60,7 @@ export async function create(session: Session, options: AclOptions & { readonly 
   if (options.consumer && !(options.topic && options.group)) throw usage('--consumer needs --topic and --group')
   const subject = {
     principal: principalOf(options.principal),
-    host: parseAclHost(options.host ?? WILDCARD, '--host'),
+    host: parseHost(options.host ?? WILDCARD, '--host'),
     permissionType: options.deny ? PermissionType.DENY : PermissionType.ALLOW,
   }
   const roles = (['producer', 'consumer'] as const).filter(role => options[role])
@@ -92,7 +92,7 @@ async function matching(client: Client, options: AclOptions, patterns: readonly 
   const operations = options.operation?.map(operationOf)
   const wanted = {
     ...(options.principal && { principal: principalOf(options.principal) }),
-    ...(options.host && { host: parseAclHost(options.host, '--host') }),
+    ...(options.host && { host: parseHost(options.host, '--host') }),
     ...(options.allow && { permissionType: PermissionType.ALLOW }),
     ...(options.deny && { permissionType: PermissionType.DENY }),
     ...(options.prefixed && { patternType: PatternType.PREFIXED }),

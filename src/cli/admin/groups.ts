@@ -7,8 +7,8 @@ import { groupOffsets } from '../../kafka-client/admin/group-offsets.js'
 import {
   deleteGroup,
   expectNoMembers,
+  type FoundGroup,
   findGroup,
-  type GroupWithMembers,
   groupNames,
 } from '../../kafka-client/admin/groups.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
@@ -80,8 +80,8 @@ export async function describe(session: Session, _options: unknown, names: reado
   await session.show(groups, lines.slice(1))
 }
 
-async function getGroups(client: Client, names: readonly string[]): Promise<GroupWithMembers[]> {
-  const groups: GroupWithMembers[] = []
+async function getGroups(client: Client, names: readonly string[]): Promise<FoundGroup[]> {
+  const groups: FoundGroup[] = []
   for (const name of unique(names)) {
     const group = await findGroup(client, name)
     if (group === null) throw missing('group', name, await groupNames(client))
@@ -90,7 +90,7 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Grou
   return groups
 }
 
-async function readLags({ client, terminal }: Session, groups: readonly GroupWithMembers[], onlyTopic?: string) {
+async function readLags({ client, terminal }: Session, groups: readonly FoundGroup[], onlyTopic?: string) {
   const consumed = await allFinished(
     groups.map(async group => {
       const committed = await groupOffsets(client, group.group, group.type).read()

@@ -7,7 +7,6 @@ import { nodeDisk } from '#storage/system/node-disk.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { majorityOf } from '../../kafka-client/admin/quorum.js'
-import { firstOf } from '../../kafka-client/admin/stop-risks.js'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { isVoter, kraftVersions, type ReplicaKey, replicaKey } from '../../metadata/voters.js'
@@ -17,7 +16,7 @@ import { readQuorumState } from '../../raft/log/quorum-state.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Network } from '../../runtime/ports.js'
-import { counted, nodesText } from '../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { advertisedHostName } from '../container/host-name.js'
 import { loadConfig } from '../node/load-config.js'
@@ -252,7 +251,7 @@ function expectLostQuorum(survivor: Survivor, lost: readonly number[]): void {
 function planLines(survivor: Survivor, lost: readonly number[]): string[] {
   const orphaned = orphanedPartitions(survivor.best.image, lost)
   const offline = [
-    `- ${counted(orphaned.length, 'partition')} (${firstOf(orphaned)}) had no complete replica on the other nodes.`,
+    `- ${counted(orphaned.length, 'partition')} (${abridged(orphaned)}) had no complete replica on the other nodes.`,
     '  Before you replace a lost node, accept their loss with `ottla cluster elect-leaders --unclean`.',
   ]
   return [

@@ -63,7 +63,7 @@ export function principalOf(name: string): string {
 }
 
 /** Parses the host of an ACL. Host names are refused, because brokers match only the client's IP address. */
-export function parseAclHost(text: string, label: string): string {
+export function parseHost(text: string, label: string): string {
   if (text === WILDCARD || text.includes('/')) return text
   const bits = addressBits(text)
   if (bits === null) throw usage(`${label} '${text}': allowed is an IP address, a range such as 10.0.0.0/8, or *`)

@@ -1,11 +1,15 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
+import { Metadata } from '#protocol/messages/metadata.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { addressText } from '../address.js'
 import type { ClusterMetadata } from '../client.js'
+import { checked } from '../failure.js'
 import type { Partition } from '../partitions.js'
 import type { Survey } from './survey.js'
+
+type LogDir = ResponseOutputOf<typeof DescribeLogDirs>['results'][number]
 
 /** Returns one row for each broker that is running, hosts one of the partitions, or is in `registered`. */
 export function summarizeBrokers(
@@ -30,12 +34,7 @@ export function summarizeBrokers(
   })
 }
 
-export function summarizeLogDir({
-  errorCode,
-  logDir,
-  topics,
-  usableBytes,
-}: ResponseOutputOf<typeof DescribeLogDirs>['results'][number]) {
+export function summarizeLogDir({ errorCode, logDir, topics, usableBytes }: LogDir) {
   const sizes = topics.flatMap(({ partitions }) => partitions.map(({ partitionSize }) => partitionSize))
   const state = errorCode === ErrorCode.NONE ? 'online' : 'offline'
   const freeBytes = usableBytes < 0 ? null : usableBytes
@@ -47,4 +46,24 @@ export async function readLogDirs(survey: Survey, broker: number, topics: Descri
   if (response?.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return response?.results ?? null
   survey.addGap('To see disks, you need the permission Describe on the cluster.')
   return null
+}
+
+/**
+ * The topics on these brokers that the user may not describe. Metadata silently leaves them out, but a broker lists all
+ * of its logs. Brokers that do not respond are skipped.
+ */
+export async function hiddenTopics(survey: Survey, brokers: readonly number[], visible: ReadonlySet<string>) {
+  const lists = await Promise.all(
+    brokers.map(async broker => {
+      const response = await survey.ask(broker, DescribeLogDirs, { topics: null })
+      const results = response === null ? [] : checked(response, `broker ${broker}`).results
+      return results.flatMap(({ topics }) => topics.map(({ name }) => name))
+    }),
+  )
+  const names = unique(lists.flat()).filter(name => !visible.has(name))
+  if (names.length === 0) return []
+  // Ask for each name, to tell forbidden topics from those that were just created or deleted.
+  const request = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false }
+  const { topics } = await survey.client.toAny(Metadata, request)
+  return topics.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? [name!] : []))
 }

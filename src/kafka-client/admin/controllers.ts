@@ -2,6 +2,7 @@
  * Requests to single nodes and to controller listeners. A client often cannot reach a controller listener or log in
  * there, so these functions return null on failure, and each caller has a fallback.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
@@ -9,7 +10,7 @@ import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import type { RaftEndpoint } from '../../metadata/voters.js'
 import { addressText } from '../address.js'
 import type { Client } from '../client.js'
-import { Failure } from '../failure.js'
+import { nullIfFailure } from '../failure.js'
 import { votersOf, type WatchedQuorum } from './quorum.js'
 
 const BROKER = 4
@@ -79,15 +80,10 @@ function leaderEndpointOf(quorum: WatchedQuorum): RaftEndpoint | undefined {
 /** Parses an entry of `listeners`. Returns null if it is malformed. */
 export function parseEndpoint(text: string): RaftEndpoint | null {
   const [, name, inBrackets, host, port] = /^([\w-]+):\/\/(?:\[([\w:.%]+)\]|([\w.-]*)):(\d{1,5})$/.exec(text) ?? []
-  if (name === undefined || Number(port) > 65535) return null
+  if (name === undefined || Number(port) > 65_535) return null
   return { name: name.toUpperCase(), host: inBrackets ?? host!, port: Number(port) }
 }
 
 export function endpointText(endpoint: RaftEndpoint): string {
   return `${endpoint.name}://${addressText(endpoint)}`
-}
-
-function nullIfFailure(error: unknown): null {
-  if (error instanceof Failure) return null
-  throw error
 }

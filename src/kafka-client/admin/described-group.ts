@@ -4,6 +4,7 @@ import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
 import { assignedPartitionsOf, subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+import type { ApiOutcome } from '../failure.js'
 
 type Assignment = readonly { readonly topicName: string; readonly partitions: readonly number[] }[]
 
@@ -22,13 +23,8 @@ export interface GroupView {
   readonly regexes?: ReadonlySet<string>
 }
 
-interface Outcome {
-  readonly errorCode: number
-  readonly errorMessage: string | null
-}
-
 /** Sends a request to the coordinator. Resolves with null if the group is not of this type, or the type is disabled. */
-export type AskForGroup = <Q extends Fields, R extends Fields, G extends Outcome>(
+export type AskForGroup = <Q extends Fields, R extends Fields, G extends Required<ApiOutcome>>(
   api: Api<Q, R>,
   request: Encodable<Q>,
   groupOf: (response: Decoded<R>) => G,

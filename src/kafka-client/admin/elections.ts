@@ -2,8 +2,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { batches } from '../../base/lists.js'
 import type { Client } from '../client.js'
-import type { ResponseStatus } from '../failure.js'
+import type { ApiOutcome } from '../failure.js'
 import { byTopic, nameOf, type Partition, type TopicPartition } from '../partitions.js'
+
+/** The outcomes of the partitions for which a request has failed, by partition name. */
+export type Refusals = Map<string, ApiOutcome>
 
 const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const
 /** Keeps a request below the 10,000 records that a controller writes at once. */
@@ -13,20 +16,13 @@ export function lacksPreferredLeader({ leader, replicas }: Partition): boolean {
   return leader !== replicas[0]
 }
 
-export function electPreferred(
-  client: Client,
-  partitions: readonly TopicPartition[],
-): Promise<Map<string, ResponseStatus>> {
-  return elect(client, 'preferred', partitions)
-}
-
 /** Elects leaders for the partitions. Resolves with the failures, keyed by partition name. */
-export async function elect(
+export async function runElection(
   client: Client,
   type: keyof typeof ELECTION_TYPES,
   partitions: readonly TopicPartition[],
-): Promise<Map<string, ResponseStatus>> {
-  const failures = new Map<string, ResponseStatus>()
+): Promise<Refusals> {
+  const failures = new Map<string, ApiOutcome>()
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
     const topicPartitions = byTopic(batch, one => one.partition).map(one => ({ ...one, topic: one.name }))
     const request = { electionType: ELECTION_TYPES[type], topicPartitions, timeoutMs: client.brokerTimeoutMs }

@@ -2,7 +2,7 @@ import { sum, unique } from '../../base/lists.js'
 import { LATEST, type Offsets } from '../offsets.js'
 import { findTopics, inOrder, nameOf, type TopicPartition } from '../partitions.js'
 import type { Committed } from './group-offsets.js'
-import type { GroupWithMembers } from './groups.js'
+import type { FoundGroup } from './groups.js'
 import type { Survey } from './survey.js'
 
 export interface Consumed extends TopicPartition {
@@ -14,7 +14,7 @@ export interface Consumed extends TopicPartition {
 }
 
 /** The partitions that have a committed offset or a member. */
-export function consumedPartitions({ members }: GroupWithMembers, committed: readonly Committed[]): Consumed[] {
+export function consumedPartitions({ members }: FoundGroup, committed: readonly Committed[]): Consumed[] {
   const rows = new Map<string, Consumed>()
   for (const one of committed) rows.set(nameOf(one), { ...one, member: null })
   for (const { id, partitions } of members) {
@@ -23,7 +23,7 @@ export function consumedPartitions({ members }: GroupWithMembers, committed: rea
   return inOrder(rows.values())
 }
 
-export function withLag(group: GroupWithMembers, consumed: readonly Consumed[], ends: Offsets) {
+export function withLag(group: FoundGroup, consumed: readonly Consumed[], ends: Offsets) {
   const partitions = consumed.map(one => {
     const end = ends.get(nameOf(one)) ?? null
     return { ...one, end, lag: lagOf(one, end) }

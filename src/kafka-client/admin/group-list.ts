@@ -9,7 +9,7 @@ import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, groupBy, sortedBy } from '../../base/lists.js'
-import type { ResponseStatus } from '../failure.js'
+import type { ApiOutcome } from '../failure.js'
 import type { Offsets } from '../offsets.js'
 import { nameOf } from '../partitions.js'
 import { lagOf, surveyEnds, totalLag } from './group-lag.js'
@@ -130,7 +130,7 @@ async function startOffsets(survey: Survey, broker: number, names: readonly stri
   return groups.map(one => [one.groupId, startOffsetsOf(one)])
 }
 
-function isComplete(survey: Survey, outcomes: readonly ResponseStatus[]): boolean {
+function isComplete(survey: Survey, outcomes: readonly ApiOutcome[]): boolean {
   const code = outcomes.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode
   if (code === undefined) return true
   // A group may have been deleted since it was listed.

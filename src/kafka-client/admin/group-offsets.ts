@@ -9,7 +9,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { unique } from '../../base/lists.js'
 import type { Client } from '../client.js'
-import type { ResponseStatus } from '../failure.js'
+import type { ApiOutcome } from '../failure.js'
 import { byTopic, inOrder, type TopicPartition } from '../partitions.js'
 
 export interface Committed extends TopicPartition {
@@ -26,21 +26,23 @@ export interface GroupOffsetStore {
   remove(partitions: readonly TopicPartition[]): Promise<void>
 }
 
-const partitionsOf = (topics: readonly { readonly partitions: readonly ResponseStatus[] }[]) =>
+const partitionsOf = (topics: readonly { readonly partitions: readonly ApiOutcome[] }[]) =>
   topics.flatMap(({ partitions }) => partitions)
 
 export function groupOffsets(client: Client, groupId: string, type = 'classic'): GroupOffsetStore {
   return type === 'share' ? startOffsets(client, groupId) : committedOffsets(client, groupId)
 }
 
+/** Reads all committed offsets of a group from its coordinator, with their metadata. */
+export async function fetchOffsets(client: Client, groupId: string) {
+  const request = buildOffsetFetch([groupId])
+  const response = await client.toCoordinator(groupId, OffsetFetch, request, all => outcomesOf(all.groups[0] ?? all))
+  return response.groups[0] ?? response
+}
+
 function committedOffsets(client: Client, groupId: string): GroupOffsetStore {
   return {
-    async read() {
-      const response = await client.toCoordinator(groupId, OffsetFetch, buildOffsetFetch([groupId]), whole =>
-        outcomesOf(whole.groups[0] ?? whole),
-      )
-      return committedOf(response.groups[0] ?? response)
-    },
+    read: async () => committedOf(await fetchOffsets(client, groupId)),
     async write(offsets) {
       const topics = byTopic(offsets, ({ partition, offset }) => ({
         partitionIndex: partition,
@@ -93,9 +95,7 @@ export function buildOffsetFetch(names: readonly string[]) {
   return { groupId: names[0]!, topics: null, groups: names.map(groupId => ({ groupId, topics: null })) }
 }
 
-export function outcomesOf(
-  group: ResponseStatus & { readonly topics: Parameters<typeof partitionsOf>[0] },
-): ResponseStatus[] {
+export function outcomesOf(group: ApiOutcome & { readonly topics: Parameters<typeof partitionsOf>[0] }): ApiOutcome[] {
   return [group, ...partitionsOf(group.topics)]
 }
 

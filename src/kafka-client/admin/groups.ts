@@ -5,7 +5,7 @@ import { allFinished } from '../../base/concurrency.js'
 import { unique } from '../../base/lists.js'
 import { counted } from '../../runtime/text.js'
 import type { Client } from '../client.js'
-import { checked, Failure, hasCode } from '../failure.js'
+import { checked, Failure, fallback } from '../failure.js'
 import { inOrder, type TopicPartition } from '../partitions.js'
 import { describeAnyGroup } from './described-group.js'
 
@@ -16,7 +16,7 @@ export interface AssignedMember {
   readonly partitions: readonly TopicPartition[]
 }
 
-export interface GroupWithMembers {
+export interface FoundGroup {
   readonly group: string
   readonly type: string
   readonly state: string
@@ -32,15 +32,12 @@ export function groupNames(client: Client): Promise<string[]> {
 }
 
 /** Describes a group with its members. Returns null if it does not exist. */
-export async function findGroup(client: Client, group: string): Promise<GroupWithMembers | null> {
-  const found = await describeAnyGroup(group, async (api, request, groupOf) => {
-    try {
-      return groupOf(await client.toCoordinator(group, api, request, response => [groupOf(response)]))
-    } catch (error) {
-      if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION)) return null
-      throw error
-    }
-  })
+export async function findGroup(client: Client, group: string): Promise<FoundGroup | null> {
+  const found = await describeAnyGroup(group, (api, request, groupOf) =>
+    client
+      .toCoordinator(group, api, request, response => [groupOf(response)])
+      .then(groupOf, fallback(null, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION)),
+  )
   if (found === null) return null
   const members = found.members.map(({ memberId, clientId, clientHost, assignment }) => {
     const assigned = assignment.flatMap(one => one.partitions.map(partition => ({ topic: one.topicName, partition })))
@@ -49,7 +46,7 @@ export async function findGroup(client: Client, group: string): Promise<GroupWit
   return { group, type: found.type, state: found.state, members }
 }
 
-export function expectNoMembers(found: GroupWithMembers | null): void {
+export function expectNoMembers(found: FoundGroup | null): void {
   if (found === null || found.members.length === 0) return
   throw new Failure(`group '${found.group}' has ${counted(found.members.length, 'member')}; stop its consumers first`)
 }

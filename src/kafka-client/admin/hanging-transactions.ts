@@ -2,14 +2,15 @@
  * A transaction hangs in a partition if it is open there, and no coordinator is going to write its marker.
  *
  * A coordinator adds a partition to a transaction before the first write, and drops it only after the marker. So the
- * order of three looks proves that a transaction hangs, whatever its age:
+ * order of three checks proves that a transaction hangs, whatever its age:
  *
  *   1. The leader has it open from some offset on.
  *   2. No coordinator has an open transaction of its producer with that partition.
- *   3. The leader still has it open from the same offset on, so it did not end between the first two looks.
+ *   3. The leader still has it open from the same offset on, so it did not end between the first two checks.
  *
- * The second look needs the complete lists of all coordinators, which `coordinated` ensures.
+ * The second check needs the complete lists of all coordinators, which `listFromCoordinators` ensures.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeProducers } from '#protocol/messages/describe-producers.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
@@ -20,7 +21,7 @@ import { batches, unique } from '../../base/lists.js'
 import { AclResourceType } from '../../metadata/acl/acl-codes.js'
 import { pause } from '../../runtime/node/real-time.js'
 import type { Client, ClusterMetadata } from '../client.js'
-import { checked, Failure, hasCode, refusal } from '../failure.js'
+import { checked, Failure, fallback, refusal } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
 import { findAcls } from './acls.js'
 import { type DescribedTransaction, STATE_TOPIC, transactionsOn } from './transactions.js'
@@ -148,10 +149,8 @@ function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
  * then seem to hang. The check tries an id that no ACL names, and each id that an ACL names.
  */
 async function expectAllIdsVisible(client: Client): Promise<void> {
-  const acls = await findAcls(client, { resourceType: AclResourceType.TRANSACTIONAL_ID }).catch(error => {
-    if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
-    throw error
-  })
+  const filter = { resourceType: AclResourceType.TRANSACTIONAL_ID }
+  const acls = await findAcls(client, filter).catch(fallback([], ErrorCode.SECURITY_DISABLED))
   // Also try each name with a suffix, which matches a prefixed ACL but not a literal one.
   const names = acls.flatMap(({ resourceName }) => [resourceName, resourceName + UNUSED_ID])
   for (const transactionalIds of batches(unique([UNUSED_ID, ...names]), PARTITIONS_PER_REQUEST)) {

@@ -1,9 +1,9 @@
 import { unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
+import { abridged } from '../../runtime/text.js'
 import type { Client } from '../client.js'
 import type { Offsets } from '../offsets.js'
 import { findTopics, nameOf, type TopicPartition } from '../partitions.js'
-import { firstOf } from './stop-risks.js'
 import { Survey } from './survey.js'
 
 /** How long to retry missing offsets. An ordinary change of leaders takes less time. */
@@ -36,7 +36,7 @@ export async function listKnownOffsets(
     return missing.length === 0
   })
   if (missing.length > 0) {
-    warn(`Warning: no leader tells the offsets of ${firstOf(missing.map(nameOf))}. \`ottla doctor\` finds the cause.`)
+    warn(`Warning: no leader tells the offsets of ${abridged(missing.map(nameOf))}. \`ottla doctor\` finds the cause.`)
   }
   return found
 }

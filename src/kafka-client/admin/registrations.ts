@@ -1,33 +1,23 @@
 /** The nodes that are registered in a cluster, whether they run or not. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
 import type { Client } from '../client.js'
-import { checked, hasCode } from '../failure.js'
+import { checked, fallback, hasCode } from '../failure.js'
 
 /** Lists the registered brokers. Kafka before 4.0 omits fenced brokers, and before 2.8 the list is empty. */
 export async function registeredBrokers(client: Client) {
   const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-  try {
-    return await client.retrying(
-      async () => checked(await client.toAny(DescribeCluster, request), 'the cluster').brokers,
-    )
-  } catch (error) {
-    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return []
-    throw error
-  }
+  const read = async () => checked(await client.toAny(DescribeCluster, request), 'the cluster').brokers
+  return client.retrying(read).catch(fallback([], ErrorCode.UNSUPPORTED_VERSION))
 }
 
 /** Unregisters a broker. Resolves with false if it was not registered, as in a retry after a lost response. */
 export async function unregisterBroker(client: Client, brokerId: number): Promise<boolean> {
-  try {
-    await client.retrying(async () => checked(await client.toAny(UnregisterBroker, { brokerId }), `node ${brokerId}`))
-    return true
-  } catch (error) {
-    if (hasCode(error, ErrorCode.BROKER_ID_NOT_REGISTERED)) return false
-    throw error
-  }
+  const send = async () => checked(await client.toAny(UnregisterBroker, { brokerId }), `node ${brokerId}`)
+  return client.retrying(send).then(() => true, fallback(false, ErrorCode.BROKER_ID_NOT_REGISTERED))
 }
 
 /** Unregisters a controller. The result is 'unsupported' if the cluster or its metadata.version predates 4.4. */

@@ -2,7 +2,7 @@
 
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
-import { counted, nodesText } from '../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { nameOf, type Partition } from '../partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
 
@@ -58,7 +58,7 @@ export function partitionRisks(
     const others = ascending(unique(lacking)).filter(id => !question.stopping.includes(id))
     const cause = mayPass && others.length > 0 ? ` Not in sync: ${nodesText(others)}.` : ''
     const names = some.map(nameOf)
-    const message = `${counted(names.length, 'partition')} (${firstOf(names)}) ${PARTITION_RISKS[reason]}.${cause}`
+    const message = `${counted(names.length, 'partition')} (${abridged(names)}) ${PARTITION_RISKS[reason]}.${cause}`
     return [{ reason, message, mayPass, partitions: names }]
   })
 }
@@ -112,10 +112,4 @@ export function electionRisks(
   if (hasConnectedGroup(others, broken, Math.min(majority, others.length))) return []
   const message = `The other voters could not elect a leader. ${broken.slice(0, NAMES_MAX).map(describeLink).join(' ')}`
   return [{ reason: 'voter-unreachable', message, mayPass: true }]
-}
-
-/** 'a, b, c, d, e and 2 more' */
-export function firstOf(names: readonly string[]): string {
-  const shown = names.slice(0, NAMES_MAX).join(', ')
-  return names.length > NAMES_MAX ? `${shown} and ${names.length - NAMES_MAX} more` : shown
 }

@@ -5,17 +5,16 @@ import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { batches, unique } from '../../base/lists.js'
-import { counted, nodesText } from '../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import type { Client, ClusterMetadata } from '../client.js'
 import { Failure, hasCode, isTemporary, refusal, Status } from '../failure.js'
 import { nameOf } from '../partitions.js'
-import { hiddenTopics } from './hidden-topics.js'
+import { hiddenTopics } from './brokers.js'
 import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, type WatchedQuorum, watchQuorum } from './quorum.js'
 import { moving } from './reassignments.js'
 import { registeredBrokers } from './registrations.js'
 import {
   electionRisks,
-  firstOf,
   partitionRisks,
   quorumRisks,
   type Risk,
@@ -158,7 +157,7 @@ async function readMinIsrs(survey: Survey, broker: number, topics: readonly stri
 
 function hiddenRisk(topics: readonly string[]): Risk {
   const message =
-    `This user cannot check ${counted(topics.length, 'topic')} (${firstOf([...topics].sort())}). ` +
+    `This user cannot check ${counted(topics.length, 'topic')} (${abridged([...topics].sort())}). ` +
     'It needs DESCRIBE and DESCRIBE_CONFIGS on all topics.'
   return { reason: 'hidden', message, mayPass: false }
 }

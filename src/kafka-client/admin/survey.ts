@@ -4,7 +4,7 @@ import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import type { Client } from '../client.js'
-import { Failure, hasCode, isTemporary, Status } from '../failure.js'
+import { Failure, hasCode, isOutage, Status } from '../failure.js'
 import { listFromLeader } from '../leader-requests.js'
 import type { Offsets } from '../offsets.js'
 import { byLeader, nameOf, type Partition } from '../partitions.js'
@@ -71,7 +71,7 @@ export class Survey {
     try {
       return await Promise.race([reading, timeout])
     } catch (error) {
-      if (!isTemporary(error) && !(error instanceof Failure && error.status === Status.UNREACHABLE)) throw error
+      if (!isOutage(error)) throw error
       this.addGap(gap)
       return null
     } finally {

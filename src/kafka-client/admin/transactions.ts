@@ -46,12 +46,8 @@ export async function listTransactions(survey: Survey, filter: TransactionFilter
   const lists = await allFinished(
     brokers.map(async ({ nodeId }) => {
       const gap = `Broker ${nodeId} does not list its transactions.`
-      return (
-        (await survey.wait(
-          client.retrying(() => transactionsOn(client, nodeId, filter)),
-          gap,
-        )) ?? []
-      )
+      const listing = client.retrying(() => transactionsOn(client, nodeId, filter))
+      return (await survey.wait(listing, gap)) ?? []
     }),
   )
   // Remove duplicates: while a coordinator moves, two brokers may list the same id.

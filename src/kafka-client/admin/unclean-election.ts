@@ -11,10 +11,10 @@ import { ascending, batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { LAST_EPOCH_TAG } from '../../replication/private-tags.js'
 import type { Client } from '../client.js'
-import { checked, hasCode, type ResponseStatus } from '../failure.js'
+import { type ApiOutcome, checked, hasCode } from '../failure.js'
 import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'
 import { nameOf, type Partition, type TopicPartition } from '../partitions.js'
-import { elect } from './elections.js'
+import { type Refusals, runElection } from './elections.js'
 import { moving, reassign } from './reassignments.js'
 import type { Survey } from './survey.js'
 
@@ -134,14 +134,11 @@ async function eligibleReplicas(client: Client, names: readonly string[]): Promi
 }
 
 /** Requests an unclean election, and retries while the controller waits for the replicas' log reports. */
-async function electWhenReported(
-  client: Client,
-  partitions: readonly TopicPartition[],
-): Promise<Map<string, ResponseStatus>> {
-  let failures = new Map<string, ResponseStatus>()
+async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<Refusals> {
+  let failures = new Map<string, ApiOutcome>()
   let waiting = partitions
   await poll(Math.min(client.timeoutMs, REPORTS_MS_MAX), POLL_MS, async () => {
-    failures = await elect(client, 'unclean', waiting)
+    failures = await runElection(client, 'unclean', waiting)
     waiting = waiting.filter(one => failures.has(nameOf(one)))
     return ![...failures.values()].some(({ errorCode }) => errorCode === ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE)
   })
@@ -149,18 +146,15 @@ async function electWhenReported(
 }
 
 /** Elects the first survivor of each partition. Resolves with the failures, keyed by partition name. */
-export async function electSurvivors(
-  client: Client,
-  partitions: readonly Leaderless[],
-): Promise<Map<string, ResponseStatus>> {
-  const failures = new Map<string, ResponseStatus>()
+export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<Refusals> {
+  const failures = new Map<string, ApiOutcome>()
   const removing = new Map((await moving(client)).map(one => [nameOf(one), one.removing]))
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
     const misordered = batch.filter(({ replicas, survivors }) => {
       return replicas.find(node => survivors.some(one => one.node === node)) !== survivors[0]!.node
     })
     const reordered = misordered.map(one => ({ ...one, replicas: unique([one.survivors[0]!.node, ...one.replicas]) }))
-    const refused = reordered.length === 0 ? new Map<string, ResponseStatus>() : await reassign(client, reordered)
+    const refused = reordered.length === 0 ? new Map<string, ApiOutcome>() : await reassign(client, reordered)
     for (const [name, { errorCode, errorMessage }] of refused) {
       const advice = 'The most complete replica cannot be put first. Stop the nodes of the others, and elect again'
       failures.set(name, { errorCode, errorMessage: `${errorMessage ?? ''} ${advice}`.trim() })

@@ -2,11 +2,17 @@
  * The IAM login of Amazon MSK. Its listeners accept OAUTHBEARER as well as Amazon's own mechanism, so Ottla uses
  * OAUTHBEARER for both. Each login and each re-authentication gets a new token; only the credentials are kept.
  */
+
 import { Deadline, Retry } from '../../base/retry.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { readAwsSettings, readProfile, type Variables } from '../../object-store/s3/aws-settings.js'
 import { CredentialCache } from '../../object-store/s3/credential-cache.js'
-import { type AwsCredentials, assumeRole, findCredentials } from '../../object-store/s3/credential-sources.js'
+import {
+  type AwsCredentials,
+  assumeRole,
+  findCredentials,
+  signRequest,
+} from '../../object-store/s3/credential-sources.js'
 import { HttpClient } from '../../object-store/s3/http-client.js'
 import type { S3Error } from '../../object-store/s3/s3-error.js'
 import type { ClientMechanism } from '../../security/sasl/mechanism.js'
@@ -14,7 +20,6 @@ import { oauthClient } from '../../security/sasl/oauth/exchange.js'
 import type { SaslPorts } from '../../security/sasl/ports.js'
 import { REGION_OPTION } from './properties.js'
 import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } from './settings.js'
-import { signToken } from './token.js'
 
 const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.com(?:\.cn)?|(?:api|on)\.aws)\.?$/
 /** Timeouts for finding credentials. They are below the login's 10 s, so that the user sees the real error. */
@@ -65,4 +70,24 @@ async function loadCredentials(settings: IamSettings, region: string, variables:
     return role === undefined ? own : assumeRole(context, own, role)
   }
   return retry.run(attempt).finally(() => client.close())
+}
+
+const LIFETIME_SECONDS = 900
+
+/** The bearer token of Amazon MSK: a presigned URL in Base64. The client never requests that URL. */
+export async function signToken(credentials: AwsCredentials, region: string, nowMs: number): Promise<string> {
+  const { expiresMs = Infinity } = credentials
+  const seconds = Math.max(1, Math.min(LIFETIME_SECONDS, Math.floor((expiresMs - nowMs) / 1000)))
+  const { url } = await signRequest(credentials, nowMs, {
+    method: 'GET',
+    // Amazon's signer uses this domain in China too.
+    url: `https://kafka.${region}.amazonaws.com/?Action=kafka-cluster%3AConnect&X-Amz-Expires=${seconds}`,
+    service: 'kafka-cluster',
+    region,
+    signQuery: true,
+  })
+  // The signature does not cover this parameter.
+  url.searchParams.set('User-Agent', 'ottla')
+  url.searchParams.sort()
+  return Buffer.from(url.href).toString('base64url')
 }

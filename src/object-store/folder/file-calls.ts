@@ -25,7 +25,7 @@ const PASSING = ['EAGAIN', 'EBUSY', 'EMFILE', 'ENFILE', ...(isWindows ? ['EPERM'
 const RETRY_MS: Millis = 2000
 
 /** Runs the system calls of one store operation, with a timeout, retries and a limit on threads. */
-export class TimedFileCalls {
+export class FolderIo {
   readonly signal: AbortSignal
   readonly #call: AbortController
   readonly #slots: Limiter

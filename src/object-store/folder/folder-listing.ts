@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { mapConcurrently } from '../../base/concurrency.js'
 import { compareKeys } from '../keys.js'
 import type { StoredObject } from '../object-store.js'
-import { type TimedFileCalls, unlessAbsent } from './file-calls.js'
+import { type FolderIo, unlessAbsent } from './file-calls.js'
 
 const PAGE_SIZE = 1000
 
@@ -20,7 +20,7 @@ export class FolderListing {
   }
 
   /** Returns the next page of files, or an empty page at the end. */
-  async nextPage(calls: TimedFileCalls): Promise<StoredObject[]> {
+  async nextPage(calls: FolderIo): Promise<StoredObject[]> {
     if (this.#prefix !== null) await this.#expand(calls, this.#prefix)
     this.#prefix = null
     const page: StoredObject[] = []
@@ -32,7 +32,7 @@ export class FolderListing {
     return page
   }
 
-  async #expand(calls: TimedFileCalls, prefix: string): Promise<void> {
+  async #expand(calls: FolderIo, prefix: string): Promise<void> {
     const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1)
     const names = (await unlessAbsent(calls.run('readdir', join(this.#root, folder)))) ?? []
     // Skip lost+found at the top of a file system, which only root may read.

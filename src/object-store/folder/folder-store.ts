@@ -16,7 +16,7 @@ import {
   type UnfinishedUpload,
 } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
-import { codeOf, TimedFileCalls, unlessAbsent } from './file-calls.js'
+import { codeOf, FolderIo, unlessAbsent } from './file-calls.js'
 import { FolderListing } from './folder-listing.js'
 import { readCopying, readFully, UPLOAD_SUFFIX, uploadPathOf, writeObject } from './object-files.js'
 import { RootFolder } from './root-folder.js'
@@ -168,7 +168,7 @@ class FolderStore implements ObjectStore {
   async #withObject<T>(
     key: string,
     signal: AbortSignal | undefined,
-    use: (calls: TimedFileCalls, descriptor: number) => Promise<T>,
+    use: (calls: FolderIo, descriptor: number) => Promise<T>,
   ): Promise<T> {
     const path = this.#pathOf(key)
     return this.#run('read', key, signal, async calls => {
@@ -187,11 +187,11 @@ class FolderStore implements ObjectStore {
     kind: 'read' | 'change',
     key: string,
     signal: AbortSignal | undefined,
-    work: (calls: TimedFileCalls) => Promise<T>,
+    work: (calls: FolderIo) => Promise<T>,
   ): Promise<T> {
     const subject = `${this.url}: ${key}`
     return this.#folder.calls.run(signal, call =>
-      work(new TimedFileCalls(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
+      work(new FolderIo(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
         if (isOverQuota(cause)) throw new StoreFailure('full', `${subject}: the disk quota is exceeded`, { cause })
         if (!isDiskError(cause)) throw cause
         const failure = codeOf(cause) === 'ENOSPC' ? 'full' : REFUSALS.test(codeOf(cause)) ? 'refused' : 'unavailable'

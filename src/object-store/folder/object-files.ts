@@ -2,14 +2,14 @@ import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import type { ObjectContent } from '../object-store.js'
-import { codeOf, type TimedFileCalls } from './file-calls.js'
+import { codeOf, type FolderIo } from './file-calls.js'
 import type { RootFolder } from './root-folder.js'
 
 /** Matches the suffix of a temporary file, and captures the id of its upload. */
 export const UPLOAD_SUFFIX = /\.([0-9a-f]{16})\.upload$/
-const PIECE_BYTES = 2 ** 20
+const PIECE_BYTES = 1024 * 1024
 /** A large file is synced in steps, so that no sync holds a thread or the device for long. */
-const SYNC_BYTES = 32 * 2 ** 20
+const SYNC_BYTES = 32 * 1024 * 1024
 const CREATE_ATTEMPTS_MAX = 100
 /** How many buffers are kept for reuse. Allocating new ones causes full garbage collections. */
 const SPARE_PIECES_MAX = 20
@@ -20,12 +20,7 @@ export function uploadPathOf(path: string, id: string): string {
 }
 
 /** Writes a temporary file next to `path`, syncs it and renames it. */
-export async function writeObject(
-  calls: TimedFileCalls,
-  root: RootFolder,
-  path: string,
-  content: Buffer | ObjectContent,
-) {
+export async function writeObject(calls: FolderIo, root: RootFolder, path: string, content: Buffer | ObjectContent) {
   await root.create(calls)
   const temporary = uploadPathOf(path, randomBytes(8).toString('hex'))
   const created = await createFile(calls, root, temporary)
@@ -41,7 +36,7 @@ export async function writeObject(
   await root.sync(calls, dirname(path))
 }
 
-async function createFile(calls: TimedFileCalls, root: RootFolder, path: string): Promise<number> {
+async function createFile(calls: FolderIo, root: RootFolder, path: string): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     try {
       if (attempt > 1) await root.makeFolder(calls, dirname(path))
@@ -54,7 +49,7 @@ async function createFile(calls: TimedFileCalls, root: RootFolder, path: string)
 }
 
 async function writeAll(
-  calls: TimedFileCalls,
+  calls: FolderIo,
   descriptor: number,
   content: Buffer | ObjectContent,
   piece: Buffer,
@@ -75,7 +70,7 @@ async function writeAll(
 }
 
 /** Reads directly into `target` until it is full or the file ends. Returns the number of bytes. */
-export async function readFully(calls: TimedFileCalls, descriptor: number, position: number, target: Buffer) {
+export async function readFully(calls: FolderIo, descriptor: number, position: number, target: Buffer) {
   let done = 0
   while (done < target.length) {
     const length = Math.min(target.length - done, 8 * PIECE_BYTES)
@@ -87,12 +82,7 @@ export async function readFully(calls: TimedFileCalls, descriptor: number, posit
 }
 
 /** Reads through a spare buffer, so that a read which ends after its timeout cannot overwrite `target`. */
-export function readCopying(
-  calls: TimedFileCalls,
-  descriptor: number,
-  position: number,
-  target: Buffer,
-): Promise<number> {
+export function readCopying(calls: FolderIo, descriptor: number, position: number, target: Buffer): Promise<number> {
   return withPiece(async piece => {
     let done = 0
     while (done < target.length) {

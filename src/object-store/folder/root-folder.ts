@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { StoreFailure } from '../object-store.js'
-import { codeOf, type TimedFileCalls, unlessAbsent } from './file-calls.js'
+import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
 
 /** Errors to ignore when syncing a folder: the file system cannot do it, or we may not open the folder. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
@@ -25,7 +25,7 @@ export class RootFolder {
    * Whether the folder exists. Throws if it has vanished, or has become an empty folder on another device. Both are
    * signs of an unmounted share, whose objects must not be reported as missing or written to the local disk.
    */
-  async exists(calls: TimedFileCalls): Promise<boolean> {
+  async exists(calls: FolderIo): Promise<boolean> {
     const wasSeen = this.wasSeen
     const found = await unlessAbsent(calls.run('stat', this.path))
     if (found === null && !wasSeen) return false
@@ -39,7 +39,7 @@ export class RootFolder {
     return true
   }
 
-  async create(calls: TimedFileCalls): Promise<void> {
+  async create(calls: FolderIo): Promise<void> {
     if (await this.exists(calls)) return
     await makeFolder(calls, this.path, null)
     for (let at = this.path; at !== dirname(at); at = dirname(at)) await syncFolder(calls, dirname(at))
@@ -47,12 +47,12 @@ export class RootFolder {
   }
 
   /** Creates a folder in the root. A concurrent `delete` may remove it again at any time while it is empty. */
-  makeFolder(calls: TimedFileCalls, path: string): Promise<void> {
+  makeFolder(calls: FolderIo, path: string): Promise<void> {
     return makeFolder(calls, path, this.path)
   }
 
   /** Syncs a folder and its parents up to the root. */
-  async sync(calls: TimedFileCalls, folder: string): Promise<void> {
+  async sync(calls: FolderIo, folder: string): Promise<void> {
     for (let at = folder; ; at = dirname(at)) {
       await syncFolder(calls, at)
       if (at.length <= this.path.length) return
@@ -60,7 +60,7 @@ export class RootFolder {
   }
 
   /** Removes a folder and its parents while they are empty, and syncs the first one that remains. */
-  async prune(calls: TimedFileCalls, folder: string): Promise<void> {
+  async prune(calls: FolderIo, folder: string): Promise<void> {
     let at = folder
     // rmdir removes only empty folders, so it cannot disturb a `put` that has created its temporary file.
     const isRemoved = (): Promise<boolean> =>
@@ -73,7 +73,7 @@ export class RootFolder {
   }
 }
 
-async function makeFolder(calls: TimedFileCalls, path: string, root: string | null): Promise<void> {
+async function makeFolder(calls: FolderIo, path: string, root: string | null): Promise<void> {
   if (path === root) return
   const make = (): Promise<void> =>
     calls.run('mkdir', path, 0o755).catch(error => {
@@ -88,7 +88,7 @@ async function makeFolder(calls: TimedFileCalls, path: string, root: string | nu
   }
 }
 
-async function syncFolder(calls: TimedFileCalls, path: string): Promise<void> {
+async function syncFolder(calls: FolderIo, path: string): Promise<void> {
   try {
     // Windows flushes only a handle with write access.
     const flags = isWindows ? constants.O_RDWR : constants.O_RDONLY

@@ -1,13 +1,13 @@
-import { AwsV4Signer } from 'aws4fetch'
+import { createHash } from 'node:crypto'
 import { Limiter } from '#storage/queue/limiter.js'
+import { yieldToOthers } from '../../base/concurrency.js'
 import { Deadline, Retry } from '../../base/retry.js'
 import type { BucketLocation } from '../../config/store-url.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { type AwsSettings, domainOf, readAwsSettings, type Variables } from './aws-settings.js'
-import { contentMd5 } from './content-md5.js'
 import { CredentialCache } from './credential-cache.js'
-import { type AwsCredentials, findCredentials } from './credential-sources.js'
+import { type AwsCredentials, findCredentials, signRequest } from './credential-sources.js'
 import { type HttpAnswer, HttpClient, type OutgoingRequest } from './http-client.js'
 import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt, type XmlElement } from './xml.js'
@@ -145,23 +145,16 @@ export class BucketClient {
   }
 
   async #sign(request: S3Request<unknown>, url: URL, signing: Signing): Promise<Record<string, string>> {
-    const { accessKeyId, secretAccessKey, sessionToken } = signing.credentials
     // Bound the cache, which gains a signing key for each day, region and secret.
     if (this.#signingKeys.size > 8) this.#signingKeys.clear()
-    const { headers } = await new AwsV4Signer({
+    const { headers } = await signRequest(signing.credentials, wallTime() + signing.clockOffsetMs, {
       method: request.method,
       url: url.href,
       headers: { ...request.headers },
-      accessKeyId,
-      secretAccessKey,
-      ...(sessionToken === undefined ? {} : { sessionToken }),
       service: 's3',
       region: signing.region,
-      datetime: dateOf(wallTime() + signing.clockOffsetMs)
-        .toISOString()
-        .replace(/[:-]|\.\d+/g, ''),
       cache: this.#signingKeys,
-    }).sign()
+    })
     return Object.fromEntries(headers)
   }
 
@@ -216,4 +209,23 @@ export function buildUrl(
 /** Percent-encodes text exactly as AWS signatures do, so that the server computes the same signature. */
 function encoded(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, found => `%${found.charCodeAt(0).toString(16).toUpperCase()}`)
+}
+
+/** Hashing this many bytes takes about 0.2 ms. */
+const SLICE_BYTES = 128 * 1024
+/** Large bodies are hashed one at a time, so that each turn of the event loop hashes only one slice. */
+const turns = new Limiter(1)
+
+/** The header Content-MD5, with which the server checks an upload. It is the one checksum that all servers know. */
+export async function contentMd5(body: Buffer, signal: AbortSignal): Promise<string> {
+  const hash = createHash('md5')
+  if (body.length <= SLICE_BYTES) return hash.update(body).digest('base64')
+  return turns.runUnlessAborted(signal, async () => {
+    for (let at = 0; at < body.length; at += SLICE_BYTES) {
+      signal.throwIfAborted()
+      hash.update(body.subarray(at, at + SLICE_BYTES))
+      await yieldToOthers()
+    }
+    return hash.digest('base64')
+  })
 }

@@ -107,6 +107,19 @@ async function sourceOfRole(context: CredentialContext, profile: Profile, depth:
   throw new S3Error('refused', `role_arn in an AWS profile is not supported without ${needed}`)
 }
 
+type Unsigned = Omit<ConstructorParameters<typeof AwsV4Signer>[0], keyof AccessKey>
+
+/** Signs a request with AWS Signature Version 4, as of the wall time `timeMs`. */
+export function signRequest(
+  { accessKeyId, secretAccessKey, sessionToken }: AccessKey,
+  timeMs: Millis,
+  request: Unsigned,
+) {
+  const time = dateOf(timeMs).toISOString()
+  const key = { accessKeyId, secretAccessKey, ...(sessionToken === undefined ? {} : { sessionToken }) }
+  return new AwsV4Signer({ ...request, ...key, datetime: time.replace(/[:-]|\.\d+/g, '') }).sign()
+}
+
 /** Assumes a role. The session name is fixed, because brokers refuse re-authentication as another principal. */
 export async function assumeRole(
   context: CredentialContext,
@@ -119,22 +132,10 @@ export async function assumeRole(
     RoleSessionName: role.session || 'ottla',
     ...(role.externalId === undefined ? {} : { ExternalId: role.externalId }),
   })
-  const { accessKeyId, secretAccessKey, sessionToken } = own
-  const { headers } = await new AwsV4Signer({
-    ...request,
-    url: request.url.href,
-    body: request.body.toString(),
-    accessKeyId,
-    secretAccessKey,
-    ...(sessionToken === undefined ? {} : { sessionToken }),
-    service: 'sts',
-    region: context.region,
-    datetime: dateOf(wallTime())
-      .toISOString()
-      .replace(/[:-]|\.\d+/g, ''),
-  }).sign()
+  const unsigned = { ...request, url: request.url.href, body: request.body.toString() }
+  const { headers } = await signRequest(own, wallTime(), { ...unsigned, service: 'sts', region: context.region })
   const signed = { ...request, headers: Object.fromEntries(headers) }
-  return fromStsAnswer(await ask(context, 'STS', signed, sessionToken), 'AssumeRoleResult')
+  return fromStsAnswer(await ask(context, 'STS', signed, own.sessionToken), 'AssumeRoleResult')
 }
 
 async function fromWebIdentity(

@@ -1,4 +1,5 @@
 import { mapConcurrently } from '../../base/concurrency.js'
+import { batches } from '../../base/lists.js'
 import { printable } from '../../runtime/text.js'
 import { type BucketClient, parseDocument } from './bucket-client.js'
 import type { HttpAnswer } from './http-client.js'
@@ -11,8 +12,7 @@ const KEYS_MAX = 1000
 export async function deleteObjects(client: BucketClient, keys: readonly string[], signal: AbortSignal): Promise<void> {
   const deleteOne = (key: string): Promise<void> =>
     client.request({ method: 'DELETE', key, result: () => {} }, signal).catch(ignoring('NoSuchKey'))
-  for (let at = 0; at < keys.length; at += KEYS_MAX) {
-    const some = keys.slice(at, at + KEYS_MAX)
+  for (const some of batches(keys, KEYS_MAX)) {
     if (some.length === 1 || !(await deleteTogether(client, some, signal))) await mapConcurrently(some, deleteOne)
   }
 }

@@ -38,7 +38,7 @@ export interface HttpAnswer extends HttpHead {
 }
 
 /** The limit for a body that is collected in memory. It fits any listing of 1,000 keys. */
-const COLLECTED_BYTES_MAX = 8 * 2 ** 20
+const COLLECTED_BYTES_MAX = 8 * 1024 * 1024
 /** A body is written in pieces, so that progress can be seen and TLS encrypts little at a time. */
 const WRITE_BYTES = 256 * 1024
 /** Idle connections are closed after this time, before S3 does so at about 20 seconds. */

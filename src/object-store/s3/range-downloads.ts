@@ -14,7 +14,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { ProgressWatch } from './progress-watch.js'
 
 const RANGE_BYTES_MIN = 256 * 1024
-const HEAD_BYTES_MAX = 16384
+const HEAD_BYTES_MAX = 16 * 1024
 const REST_MS: Millis = 10_000
 /** Bun and Deno do not read into a given buffer from every kind of socket. */
 const IS_SUPPORTED = process.versions.bun === undefined && process.versions.deno === undefined

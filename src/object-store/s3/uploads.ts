@@ -9,7 +9,7 @@ import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
 import { escapeXml, textAt } from './xml.js'
 
-const PART_BYTES_DEFAULT = 8 * 2 ** 20
+const PART_BYTES_DEFAULT = 8 * 1024 * 1024
 const PARTS_MAX = 10_000
 const PARTS_OF_UPLOAD = 4
 /** The most parts that all uploads together hold in memory. */

@@ -75,13 +75,14 @@ export class BackupRun {
     try {
       for (let count = 1, highest = sequenceOf(lease.id) - 1; ; count++) {
         const contents = await this.#save()
-        const rivals = await chain.findRivals(highest)
-        if (this.#isReplaced(rivals)) return null
-        const isLast = rivals.length === 0 || count === SNAPSHOTS_MAX
+        const concurrent = await chain.findConcurrent(highest)
+        if (this.#isReplaced(concurrent)) return null
+        const isLast = concurrent.length === 0 || count === SNAPSHOTS_MAX
         // After the last snapshot, follow only the backups with earlier times. A full backup must follow all.
-        const earlier = isLast && !options.isFull ? rivals.filter(({ timeMs }) => timeMs <= contents.timeMs) : rivals
+        const earlier =
+          isLast && !options.isFull ? concurrent.filter(({ timeMs }) => timeMs <= contents.timeMs) : concurrent
         highest = earlier[0]?.sequence ?? highest
-        this.isBehind = options.isFull && rivals.length > 0
+        this.isBehind = options.isFull && concurrent.length > 0
         if (isLast) return await this.#publish(contents, highest + 1)
       }
     } finally {
@@ -89,9 +90,9 @@ export class BackupRun {
     }
   }
 
-  #isReplaced(rivals: readonly ConcurrentBackup[]): boolean {
+  #isReplaced(concurrent: readonly ConcurrentBackup[]): boolean {
     const { options, generation } = this.#parts
-    return !options.isFull && rivals.some(({ fullSequence }) => fullSequence > generation)
+    return !options.isFull && concurrent.some(({ fullSequence }) => fullSequence > generation)
   }
 
   /** Takes a snapshot, and resolves when its records are durable. A second call copies only what is new. */
@@ -155,13 +156,13 @@ export class BackupRun {
       const place = { id: lease.idAt(sequence), completedMs: options.wallTime(), fullSequence }
       const manifest = this.#withOmissions({ ...place, ...contents, ...index })
       await lease.publish(manifest)
-      const rivals = await chain.findRivals(sequence - 1, manifest.id)
-      if (!options.isFull) return this.#isReplaced(rivals) ? null : manifest
-      if (!rivals.some(one => one.fullSequence < sequence)) return manifest
+      const concurrent = await chain.findConcurrent(sequence - 1, manifest.id)
+      if (!options.isFull) return this.#isReplaced(concurrent) ? null : manifest
+      if (!concurrent.some(one => one.fullSequence < sequence)) return manifest
       const lead = SEQUENCE_LEADS[count]
       if (lead === undefined) throw new Failure('other backups keep overtaking this one. Stop them, and run it again')
       this.isBehind = true
-      sequence = rivals[0]!.sequence + lead
+      sequence = concurrent[0]!.sequence + lead
     }
   }
 

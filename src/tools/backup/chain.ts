@@ -113,17 +113,17 @@ export class Chain {
   }
 
   /** The backups with a higher sequence than `above`, the newest first, except for the one with the id `own`. */
-  async findRivals(above: number, own?: string): Promise<ConcurrentBackup[]> {
-    const rivals: ConcurrentBackup[] = []
+  async findConcurrent(above: number, own?: string): Promise<ConcurrentBackup[]> {
+    const concurrent: ConcurrentBackup[] = []
     const filter = { above, isWanted: ({ id }: BackupName) => id !== own }
     for await (const { name, manifest } of readChain(this.#store, this.#signal, filter)) {
       const found = manifest instanceof StoreFailure ? null : manifest
-      if (found !== null && rivals.length === 0) this.#expectOwn(found)
+      if (found !== null && concurrent.length === 0) this.#expectOwn(found)
       const isOwn = found?.clusterId === this.#clusterId
       const fullSequence = isOwn ? (found.fullSequence ?? 0) : -1
-      rivals.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
+      concurrent.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
     }
-    return rivals
+    return concurrent
   }
 
   #expectOwn({ clusterId }: BackupManifest): void {

@@ -1,6 +1,7 @@
 /** Compares the contents of two backups, to decide whether the newer one can replace the older. */
 
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
+import { abridged } from '../../runtime/text.js'
 import type { BackupManifest, SavedPartition, SavedSelection } from './format/manifest.js'
 import { isSelected, matches } from './source/selection.js'
 
@@ -80,8 +81,7 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
 }
 
 export function omissionsText(omissions: readonly string[]): string {
-  const more = omissions.length - NAMES_SHOWN_MAX
-  return omissions.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  return abridged(omissions, NAMES_SHOWN_MAX)
 }
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {

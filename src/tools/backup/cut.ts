@@ -36,7 +36,7 @@
 import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
 
 /** The records of one transaction in one partition. Parts that ended before the first sample are not tracked. */
-export interface TransactionPart {
+export interface TxnPart {
   readonly partition: string
   readonly producerId: number
   readonly firstOffset: number
@@ -62,9 +62,9 @@ export interface IdleCoordinatorSample {
   readonly slot: number
 }
 
-export interface TransactionCut {
+export interface Cut {
   /** The parts that were committed too late for the backup. A restore aborts them. */
-  readonly late: ReadonlySet<TransactionPart>
+  readonly late: ReadonlySet<TxnPart>
   /** The producers whose last whole transaction could only be guessed from the timestamps of markers. */
   readonly guessed: readonly number[]
   /** The producers with an idle open transaction that is assumed, without proof, to be committed nowhere. */
@@ -74,7 +74,7 @@ export interface TransactionCut {
 }
 
 /** Decides whether a committed part of a transaction stays committed in the backup. */
-type Boundary = (part: TransactionPart) => boolean
+type Boundary = (part: TxnPart) => boolean
 
 /** A proven bound: a transaction with any marker by sample `after` has all its markers by sample `by`. */
 interface Witness {
@@ -84,12 +84,12 @@ interface Witness {
 
 /** Decides which transactions stay committed. `lastSlot`, the number of the last sample, is at least 1. */
 export function findCut(
-  parts: readonly TransactionPart[],
+  parts: readonly TxnPart[],
   idleSamples: readonly IdleCoordinatorSample[],
   lastSlot: number,
-): TransactionCut {
+): Cut {
   const idleByProducer = groupBy(idleSamples, ({ producerId }) => producerId)
-  const choices = new Map<number, Set<TransactionPart>[]>()
+  const choices = new Map<number, Set<TxnPart>[]>()
   const guessed: number[] = []
   const assumed: number[] = []
   for (const [producerId, own] of groupBy(parts, ({ producerId }) => producerId)) {
@@ -110,12 +110,12 @@ export function findCut(
   return { late: new Set(late), guessed, assumed, isCausal }
 }
 
-function isCommitted({ marker }: TransactionPart): boolean {
+function isCommitted({ marker }: TxnPart): boolean {
   return marker?.isCommit === true
 }
 
 function bySlot(
-  parts: readonly TransactionPart[],
+  parts: readonly TxnPart[],
   idleSamples: readonly IdleCoordinatorSample[],
   lastSlot: number,
 ): Boundary[] {
@@ -124,7 +124,7 @@ function bySlot(
     ...idleSamples.map(({ slot }) => ({ after: slot - 1, by: slot })),
   ]
   const notAborted = parts.filter(({ marker }) => marker?.isCommit !== false)
-  const endOf = ({ marker }: TransactionPart) => marker?.slot ?? lastSlot + 1
+  const endOf = ({ marker }: TxnPart) => marker?.slot ?? lastSlot + 1
   const isProven = (slot: number) => {
     const completeBy = Math.min(...witnesses.filter(({ after }) => after >= slot).map(({ by }) => by))
     return notAborted.every(part => endOf(part) <= slot || part.slots.at(-1)! >= slot + 2 || endOf(part) > completeBy)
@@ -133,7 +133,7 @@ function bySlot(
   return slots.map(slot => part => endOf(part) <= slot)
 }
 
-function byEpoch(parts: readonly TransactionPart[], lastSlot: number): Boundary[] {
+function byEpoch(parts: readonly TxnPart[], lastSlot: number): Boundary[] {
   const recent = parts.filter(part => isCommitted(part) && part.slots.at(-1)! >= 2)
   const lowest = recent.reduce((least, { epoch }) => Math.min(least, epoch), Infinity)
   const later = parts.filter(({ epoch, slots }) => epoch > lowest && slots[0]! < lastSlot)
@@ -145,7 +145,7 @@ function byEpoch(parts: readonly TransactionPart[], lastSlot: number): Boundary[
  * pauses between markers are probably boundaries. If a partition has N markers, there are at least N - 1 of them. This
  * picks the median of the N - 1 longest pauses, because the very longest may come from a slow broker.
  */
-function byTimestamps(committed: readonly TransactionPart[], lastSlot: number): Boundary {
+function byTimestamps(committed: readonly TxnPart[], lastSlot: number): Boundary {
   const early = committed.filter(({ marker }) => marker!.slot < lastSlot)
   const times = ascending(committed.map(({ marker }) => marker!.timestamp))
   const latest = early.reduce((most, { marker }) => Math.max(most, marker!.timestamp), -Infinity)
@@ -160,10 +160,7 @@ function byTimestamps(committed: readonly TransactionPart[], lastSlot: number): 
  * Advances each producer's boundary until all transactions whose records a kept transaction has consumed are kept too.
  * `choices` has each producer's possible sets of kept parts, the current one first. Returns false on failure.
  */
-function keepConsumed(
-  committed: readonly TransactionPart[],
-  choices: ReadonlyMap<number, Set<TransactionPart>[]>,
-): boolean {
+function keepConsumed(committed: readonly TxnPart[], choices: ReadonlyMap<number, Set<TxnPart>[]>): boolean {
   for (;;) {
     const consumed = new Map<string, number>()
     for (const part of [...choices.values()].flatMap(([kept]) => [...kept!])) {

@@ -4,17 +4,14 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import type { TransactionPart } from './cut.js'
+import type { TxnPart } from './cut.js'
+import type { SavedChunk } from './format/index-pages.js'
 import type { LastBatch, SavedPartition, SavedTopic, UnreadRange } from './format/manifest.js'
 import { Holes } from './holes.js'
 import { compareHistory, describeBatch, isThinned, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
-export interface CopiedBatches {
-  readonly log: string
-  readonly baseOffset: number
-  readonly endOffset: number
-  readonly maxTimestamp: number
+export interface CopiedBatches extends Pick<SavedChunk, 'log' | 'baseOffset' | 'endOffset' | 'maxTimestamp'> {
   readonly bytes: Uint8Array
   /** The log just after these batches. A later backup can continue from this state. */
   readonly after: SavedPartition
@@ -49,7 +46,7 @@ export class LogCopy implements TopicPartition {
   /** Whether the cluster may have returned to an earlier state since the history was last checked. */
   mayBeRolledBack = false
   /** Called for each copied data batch. `part` is its transaction, or null if it is not transactional. */
-  onBatch: ((bytes: Uint8Array, position: number, part: TransactionPart | null) => void) | null = null
+  onBatch: ((bytes: Uint8Array, position: number, part: TxnPart | null) => void) | null = null
   producerIdMax: number
   hasCommits = false
   /** Whether the source has deleted records of the current snapshot before they were copied. */
@@ -68,8 +65,8 @@ export class LogCopy implements TopicPartition {
   #provenEpoch: number
   #cutMs = 0
   #samples: Sample[] = []
-  #closed: TransactionPart[] = []
-  readonly #open = new Map<number, TransactionPart>()
+  #closed: TxnPart[] = []
+  readonly #open = new Map<number, TxnPart>()
 
   constructor(id: TopicPartition & { readonly knownTopicId?: string | null }, previous: SavedPartition | null) {
     this.topic = id.topic
@@ -129,7 +126,7 @@ export class LogCopy implements TopicPartition {
     return this.#isChecking ? this.#offset - 1 : this.#offset
   }
 
-  get parts(): TransactionPart[] {
+  get parts(): TxnPart[] {
     return [...this.#closed, ...this.#open.values()]
   }
 
@@ -170,7 +167,7 @@ export class LogCopy implements TopicPartition {
 
   /** Follows the source's log start offset. */
   startAt(offset: number): void {
-    // Start a new copy if the log start has passed ours, or has moved back after a crash or an election.
+    // Start a new copy if the log start has passed the saved end, or has moved back after a crash or an election.
     if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
     this.#startOffset = offset
     if (this.#isEmpty) this.#open.clear()
@@ -239,7 +236,7 @@ export class LogCopy implements TopicPartition {
     return offset < this.#samples[0]!.offset ? 0 : this.#samples.findIndex(sample => offset < sample.offset)
   }
 
-  saved(late: ReadonlySet<TransactionPart>, timeMs: number): SavedPartition {
+  saved(late: ReadonlySet<TxnPart>, timeMs: number): SavedPartition {
     return {
       log: this.#log,
       startOffset: this.#startOffset,
@@ -257,7 +254,7 @@ export class LogCopy implements TopicPartition {
   }
 
   /** The manifest entry for a copy that is incomplete, or may have missed tombstones. */
-  savedAsStale(late: ReadonlySet<TransactionPart>): SavedPartition {
+  savedAsStale(late: ReadonlySet<TxnPart>): SavedPartition {
     return {
       ...this.saved(late, this.holes.sinceMs),
       isStale: true,
@@ -322,8 +319,8 @@ export class LogCopy implements TopicPartition {
     this.onBatch?.(bytes, at, part)
   }
 
-  #begin(producerId: number, epoch: number, firstOffset: number): TransactionPart {
-    const part: TransactionPart = {
+  #begin(producerId: number, epoch: number, firstOffset: number): TxnPart {
+    const part: TxnPart = {
       partition: this.name,
       producerId,
       firstOffset,

@@ -1,7 +1,7 @@
 /** Records a completed backup in the cluster, as offsets of a group. See kafka-client/admin/backup-groups.ts. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
-import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { batches, unique } from '../../base/lists.js'
 import {
   type BackupMark,
@@ -9,9 +9,9 @@ import {
   decodeBackupMark,
   encodeBackupMark,
 } from '../../kafka-client/admin/backup-groups.js'
-import { buildOffsetFetch, outcomesOf } from '../../kafka-client/admin/group-offsets.js'
+import { fetchOffsets } from '../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../kafka-client/client.js'
-import { Failure } from '../../kafka-client/failure.js'
+import { nullIfFailure } from '../../kafka-client/failure.js'
 import { byTopic } from '../../kafka-client/partitions.js'
 import type { BackupManifest } from './format/manifest.js'
 
@@ -46,16 +46,8 @@ export type MarkState = 'found' | 'missing' | 'unknown'
 
 /** Looks for a backup's mark in the cluster. Finding it proves that the cluster was not rolled back since. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
-  const groupId = backupGroupOf(name)
-  try {
-    const response = await client.toCoordinator(groupId, OffsetFetch, buildOffsetFetch([groupId]), whole =>
-      outcomesOf(whole.groups[0] ?? whole),
-    )
-    const { topics } = response.groups[0] ?? response
-    const texts = unique(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
-    return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
-  } catch (error) {
-    if (error instanceof Failure) return 'unknown'
-    throw error
-  }
+  const group = await fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
+  if (group === null) return 'unknown'
+  const texts = unique(group.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+  return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
 }

@@ -1,7 +1,8 @@
 /** Reads backups as a restore would, but goes on after a missing or damaged object. */
+
 import { unique } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/object-store.js'
+import { isDamage } from './format/document.js'
 import { type DataObject, type IndexReference, neededPart, readPage, walkIndex } from './format/index-pages.js'
 import type { BackupName } from './format/keys.js'
 import { type BackupManifest, readManifest } from './format/manifest.js'
@@ -84,7 +85,7 @@ export class Verifier {
     try {
       return await read()
     } catch (error) {
-      if (!(error instanceof StoreFailure) || (error.kind !== 'missing' && error.kind !== 'damaged')) throw error
+      if (!isDamage(error)) throw error
       const { kind, message } = error
       if (!this.#faults.has(key)) this.#faults.set(key, { key, kind, message, backup: id, topics })
       return null

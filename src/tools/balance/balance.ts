@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { ascending, unique } from '../../base/lists.js'
+import { ascending, entryOf, unique } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { Partition } from '../../kafka-client/partitions.js'
 import type { Goal, Plan } from '../../planner/goal.js'
+import type { Layout } from '../../planner/layout.js'
 import { nodesText } from '../../runtime/text.js'
 import { type AsyncPlanner, type CarryOptions, planInSlices, sliced } from './carry-out.js'
 import { isAnyHidden } from './drain.js'
-import { countingFreedSpace } from './freed-space.js'
 import { findImbalanceReasons } from './imbalance.js'
 import type { ClusterLayout } from './read-layout.js'
 
@@ -25,8 +25,8 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
   const planOf: AsyncPlanner = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // A node that is down and empty, such as a drained one, does not matter.
-    const holders = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
-    const down = ascending(unique(holders))
+    const onDownNodes = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
+    const down = ascending(unique(onDownNodes))
     if (down.length === 0) return planInSlices(withFreedSpace(layout), goal, signal)
     const [is, it] = down.length === 1 ? ['is', 'it'] : ['are', 'them']
     const remedy = `Start ${it}, or move the replicas away for good with \`ottla cluster drain ${down.join(' ')}\`.`
@@ -40,4 +40,35 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
     return [...hidden, ...(await sliced(findImbalanceReasons(layout, plan, goal), signal))]
   }
   return { planOf, explainImbalance, options: { isOptional: true, elects } satisfies CarryOptions }
+}
+
+/**
+ * Returns a function that corrects the free space in the successive layouts of one run. A node deletes a moved replica
+ * only after `file.delete.delay.ms`, so the next plan would find the disk still full and move too much. The correction
+ * caps the bytes that belong to no replica at the lowest value seen so far.
+ */
+export function countingFreedSpace(): (layout: ClusterLayout) => Layout {
+  const leastOther = new Map<string, number>()
+  return ({ nodes, partitions }) => {
+    const logs = new Map<string, { bytes: number }>()
+    for (const { stored, replicas, removing } of partitions) {
+      for (const { node, directory, bytes } of stored) {
+        const isAssigned = replicas.includes(node) || removing.includes(node)
+        if (isAssigned) entryOf(logs, `${node} ${directory}`, () => ({ bytes: 0 })).bytes += bytes
+      }
+    }
+    const corrected = nodes.map(node => ({
+      ...node,
+      directories: node.directories.map(directory => {
+        const { space, path } = directory
+        if (space === null) return directory
+        const key = `${node.id} ${path}`
+        const other = space.totalBytes - space.freeBytes - (logs.get(key)?.bytes ?? 0)
+        const least = Math.min(other, leastOther.get(key) ?? other)
+        leastOther.set(key, least)
+        return { ...directory, space: { ...space, freeBytes: space.freeBytes + other - least } }
+      }),
+    }))
+    return { nodes: corrected, partitions }
+  }
 }

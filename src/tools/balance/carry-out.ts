@@ -8,11 +8,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { sum } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { inSlices } from '../../base/slices.js'
-import { electPreferred } from '../../kafka-client/admin/elections.js'
+import { runElection } from '../../kafka-client/admin/elections.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
 import { findTopics, nameOf, type Partition } from '../../kafka-client/partitions.js'
-import type { Goal, Move, MoveBlocker, NodeOrDirectory, Plan } from '../../planner/goal.js'
+import type { Goal, Location, Move, MoveBlocker, Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
@@ -48,7 +48,7 @@ export interface CarryOptions {
   /** The plan that the user has confirmed, which limits the bytes to copy. The default is the first plan. */
   readonly agreed?: Plan | undefined
   /** The nodes and directories being drained. Running moves that target them or wait for them are cancelled. */
-  readonly leaving?: readonly NodeOrDirectory[] | undefined
+  readonly leaving?: readonly Location[] | undefined
   /** Whether to succeed even if moves remain after a few plans, as when balancing under a changing load. */
   readonly isOptional?: boolean | undefined
   /** The partitions that get their preferred leaders at the end, besides those that have moved. */
@@ -74,7 +74,7 @@ const NOTE_AGAIN_MS = 600_000
 /** The most plans in one run. Plans in which some moves were blocked count separately, as partial. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
-const GROWTH = { factor: 1.25, bytes: 256 * 2 ** 20 }
+const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
 
 export async function carryOut(client: Client, planOf: AsyncPlanner, options: CarryOptions = {}): Promise<MoveTotals> {
   const { throttle = DEFAULT_THROTTLE, parallel = DEFAULT_PARALLEL, signal, onProgress = () => {} } = options
@@ -213,7 +213,7 @@ async function cancelMovesToLeaving(
   moving: readonly ClusterPartition[],
   { leaving = [], onNote }: Settled,
 ) {
-  const leadsThere = (state: ClusterPartition, { node, directory }: NodeOrDirectory) => {
+  const leadsThere = (state: ClusterPartition, { node, directory }: Location) => {
     const isCopied = state.stored.some(one => one.node === node && one.isFuture)
     if (!isCopied && !awaitedNodes(state).includes(node)) return false
     return directory === undefined || directory === state.directories[state.replicas.indexOf(node)]
@@ -236,7 +236,7 @@ async function elect(client: Client, done: readonly Move[], elects: CarryOptions
     (await findTopics(client, null)).flatMap(({ partitions }) => partitions.filter(isElectable).filter(isWanted))
   const wanted = await find(one => moved.has(nameOf(one)) || elects?.(one) === true)
   if (wanted.length === 0) return 0
-  const failures = await client.retrying(() => electPreferred(client, wanted).catch(asRepeatable))
+  const failures = await client.retrying(() => runElection(client, 'preferred', wanted).catch(asRepeatable))
   const elected = new Set(wanted.map(nameOf).filter(name => !failures.has(name)))
   await poll(graceMs, 100, async () => (await find(one => elected.has(nameOf(one)))).length === 0)
   return elected.size

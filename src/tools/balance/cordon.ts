@@ -5,7 +5,7 @@ import { poll } from '../../base/retry.js'
 import { OPERATIONS } from '../../config/alter.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, suggestion } from '../../kafka-client/failure.js'
-import type { NodeOrDirectory } from '../../planner/goal.js'
+import type { Location } from '../../planner/goal.js'
 import type { Layout, NodeLayout } from '../../planner/layout.js'
 import { readOptions, settleOptions } from './options.js'
 import { readLayout } from './read-layout.js'
@@ -13,12 +13,12 @@ import { readLayout } from './read-layout.js'
 const CORDONED = 'cordoned.log.dirs'
 const APPLY_WAIT_MS = 5000
 
-export function placeText({ node, directory }: NodeOrDirectory): string {
+export function placeText({ node, directory }: Location): string {
   return directory === undefined ? `node ${node}` : `${directory} on node ${node}`
 }
 
 /** Checks that the nodes and directories exist, and normalizes each path to the one that its node reports. */
-export function knownPlaces({ nodes, partitions }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
+export function knownPlaces({ nodes, partitions }: Layout, places: readonly Location[]): Location[] {
   return places.map(({ node: id, directory }) => {
     const node = nodes.find(one => one.id === id)
     if (node === undefined && !partitions.some(({ replicas }) => replicas.includes(id))) {
@@ -37,18 +37,14 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Node
 }
 
 /** Lists the online directories of the place whose cordon state differs from `isCordoned`. */
-export function directoriesToChange(
-  { nodes }: Layout,
-  { node, directory }: NodeOrDirectory,
-  isCordoned: boolean,
-): string[] {
+export function directoriesToChange({ nodes }: Layout, { node, directory }: Location, isCordoned: boolean): string[] {
   const all = nodes.find(({ id }) => id === node)?.directories ?? []
   const chosen = all.filter(({ path, isOnline }) => isOnline && (directory ?? path) === path)
   return chosen.filter(one => one.isCordoned !== isCordoned).map(({ path }) => path)
 }
 
 /** Cordons a node or directory. Resolves with false if the node does not support that, as before Kafka 4.3. */
-export async function cordon(client: Client, node: NodeLayout, place: NodeOrDirectory): Promise<boolean> {
+export async function cordon(client: Client, node: NodeLayout, place: Location): Promise<boolean> {
   const before = await readCordons(client, node)
   if (before === null) return false
   const { entries, own, entryOf } = before
@@ -66,12 +62,7 @@ export async function cordon(client: Client, node: NodeLayout, place: NodeOrDire
 }
 
 /** Removes the cordon from a node or directory. Resolves with whether it had one. */
-export async function uncordon(
-  client: Client,
-  node: NodeLayout,
-  place: NodeOrDirectory,
-  isDryRun: boolean,
-): Promise<boolean> {
+export async function uncordon(client: Client, node: NodeLayout, place: Location, isDryRun: boolean): Promise<boolean> {
   const before = await readCordons(client, node)
   if (before === null) return false
   const { entries, own, all, entryOf } = before
@@ -107,7 +98,7 @@ function write(client: Client, { id }: NodeLayout, value: string | null): Promis
   )
 }
 
-function takesEffect(client: Client, place: NodeOrDirectory, isCordoned: boolean): Promise<boolean> {
+function takesEffect(client: Client, place: Location, isCordoned: boolean): Promise<boolean> {
   const isDone = async () => directoriesToChange(await readLayout(client, []), place, isCordoned).length === 0
   return poll(APPLY_WAIT_MS, 100, isDone)
 }

@@ -4,7 +4,7 @@ import { unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
-import type { Goal, NodeOrDirectory } from '../../planner/goal.js'
+import type { Goal, Location } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { plan } from '../../planner/plan.js'
 import {
@@ -24,23 +24,23 @@ import { partitionsText } from './texts.js'
 const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
-export function drainPlan(places: readonly NodeOrDirectory[]): Planner {
+export function drainPlan(places: readonly Location[]): Planner {
   return layout => plan(layout, drainGoal(layout, places))
 }
 
-export function drainGoal(layout: Layout, places: readonly NodeOrDirectory[]): Goal {
+export function drainGoal(layout: Layout, places: readonly Location[]): Goal {
   return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
 }
 
 /** The places that `drain` would cordon. */
-export function placesToCordon(layout: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
+export function placesToCordon(layout: Layout, places: readonly Location[]): Location[] {
   return knownPlaces(layout, places).filter(place => directoriesToChange(layout, place, true).length > 0)
 }
 
 /** Cordons the nodes or directories and moves all their replicas away. They stay cordoned afterwards. */
 export async function drain(
   client: Client,
-  given: readonly NodeOrDirectory[],
+  given: readonly Location[],
   options: CarryOptions = {},
 ): Promise<MoveTotals> {
   const layout = await readLayout(client)
@@ -66,7 +66,7 @@ export async function drain(
 }
 
 /** Extends an offline directory to all offline ones of its node, since we cannot tell which has a replica. */
-function withFailedSiblings({ nodes }: Layout, places: readonly NodeOrDirectory[]): NodeOrDirectory[] {
+function withFailedSiblings({ nodes }: Layout, places: readonly Location[]): Location[] {
   return places.flatMap(place => {
     const failed = nodes.find(({ id }) => id === place.node)?.directories.filter(({ isOnline }) => !isOnline) ?? []
     const isFailed = failed.some(({ path }) => path === place.directory)
@@ -74,7 +74,7 @@ function withFailedSiblings({ nodes }: Layout, places: readonly NodeOrDirectory[
   })
 }
 
-function isIn(places: readonly NodeOrDirectory[], log: { readonly node: number; readonly directory: string }): boolean {
+function isIn(places: readonly Location[], log: { readonly node: number; readonly directory: string }): boolean {
   return places.some(({ node, directory = log.directory }) => node === log.node && directory === log.directory)
 }
 
@@ -82,9 +82,9 @@ function isIn(places: readonly NodeOrDirectory[], log: { readonly node: number; 
 export async function expectAllVisible(
   client: Client,
   layout: ClusterLayout,
-  places: readonly NodeOrDirectory[],
+  places: readonly Location[],
 ): Promise<void> {
-  const isUnreadable = ({ node, directory }: NodeOrDirectory) => {
+  const isUnreadable = ({ node, directory }: Location) => {
     const { isUp = false, directories = [] } = layout.nodes.find(({ id }) => id === node) ?? {}
     return !isUp || directories.some(({ path, isOnline }) => !isOnline && (directory ?? path) === path)
   }
@@ -105,7 +105,7 @@ export async function isAnyHidden(client: Client, names: readonly string[]): Pro
 /** Waits until the nodes have dropped their logs. Resolves with false if there is more to move. */
 async function isEmpty(
   client: Client,
-  places: readonly NodeOrDirectory[],
+  places: readonly Location[],
   planOf: AsyncPlanner,
   signal: AbortSignal | undefined,
 ) {

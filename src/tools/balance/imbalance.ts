@@ -7,7 +7,7 @@ import type { DirectoryLayout, Layout, NodeLayout } from '../../planner/layout.j
 import { applying } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { copiesOf } from '../../planner/schedule.js'
-import { nodesText } from '../../runtime/text.js'
+import { abridged, nodesText } from '../../runtime/text.js'
 
 const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
@@ -23,11 +23,7 @@ export function* findImbalanceReasons(before: Layout, { moves }: Plan, goal: Goa
       .filter(one => one.isOnline && usedPercent(one) > fullPercent)
       .map(one => `${one.path} on node ${id} (${Math.ceil(usedPercent(one))} %)`),
   )
-  if (full.length > 0) {
-    const rest = full.length > NAMED_MAX ? ` and ${full.length - NAMED_MAX} more` : ''
-    const named = full.slice(0, NAMED_MAX).join(', ') + rest
-    texts.push(`No move can bring these disks below ${fullPercent} %: ${named}.`)
-  }
+  if (full.length > 0) texts.push(`No move can bring these disks below ${fullPercent} %: ${abridged(full, NAMED_MAX)}.`)
   const roomy = { ...after, nodes: after.nodes.map(withRoom) }
   const unlimited = yield* planning(roomy, goal)
   const overfilled = (yield* applying(after, unlimited.moves)).nodes

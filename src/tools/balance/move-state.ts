@@ -42,11 +42,7 @@ export function pendingDirectories(move: Move, state: ClusterPartition): TargetD
 }
 
 /** Why a move cannot advance; null if it can. */
-export function explainBlockedMove(
-  move: Move,
-  state: ClusterPartition,
-  nodes: ReadonlyMap<number, NodeLayout>,
-): string | null {
+export function whyBlocked(move: Move, state: ClusterPartition, nodes: ReadonlyMap<number, NodeLayout>): string | null {
   const destinations = pendingDirectories(move, state)
   for (const id of unique([...awaitedNodes(state), ...destinations.map(({ node }) => node)])) {
     const node = nodes.get(id)

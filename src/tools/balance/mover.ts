@@ -5,7 +5,7 @@ import { backOffMs } from '../../base/back-off.js'
 import { groupBy, sum } from '../../base/lists.js'
 import { reassign } from '../../kafka-client/admin/reassignments.js'
 import type { Client } from '../../kafka-client/client.js'
-import { Failure, isTemporary, refusal, Status } from '../../kafka-client/failure.js'
+import { Failure, isOutage, refusal } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { Move, MoveBlocker } from '../../planner/goal.js'
 import { expectSafeMove } from '../../planner/invariants.js'
@@ -18,13 +18,7 @@ import { cancelMoves } from './cancel.js'
 import type { Claim } from './claim.js'
 import { sendToDirectories, type TargetDirectory } from './directories.js'
 import { MoveQueue } from './move-queue.js'
-import {
-  countCopiedBytes,
-  explainBlockedMove,
-  isReassigning,
-  moveInProgress,
-  pendingDirectories,
-} from './move-state.js'
+import { countCopiedBytes, isReassigning, moveInProgress, pendingDirectories, whyBlocked } from './move-state.js'
 import { type MoveProgress, ProgressMeter } from './progress.js'
 import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
 import { partitionsText } from './texts.js'
@@ -101,7 +95,7 @@ export class Mover {
         if (await this.#step()) idleSteps = 0
         respondedAt = now()
       } catch (error) {
-        if (!mayPass(error) || now() - respondedAt > 2 * this.#client.timeoutMs) throw error
+        if (!isOutage(error) || now() - respondedAt > 2 * this.#client.timeoutMs) throw error
       }
       if (this.#runningMoves.size === 0 && this.#failure !== null) throw this.#failure
       if (this.#runningMoves.size === 0 && this.#queue.isStuck) return this.#queue.blockers
@@ -199,7 +193,7 @@ export class Mover {
       return end()
     }
     const hasFuture = destinations.some(one => isCopiedTo(one, state))
-    const isBlocked = explainBlockedMove(move, state, nodes) !== null
+    const isBlocked = whyBlocked(move, state, nodes) !== null
     const hasLostFuture = destinations.length > 0 && !hasFuture && (running.hadFuture || origin === 'found')
     running.hadFuture ||= hasFuture
     if (isOnCourse && (isReassigning(state) || isBlocked || !hasLostFuture)) {
@@ -218,7 +212,7 @@ export class Mover {
   /** Reports running moves that are blocked, and cancels them or fails after `patienceMs`. */
   async #watchBlocked(nodes: NodesById): Promise<void> {
     for (const [block, runningMoves] of groupBy(this.#runningMoves.values(), one =>
-      explainBlockedMove(one.move, one.state, nodes),
+      whyBlocked(one.move, one.state, nodes),
     )) {
       const isNew = runningMoves.every(({ blockedSince }) => blockedSince === null)
       for (const running of runningMoves) running.blockedSince = block === null ? null : (running.blockedSince ?? now())
@@ -263,7 +257,7 @@ export class Mover {
     try {
       return await reassign(this.#client, changes)
     } catch (error) {
-      if (!mayPass(error)) for (const change of changes) this.#drop(nameOf(change), null)
+      if (!isOutage(error)) for (const change of changes) this.#drop(nameOf(change), null)
       throw error
     }
   }
@@ -299,9 +293,4 @@ export class Mover {
 
 function isCopiedTo({ node, directory }: TargetDirectory, { stored }: ClusterPartition): boolean {
   return stored.some(one => one.node === node && one.directory === directory && one.isFuture)
-}
-
-/** Whether the error may be temporary, as during a controller election or a node's restart. */
-function mayPass(error: unknown): boolean {
-  return isTemporary(error) || (error instanceof Failure && error.status === Status.UNREACHABLE)
 }

@@ -1,7 +1,9 @@
 /** Tells people why partitions cannot move, and what to do about it. */
+
 import { groupBy } from '../../base/lists.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { BlockReason, MoveBlocker } from '../../planner/goal.js'
+import { abridged } from '../../runtime/text.js'
 
 const NAMED_MAX = 3
 
@@ -30,6 +32,5 @@ export function describeBlockers(blockers: readonly MoveBlocker[]): string[] {
 
 /** Names the first few partitions: 'orders-0, orders-1, orders-2 and 7 more'. */
 export function partitionsText(partitions: readonly TopicPartition[]): string {
-  const rest = partitions.length > NAMED_MAX ? ` and ${partitions.length - NAMED_MAX} more` : ''
-  return partitions.slice(0, NAMED_MAX).map(nameOf).join(', ') + rest
+  return abridged(partitions.map(nameOf), NAMED_MAX)
 }

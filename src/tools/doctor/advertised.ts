@@ -1,12 +1,14 @@
 /** Checks the addresses that brokers advertise, which clients use for all requests after the first. */
+
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { addressText, isLocal } from '../../kafka-client/address.js'
 import { datesFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import { brokerOptions } from './configs.js'
-import { type BrokerConnection, connect } from './connect.js'
+import { type BrokerLink, connect } from './connect.js'
 import type { Finding } from './finding.js'
+import { newWarning } from './finding.js'
 import { fetchCertificate } from './probe.js'
 
 type Advertised = MetadataResponse['brokers'][number]
@@ -14,7 +16,7 @@ type Advertised = MetadataResponse['brokers'][number]
 export interface VisitedBroker {
   readonly nodeId: number
   /** The connection to the broker, or null if no address leads to it. */
-  readonly link: BrokerConnection | null
+  readonly link: BrokerLink | null
   /** The broker's options, or null if they could not be read. */
   readonly options: ConfigMap | null
   readonly findings: readonly Finding[]
@@ -31,11 +33,7 @@ const ADDRESS_FAILURES: Partial<Record<Finding['id'], Finding['id']>> = {
   'wrong-protocol': 'advertised-elsewhere',
 }
 
-export async function visitBroker(
-  broker: Advertised,
-  bootstrap: BrokerConnection,
-  visit: Visit,
-): Promise<VisitedBroker> {
+export async function visitBroker(broker: Advertised, bootstrap: BrokerLink, visit: Visit): Promise<VisitedBroker> {
   const { nodeId } = broker
   const isBootstrap = addressText(broker) === addressText(bootstrap)
   const link = isBootstrap ? bootstrap : await connect(broker, visit)
@@ -60,12 +58,12 @@ export async function visitBroker(
   const dates = certificate && datesFinding(broker, certificate, visit.wallTime())
   const findings = dates === null ? [] : [dates]
   if (isLoopbackOnly(broker, bootstrap)) {
-    findings.push({
-      id: 'advertised-loopback',
-      severity: 'warning',
-      problem: `${says(broker)} That works here, but clients on other machines and in containers reach themselves.`,
-      ...remedy(broker, options, addressText({ host: bootstrap.host, port: broker.port })),
-    })
+    findings.push(
+      newWarning('advertised-loopback', {
+        problem: `${says(broker)} That works here, but clients on other machines and in containers reach themselves.`,
+        ...remedy(broker, options, addressText({ host: bootstrap.host, port: broker.port })),
+      }),
+    )
   }
   return { nodeId, link, options, findings }
 }
@@ -74,7 +72,7 @@ function says(broker: Advertised): string {
   return `Broker ${broker.nodeId} sends clients to ${addressText(broker)}.`
 }
 
-function isLoopbackOnly(broker: Advertised, bootstrap: BrokerConnection): boolean {
+function isLoopbackOnly(broker: Advertised, bootstrap: BrokerLink): boolean {
   return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
 }
 
@@ -86,7 +84,7 @@ function withoutWildcard(host: string): string {
 /** Reports a wrong advertised address. If the bootstrap address reaches this broker, the fix suggests that. */
 async function misdirected(
   broker: Advertised,
-  bootstrap: BrokerConnection,
+  bootstrap: BrokerLink,
   id: Finding['id'],
   why: string,
 ): Promise<VisitedBroker> {

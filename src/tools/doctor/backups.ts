@@ -5,8 +5,8 @@ import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import type { Millis } from '../../runtime/ports.js'
-import { counted } from '../../runtime/text.js'
-import { CheckSkipped, type Examined, type Finding, firstFew, listed } from './finding.js'
+import { abridged, counted } from '../../runtime/text.js'
+import { CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
 
 /** Reports overdue backups. Having no backup is not a finding, because many clusters need none. */
 export async function examineBackups(client: Client, nowMs: Millis): Promise<Examined> {
@@ -17,20 +17,18 @@ export async function examineBackups(client: Client, nowMs: Millis): Promise<Exa
     return `${name} ${ageText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
   })
   return {
-    detail: listed(texts) || 'none is recorded; ottla backup DESTINATION makes one',
+    detail: abridged(texts) || 'none is recorded; ottla backup DESTINATION makes one',
     findings: firstFew(backups.filter(({ isOld }) => isOld)).map(oldBackup),
   }
 }
 
 function oldBackup({ name, destination, ageMs }: RecordedBackup): Finding {
-  return {
-    id: 'backup-old',
-    severity: 'warning',
+  return newWarning('backup-old', {
     problem: `The backup ${name} to ${destination} was last completed ${ageText(ageMs)} ago.`,
     fix:
       'Find out why the job that runs ottla backup has stopped or fails. This warning ends by itself after ' +
       `offsets.retention.minutes. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,
-  }
+  })
 }
 
 function ageText(ageMs: Millis): string {

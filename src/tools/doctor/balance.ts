@@ -9,15 +9,15 @@ import { applied, computeLoads, type NodeLoad } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { isUsersRate, LIST_OPTIONS, ownerOfRate, RATE_OPTIONS, throttledPartitions } from '../../planner/throttles.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
-import { counted } from '../../runtime/text.js'
+import { abridged, counted } from '../../runtime/text.js'
 import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
-import { CheckSkipped, type Finding, firstFew, listed } from './finding.js'
+import { CheckSkipped, type Finding, firstFew, newWarning } from './finding.js'
 
 /** A node is reported if balancing would change its load by this share, and by REPLICAS_MIN or BYTES_MIN. */
 const SHARE_MIN = 0.25
 const REPLICAS_MIN = 3
-const BYTES_MIN = 2 ** 30
+const BYTES_MIN = 1024 * 1024 * 1024
 /** The console runs this check inside a node, which must keep serving. */
 const SLICE_MS = 10
 
@@ -49,13 +49,11 @@ function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
       : []
   })
   if (texts.length === 0) return
-  yield {
-    id: 'unbalanced',
-    severity: 'warning',
-    problem: `The load is uneven: ${listed(texts.map(text => `broker ${text}`))}.`,
+  yield newWarning('unbalanced', {
+    problem: `The load is uneven: ${abridged(texts.map(text => `broker ${text}`))}.`,
     fix: 'Move replicas. The command shows its plan first:',
     commands: ['ottla cluster balance'],
-  }
+  })
 }
 
 /** Reports cordoned nodes that still have replicas, as after a drain that was cancelled or killed. */
@@ -65,13 +63,11 @@ function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
     .map(({ id }) => id)
     .filter(id => partitions.some(({ replicas }) => replicas.includes(id)))
   if (ids.length === 0) return
-  yield {
-    id: 'unfinished-drain',
-    severity: 'warning',
-    problem: `Cordoned, but not empty: ${listed(ids.map(id => `broker ${id}`))}. New topics get no replicas there.`,
+  yield newWarning('unfinished-drain', {
+    problem: `Cordoned, but not empty: ${abridged(ids.map(id => `broker ${id}`))}. New topics get no replicas there.`,
     fix: 'Finish the work with `ottla cluster drain`, or take the cordon back:',
     commands: [`ottla cluster uncordon ${ids.join(' ')}`],
-  }
+  })
 }
 
 /** Reports throttles that remain although nothing is moving. They slow down replicas that must catch up. */
@@ -81,31 +77,31 @@ async function leftoverThrottles(client: Client, { nodes, partitions }: Layout):
   const ownOf = async (scope: 'node' | 'cluster', name: string) =>
     (await readOptions(client, scope, [name], RATE_OPTIONS)).get(name)?.own ?? EMPTY_CONFIG
   const running = nodes.filter(({ isUp }) => isUp)
-  const holders = await Promise.all([ownOf('cluster', ''), ...running.map(({ id }) => ownOf('node', String(id)))])
-  const rates = holders.flatMap(own => RATE_OPTIONS.map(name => own.get(name)))
+  const configs = await Promise.all([ownOf('cluster', ''), ...running.map(({ id }) => ownOf('node', String(id)))])
+  const rates = configs.flatMap(own => RATE_OPTIONS.map(name => own.get(name)))
   const isOf = (owner: 'command' | 'auto', own: ConfigMap) => throttledPartitions(owner, own).size > 0
   const findings: Finding[] = []
   if (rates.some(rate => ownerOfRate(rate) === 'command') || topics.some(([, { own }]) => isOf('command', own))) {
-    findings.push({
-      id: 'leftover-throttle',
-      severity: 'warning',
-      problem: 'A command that moves replicas has left its throttles, but nothing is moving.',
-      fix: 'Run that command again, so that it finishes its work. To only remove the throttles:',
-      commands: ['ottla cluster cancel'],
-    })
+    findings.push(
+      newWarning('leftover-throttle', {
+        problem: 'A command that moves replicas has left its throttles, but nothing is moving.',
+        fix: 'Run that command again, so that it finishes its work. To only remove the throttles:',
+        commands: ['ottla cluster cancel'],
+      }),
+    )
   }
   // Report only lists of single replicas, as Kafka's reassignment tool leaves them. A '*' is deliberate.
   const namesReplicas = (own: ConfigMap) => LIST_OPTIONS.some(name => own.get(name)?.includes(':'))
   const byHand = topics.filter(([, { own }]) => namesReplicas(own) && !isOf('command', own) && !isOf('auto', own))
   if (byHand.length > 0 && rates.some(isUsersRate)) {
     const throttled = byHand.map(([topic]) => topic)
-    findings.push({
-      id: 'leftover-throttle',
-      severity: 'warning',
-      problem: `Replicas of ${listed(throttled)} are throttled, but nothing is moving. They catch up slowly after a restart.`,
-      fix: 'Unless that is intended, remove the throttles:',
-      commands: firstFew(throttled).map(topic => `ottla configs unset --topic ${topic} ${LIST_OPTIONS.join(' ')}`),
-    })
+    findings.push(
+      newWarning('leftover-throttle', {
+        problem: `Replicas of ${abridged(throttled)} are throttled, but nothing is moving. They catch up slowly after a restart.`,
+        fix: 'Unless that is intended, remove the throttles:',
+        commands: firstFew(throttled).map(topic => `ottla configs unset --topic ${topic} ${LIST_OPTIONS.join(' ')}`),
+      }),
+    )
   }
   return findings
 }

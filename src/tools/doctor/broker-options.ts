@@ -1,8 +1,9 @@
 /** Options that brokers accept at start, but that conflict with each other or with the size of the cluster. */
+
 import type { ConfigMap } from '../../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
-import { counted } from '../../runtime/text.js'
-import { type Finding, firstFew, listed } from './finding.js'
+import { abridged, counted } from '../../runtime/text.js'
+import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 
 /** The replication factor of an internal topic matters only until the topic exists. */
@@ -40,27 +41,23 @@ export function* brokerOptionFindings(
   yield* factorFindings([...brokers.values()], overview)
   yield* minIsrFindings(overview)
   for (const name of SAME_EVERYWHERE) {
-    const holders = new Map([...brokers].map(([id, options]) => [options.get(name) ?? 'not set', id]))
-    if (holders.size < 2) continue
-    yield {
-      id: 'broker-options',
-      severity: 'warning',
-      problem: `${name} differs: ${listed([...holders].map(([value, id]) => `${value} on broker ${id}`))}.`,
+    const brokerByValue = new Map([...brokers].map(([id, options]) => [options.get(name) ?? 'not set', id]))
+    if (brokerByValue.size < 2) continue
+    yield newWarning('broker-options', {
+      problem: `${name} differs: ${abridged([...brokerByValue].map(([value, id]) => `${value} on broker ${id}`))}.`,
       fix: 'Set on all brokers:',
       settings: { [name]: '<the same value>' },
-    }
+    })
   }
   for (const [id, options] of brokers) {
     const batch = Number(options.get('message.max.bytes'))
     const request = Number(options.get('socket.request.max.bytes'))
     if (!(batch > request)) continue
-    yield {
-      id: 'broker-options',
-      severity: 'warning',
+    yield newWarning('broker-options', {
       problem: `Broker ${id} has message.max.bytes=${batch}, but closes connections at requests above ${request} bytes.`,
       fix: `Lower message.max.bytes, or set on broker ${id}:`,
       settings: { 'socket.request.max.bytes': String(Math.min(2 * batch, 2 ** 31 - 1)) },
-    }
+    })
   }
 }
 
@@ -87,16 +84,14 @@ function* minIsrFindings({ partitions }: ReplicaOverview): Generator<Finding> {
   const tight = partitions.filter(({ minIsr, replicas }) => minIsr > 1 && minIsr >= replicas.length)
   if (tight.length === 0) return
   const factors = new Map(tight.map(({ topic, minIsr }) => [topic, minIsr + 1]))
-  const topics = listed([...factors.keys()])
+  const topics = abridged([...factors.keys()])
   const fewest = tight.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity)
-  yield {
-    id: 'min-isr',
-    severity: 'warning',
+  yield newWarning('min-isr', {
     problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped broker blocks writes with acks=all.`,
     fix: 'Add replicas with the commands below, or set on these topics:',
     commands: firstFew([...factors]).map(
       ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
     ),
     settings: { 'min.insync.replicas': String(Math.max(1, fewest - 1)) },
-  }
+  })
 }

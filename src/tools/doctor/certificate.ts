@@ -4,6 +4,7 @@ import { addressText } from '../../kafka-client/address.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Finding } from './finding.js'
+import { newError } from './finding.js'
 
 /** Warn this long before a certificate expires, or in the last NOTICE_SHARE of its life if that is shorter. */
 const NOTICE_MS = 14 * 86_400_000
@@ -31,21 +32,17 @@ export function rejectionFinding(address: Address, certificate: X509Certificate 
   const subject = `The certificate of ${addressText(address)}`
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const names = certificate?.subjectAltName ?? certificate?.subject ?? 'other names'
-    return {
-      id: 'certificate-name',
-      severity: 'error',
+    return newError('certificate-name', {
       problem: `${subject} is for ${names}, not for ${address.host}.`,
       fix: 'Connect to and advertise a name of the certificate, or set on the broker:',
       settings: { 'ssl.keystore.location': `<file with a certificate for ${address.host}>` },
-    }
+    })
   }
   if (!/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_SIGNATURE/.test(code)) return null
   const issuer = certificate?.issuer?.replaceAll('\n', ',') ?? 'an authority'
-  return {
-    id: 'certificate-untrusted',
-    severity: 'error',
+  return newError('certificate-untrusted', {
     problem: `${subject} was issued by ${issuer}, which the client does not trust.`,
     fix: "Get the certificate of that authority from the cluster's operator, and set in the client:",
     settings: { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': '<ca.pem>' },
-  }
+  })
 }

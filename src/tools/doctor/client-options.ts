@@ -1,6 +1,8 @@
 /** Options in the file of a client that conflict with each other or with a broker. */
+
 import type { ConfigMap } from '../../config/layers.js'
 import type { Finding } from './finding.js'
+import { newError } from './finding.js'
 
 const PROTOCOL_FEATURES = new Map([
   ['consumer', 'group.version'],
@@ -54,11 +56,9 @@ export function* clientOptionFindings(
 }
 
 function conflict(problem: string, name: string, value: string | number): Finding {
-  return {
-    id: 'client-options',
-    severity: 'error',
+  return newError('client-options', {
     problem,
     fix: 'Set in the client:',
     settings: { [name]: String(value) },
-  }
+  })
 }

@@ -4,19 +4,17 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from '#protocol/messages/describe-configs.js'
+import { batches } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import type { BrokerConnection } from './connect.js'
+import type { BrokerLink } from './connect.js'
 
 const TOPIC = 2
 const BROKER = 4
-const TOPICS_OF_A_REQUEST = 1000
+const TOPICS_PER_REQUEST = 1000
 
 /** Reads a broker's options. Returns 'other broker' if the connection leads to a different node. */
-export async function brokerOptions(
-  link: BrokerConnection,
-  nodeId: number,
-): Promise<ConfigMap | 'other broker' | 'hidden'> {
+export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<ConfigMap | 'other broker' | 'hidden'> {
   const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
   const [result] = await describe(link, resources)
   if (result?.errorCode === ErrorCode.NONE) return valuesOf(result)
@@ -24,12 +22,11 @@ export async function brokerOptions(
 }
 
 /** min.insync.replicas of the topics whose options the user may read. */
-export async function minIsrOfTopics(link: BrokerConnection, topics: readonly string[]): Promise<Map<string, number>> {
+export async function minIsrOfTopics(link: BrokerLink, topics: readonly string[]): Promise<Map<string, number>> {
   const found = new Map<string, number>()
-  for (let from = 0; from < topics.length; from += TOPICS_OF_A_REQUEST) {
-    const resources = topics
-      .slice(from, from + TOPICS_OF_A_REQUEST)
-      .map(resourceName => ({ resourceType: TOPIC, resourceName, configurationKeys: ['min.insync.replicas'] }))
+  const configurationKeys = ['min.insync.replicas']
+  for (const names of batches(topics, TOPICS_PER_REQUEST)) {
+    const resources = names.map(resourceName => ({ resourceType: TOPIC, resourceName, configurationKeys }))
     for (const result of await describe(link, resources)) {
       const value = valuesOf(result).get('min.insync.replicas')
       if (value !== undefined) found.set(result.resourceName, Number(value))
@@ -39,7 +36,7 @@ export async function minIsrOfTopics(link: BrokerConnection, topics: readonly st
 }
 
 /** Sends DescribeConfigs. Returns no results if a proxy or hosted service lacks that API. */
-async function describe({ peer }: BrokerConnection, resources: DescribeConfigsRequest['resources']) {
+async function describe({ peer }: BrokerLink, resources: DescribeConfigsRequest['resources']) {
   try {
     return (await peer.send(DescribeConfigs, 1, { resources })).results
   } catch (error) {

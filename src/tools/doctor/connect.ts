@@ -1,4 +1,5 @@
 /** Connects as a client does, step by step, and explains the step that fails. */
+
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
 import type { Address } from '../../kafka-client/address.js'
 import { addressText } from '../../kafka-client/address.js'
@@ -7,13 +8,14 @@ import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-pe
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import type { Connection, Network } from '../../runtime/ports.js'
+import { abridged } from '../../runtime/text.js'
 import { CLIENT_ID, type Visit, within } from './client.js'
-import { type Finding, listed } from './finding.js'
-import { codeOf, explainFailure, type HandshakeFailure } from './handshake.js'
+import { type Finding, newError } from './finding.js'
+import { codeOf, explainFailure, type FailedStep } from './handshake.js'
 import type { Resolved } from './probe.js'
 
 /** A working connection to a broker. */
-export interface BrokerConnection extends Resolved {
+export interface BrokerLink extends Resolved {
   readonly peer: VersionedPeer
   /** The broker's Metadata response, without topics. */
   readonly metadata: MetadataResponse
@@ -23,7 +25,7 @@ export interface BrokerConnection extends Resolved {
 export const METADATA_VERSION_MIN = 4
 const IPS_MAX = 8
 
-export async function connect(address: Address, visit: Visit): Promise<BrokerConnection | Finding> {
+export async function connect(address: Address, visit: Visit): Promise<BrokerLink | Finding> {
   const { host, port } = address
   let ips: readonly string[]
   try {
@@ -55,12 +57,12 @@ async function logIn(
   plain: Connection,
   network: Network,
   visit: Visit,
-): Promise<BrokerConnection | Finding> {
+): Promise<BrokerLink | Finding> {
   const { tls, mechanism } = visit.security
   const timeoutMs = visit.stepMs
   const clock = createNodeClock()
   let connection = plain
-  let stage: HandshakeFailure['stage'] = 'tls'
+  let stage: FailedStep['stage'] = 'tls'
   try {
     if (tls !== null) connection = closedAtEnd(await tls.connect(plain, target.host, timeoutMs), visit)
     stage = 'login'
@@ -82,45 +84,37 @@ async function logIn(
 }
 
 function unknownHost({ host, port }: Address, error: Error): Finding {
-  return {
-    id: 'unknown-host',
-    severity: 'error',
+  return newError('unknown-host', {
     problem: `The name ${host} does not resolve on this machine (${codeOf(error) || error.message}).`,
     fix: 'Check its spelling and DNS. The name of a container works only inside its network. Set in the client:',
     settings: { 'bootstrap.servers': `<name or IP address of the broker's machine>:${port}` },
-  }
+  })
 }
 
 function notConnected(address: Address, ips: readonly string[], codes: readonly string[]): Finding {
   const { host, port } = address
-  const at = `${addressText(address)}${ips.includes(host) ? '' : ` (${listed(ips)})`}`
+  const at = `${addressText(address)}${ips.includes(host) ? '' : ` (${abridged(ips)})`}`
   if (codes.includes('ECONNREFUSED')) {
-    return {
-      id: 'connection-refused',
-      severity: 'error',
+    return newError('connection-refused', {
       problem: `Nothing listens at ${at}.`,
       fix:
         `Start the broker. A container must publish the port (-p ${port}:${port}), and inside a container, localhost ` +
         'is that container. If the broker listens on another port or interface, use that, or set on the broker:',
       settings: { listeners: `<listener>://${addressText(address)},<other listeners>` },
-    }
+    })
   }
-  return {
-    id: 'unreachable',
-    severity: 'error',
+  return newError('unreachable', {
     problem: `${at} cannot be reached (${codes.find(code => code !== '') ?? 'timeout'}).`,
     fix: `Allow TCP port ${port} in the firewalls. If the address belongs to another network, set in the client:`,
     settings: { 'bootstrap.servers': `<address that this machine reaches>:${port}` },
-  }
+  })
 }
 
 function controllerListener(address: Address): Finding {
   const at = addressText(address)
-  return {
-    id: 'controller-listener',
-    severity: 'error',
+  return newError('controller-listener', {
     problem: `${at} is the listener of a controller, which does not serve clients.`,
     fix: 'Take the port of a listener that is not in controller.listener.names, and set in the client:',
     settings: { 'bootstrap.servers': at.replace(/\d+$/, '<port>') },
-  }
+  })
 }

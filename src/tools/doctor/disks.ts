@@ -3,9 +3,9 @@ import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-di
 import { shellWord } from '../../kafka-client/failure.js'
 import { HEALTH_TAG, type ReportedHealth, SET_ASIDE_TAG } from '../../replication/private-tags.js'
 import { counted } from '../../runtime/text.js'
-import { CheckSkipped, type Finding } from './finding.js'
+import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 /** A disk is nearly full if its free space is below both of these limits. */
 const FREE_SHARE_MIN = 0.05
 const FREE_BYTES_MIN = 5120 * MIB
@@ -18,26 +18,22 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
     const subject = `The log directory ${logDir} of broker ${nodeId}`
     const drain = `ottla cluster drain ${nodeId} --dir ${shellWord(logDir)}`
     if (errorCode !== ErrorCode.NONE) {
-      yield {
-        id: 'disk-offline',
-        severity: 'error',
+      yield newError('disk-offline', {
         problem: `${subject} is offline.`,
         fix:
           "The broker's log has the cause. Free, repair or replace that disk of log.dirs, and restart the broker. If " +
           'that takes long, re-create its replicas elsewhere:',
         commands: [drain],
-      }
+      })
     } else if (usableBytes >= 0 && usableBytes < Math.min(FREE_BYTES_MIN, totalBytes * FREE_SHARE_MIN)) {
-      yield {
-        id: 'disk-full',
-        severity: 'warning',
+      yield newWarning('disk-full', {
         problem: `${subject} has ${Math.floor(usableBytes / MIB)} MiB left. It goes offline when it is full.`,
         fix:
           'Enlarge the disk, or move replicas to disks with room by the command below. To delete old records instead, ' +
           'set on the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
         commands: ['ottla cluster balance'],
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
-      }
+      })
     }
     const health = HEALTH_TAG.read(result)
     if (health !== null) yield* healthFindings(subject, health, drain)
@@ -48,20 +44,16 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
 function* healthFindings(subject: string, { state, handedOver }: ReportedHealth, drain: string): Generator<Finding> {
   const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
   if (state === 'stalled') {
-    yield {
-      id: 'disk-stalled',
-      severity: 'error',
+    yield newError('disk-stalled', {
       problem: `${subject} is stalled: its disk does not respond.${away}`,
       fix: 'Check the volume and the kernel log of that machine. The replicas return by themselves when the disk does.',
-    }
+    })
   } else if (state === 'slow' || handedOver > 0) {
-    yield {
-      id: 'disk-slow',
-      severity: 'warning',
+    yield newWarning('disk-slow', {
       problem: `${subject} ${state === 'slow' ? 'is slow' : 'has recovered from a stall'}.${away}`,
       fix: 'If this lasts, give the volume more throughput and IOPS, or move its replicas to other disks:',
       commands: [drain],
-    }
+    })
   }
 }
 
@@ -73,17 +65,13 @@ export function* setAsideFindings(nodeId: number, response: DescribeLogDirsRespo
     const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
     const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`
     yield kind === 'loss'
-      ? {
-          id: 'records-set-aside',
-          severity: 'warning',
+      ? newWarning('records-set-aside', {
           problem: `Broker ${nodeId} has set records of ${what} aside. This may be their last copy, and it expires.`,
           fix,
-        }
-      : {
-          id: 'stray-logs',
-          severity: 'warning',
+        })
+      : newWarning('stray-logs', {
           problem: `Broker ${nodeId} has logs of ${what} that the cluster does not use. They stay until you delete them.`,
           fix,
-        }
+        })
   }
 }

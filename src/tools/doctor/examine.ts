@@ -10,16 +10,16 @@ import { HEALTH_TAG } from '../../replication/private-tags.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
-import { counted } from '../../runtime/text.js'
+import { abridged, counted } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings } from './broker-options.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
-import { type BrokerConnection, connect } from './connect.js'
+import { type BrokerLink, connect } from './connect.js'
 import { diskFindings } from './disks.js'
-import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, listed } from './finding.js'
+import { type CheckResult, CheckSkipped, type DoctorReport, type Examined, type Finding, newError } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { partitionFindings, type ReplicaOverview, readReplicaOverview, transactionFindings } from './partitions.js'
 import {
@@ -100,12 +100,10 @@ function isError({ severity }: Finding): boolean {
 }
 
 function incomplete(name: string, reason: string): Finding {
-  return {
-    id: 'incomplete',
-    severity: 'error',
+  return newError('incomplete', {
     problem: `The check of the ${name} did not finish: ${reason}.`,
     fix: "Read the broker's log. For a large or slow cluster, raise --timeout.",
-  }
+  })
 }
 
 /** Each check adds its findings, keeps its facts for later checks, and returns a summary of what it saw. */
@@ -114,7 +112,7 @@ class Examination {
   readonly #visit: Visit
   readonly #brokers: VisitedBroker[] = []
   readonly #options = new Map<number, ConfigMap>()
-  #bootstrap: BrokerConnection | null = null
+  #bootstrap: BrokerLink | null = null
   #overview: ReplicaOverview | null = null
   #quorum: ExaminedQuorum | null = null
   #hasDisks = false
@@ -134,19 +132,19 @@ class Examination {
     // A failed address is only a warning if another one works, because a client needs just one.
     const severity = first === undefined ? 'error' : 'warning'
     for (const result of results) if ('problem' in result) this.findings.push({ ...result, severity })
-    if (first === undefined) return listed(addresses.map(addressText))
+    if (first === undefined) return abridged(addresses.map(addressText))
     this.#bootstrap = first
     const { clusterId } = first.metadata
     const same = links.filter(({ metadata }) => metadata.clusterId === clusterId)
     if (same.length < links.length) {
       const targets = links.map(link => `${addressText(link)} to ${link.metadata.clusterId}`)
-      this.findings.push({
-        id: 'client-options',
-        severity: 'error',
-        problem: `The addresses lead to different clusters: ${listed(targets)}.`,
-        fix: 'Name only one cluster in the client, for example:',
-        settings: { 'bootstrap.servers': same.map(addressText).join(',') },
-      })
+      this.findings.push(
+        newError('client-options', {
+          problem: `The addresses lead to different clusters: ${abridged(targets)}.`,
+          fix: 'Name only one cluster in the client, for example:',
+          settings: { 'bootstrap.servers': same.map(addressText).join(',') },
+        }),
+      )
     }
     const { tls, mechanism } = this.#visit.security
     return `${addressText(first)}, ${protocolOf(tls !== null, mechanism !== null)}, cluster ${clusterId}`
@@ -156,13 +154,13 @@ class Examination {
     const bootstrap = await this.#link()
     const brokers = [...bootstrap.metadata.brokers].sort((left, right) => left.nodeId - right.nodeId)
     if (brokers.length === 0) {
-      this.findings.push({
-        id: 'no-brokers',
-        severity: 'error',
-        problem: `${addressText(bootstrap)} names no broker for its listener.`,
-        fix: 'If the brokers are not starting or fenced, they do not advertise this listener. Set on each:',
-        settings: { 'advertised.listeners': '<listener>://<host>:<port>,<other listeners>' },
-      })
+      this.findings.push(
+        newError('no-brokers', {
+          problem: `${addressText(bootstrap)} names no broker for its listener.`,
+          fix: 'If the brokers are not starting or fenced, they do not advertise this listener. Set on each:',
+          settings: { 'advertised.listeners': '<listener>://<host>:<port>,<other listeners>' },
+        }),
+      )
     }
     for (let from = 0; from < brokers.length; from += BROKERS_AT_ONCE) {
       const visits = brokers.slice(from, from + BROKERS_AT_ONCE).map(one => visitBroker(one, bootstrap, this.#visit))
@@ -172,7 +170,7 @@ class Examination {
       }
       this.#visit.signal.throwIfAborted()
     }
-    return listed(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
+    return abridged(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
   }
 
   #keep(broker: VisitedBroker): void {
@@ -239,13 +237,13 @@ class Examination {
     const { down, partitions } = this.#overviewFor('ottla cluster balance --dry-run')
     if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id))))
       throw new CheckSkipped('a broker is down')
-    await this.#withClient(client => balanceFindings(client, this.#visit.signal))
+    this.findings.push(...(await this.#withClient(client => balanceFindings(client, this.#visit.signal))))
     return `load and throttles of ${counted(this.#brokers.length, 'broker')}`
   }
 
   async transactions(): Promise<string> {
     const { partitions } = this.#overviewFor('ottla transactions hanging')
-    if (partitions.length > 0) await this.#withClient(transactionFindings)
+    if (partitions.length > 0) this.findings.push(...(await this.#withClient(transactionFindings)))
     return `open ones in ${counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')}`
   }
 
@@ -259,12 +257,8 @@ class Examination {
 
   async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {
     this.#expectAllBrokers()
-    let detail = ''
-    await this.#withClient(async client => {
-      const examined = await check(client)
-      detail = examined.detail
-      return examined.findings
-    })
+    const { detail, findings } = await this.#withClient(check)
+    this.findings.push(...findings)
     return detail
   }
 
@@ -281,7 +275,7 @@ class Examination {
   }
 
   /** Runs a check with a full `Client`, which connects to the IP addresses that have worked so far. */
-  async #withClient(check: (client: Client) => Promise<readonly Finding[]>): Promise<void> {
+  async #withClient<T>(check: (client: Client) => Promise<T>): Promise<T> {
     const { security, clientId = CLIENT_ID, network = createNodeNetwork(), stepMs, signal } = this.#visit
     const links = [this.#bootstrap!, ...this.#brokers.flatMap(({ link }) => link ?? [])]
     const ips = new Map(links.map(link => [addressText(link), link.ip]))
@@ -291,7 +285,7 @@ class Examination {
     const close = () => client.close()
     signal.addEventListener('abort', close)
     try {
-      this.findings.push(...(await check(client)))
+      return await check(client)
     } catch (error) {
       // Skip the check after a missing permission or API. Failed brokers are reported by other checks.
       throw error instanceof Failure ? new CheckSkipped(error.message) : error
@@ -306,7 +300,7 @@ class Examination {
   }
 
   /** Returns the bootstrap connection, and reconnects if a timeout has closed it. */
-  async #link(): Promise<BrokerConnection> {
+  async #link(): Promise<BrokerLink> {
     const link = this.#bootstrap!.peer.isClosed ? await connect(this.#bootstrap!, this.#visit) : this.#bootstrap!
     if ('problem' in link) throw new Error(link.problem.replace(/\.$/, ''))
     this.#bootstrap = link

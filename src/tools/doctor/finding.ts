@@ -68,6 +68,16 @@ export interface Finding {
   readonly commands?: readonly string[]
 }
 
+type Explanation = Omit<Finding, 'id' | 'severity'>
+
+export function newError(id: Finding['id'], explanation: Explanation): Finding {
+  return { id, severity: 'error', ...explanation }
+}
+
+export function newWarning(id: Finding['id'], explanation: Explanation): Finding {
+  return { id, severity: 'warning', ...explanation }
+}
+
 export interface CheckResult {
   readonly name: string
   readonly status: 'ok' | 'skipped' | Finding['severity']
@@ -99,10 +109,4 @@ const NAMES_SHOWN_MAX = 5
 /** The first few items: as many as a message names. */
 export function firstFew<T>(items: readonly T[]): T[] {
   return items.slice(0, NAMES_SHOWN_MAX)
-}
-
-/** 'a, b, c, d, e and 7 more' */
-export function listed(names: readonly (string | number)[]): string {
-  const more = names.length - NAMES_SHOWN_MAX
-  return `${firstFew(names).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }

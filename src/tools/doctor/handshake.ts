@@ -1,12 +1,14 @@
 /** Explains why a client failed at an address that accepts TCP connections. */
+
 import type { SecurityProtocol } from '../../config/listeners.js'
 import { addressText } from '../../kafka-client/address.js'
 import { datesFinding, rejectionFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import type { Finding } from './finding.js'
+import { newError } from './finding.js'
 import { type Probed, probe, type Resolved } from './probe.js'
 
-export interface HandshakeFailure {
+export interface FailedStep {
   readonly stage: 'tls' | 'login' | 'versions' | 'metadata'
   readonly error: Error
 }
@@ -22,17 +24,15 @@ export function protocolOf(isTls: boolean, isSasl: boolean): SecurityProtocol {
   return `${isSasl ? 'SASL_' : ''}${isTls ? 'SSL' : 'PLAINTEXT'}`
 }
 
-export async function explainFailure(target: Resolved, visit: Visit, failure: HandshakeFailure): Promise<Finding> {
+export async function explainFailure(target: Resolved, visit: Visit, failure: FailedStep): Promise<Finding> {
   const probed = await probe(target, visit)
   const at = addressText(target)
   if (probed.reply.kind === 'other') {
-    return {
-      id: 'not-kafka',
-      severity: 'error',
+    return newError('not-kafka', {
       problem: `${at} speaks ${probed.reply.isHttp ? 'HTTP' : 'another protocol'}, not the protocol of Kafka.`,
       fix: "Take a port from the broker's `listeners`. A proxy must pass TCP on unchanged. Set in the client:",
       settings: { 'bootstrap.servers': at.replace(/\d+$/, '<port>') },
-    }
+    })
   }
   const finding =
     protocolFinding(at, visit, probed, failure) ??
@@ -45,7 +45,7 @@ function protocolFinding(
   at: string,
   { security }: Visit,
   { isTls, reply }: Probed,
-  failure: HandshakeFailure,
+  failure: FailedStep,
 ): Finding | null {
   if (reply.kind !== 'kafka' && !isTls) return null
   const own = protocolOf(security.tls !== null, security.mechanism !== null)
@@ -56,24 +56,17 @@ function protocolFinding(
   const needed = protocolOf(isTls, reply.kind === 'kafka' ? mechanisms !== null : seemsSasl)
   if (own === needed) return null
   const login = mechanisms === null || security.mechanism !== null ? {} : loginSettings(mechanisms)
-  return {
-    id: 'wrong-protocol',
-    severity: 'error',
+  return newError('wrong-protocol', {
     problem: `${at} uses ${needed}${mechanisms ? ` (${mechanisms.join(', ')})` : ''}, but the client uses ${own}.`,
     fix:
       security.tls !== null && !isTls
         ? 'Use the port of a listener with TLS. To connect without encryption instead, set in the client:'
         : 'Set in the client, and in the file for --command-config:',
     settings: { 'security.protocol': needed, ...login },
-  }
+  })
 }
 
-function tlsFinding(
-  target: Resolved,
-  visit: Visit,
-  probed: Probed,
-  { stage, error }: HandshakeFailure,
-): Finding | null {
+function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, error }: FailedStep): Finding | null {
   const { isTls, certificate, reply } = probed
   if (!isTls) return null
   const at = addressText(target)
@@ -84,49 +77,36 @@ function tlsFinding(
   // With TLS 1.3, a server rejects a client's certificate after the handshake, and may just close the connection.
   const isDropped = stage !== 'tls' && reply.kind === 'closed' && CLOSED.test(error.message)
   if (isDropped || /ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/.test(code)) {
-    return {
-      id: 'client-certificate',
-      severity: 'error',
+    return newError('client-certificate', {
       problem: `${at} ends the connection after the TLS handshake: the client has no certificate that it accepts.`,
       fix: "Get a certificate from an authority in the broker's trust store, and set in the client:",
       settings: { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': '<file with key and certificate>' },
-    }
+    })
   }
   if (stage !== 'tls') return null
-  return {
-    id: 'tls-failed',
-    severity: 'error',
+  return newError('tls-failed', {
     problem: `${at}: ${error.message}.`,
     fix: 'The log of the broker has its reason. If it needs no client certificate, allow more in the client:',
     settings: { 'ssl.protocol': 'TLSv1.3', 'ssl.enabled.protocols': 'TLSv1.2,TLSv1.3', 'ssl.cipher.suites': '' },
-  }
+  })
 }
 
-function loginFinding(
-  at: string,
-  { security }: Visit,
-  { isTls, reply }: Probed,
-  failure: HandshakeFailure,
-): Finding | null {
+function loginFinding(at: string, { security }: Visit, { isTls, reply }: Probed, failure: FailedStep): Finding | null {
   if (failure.stage !== 'login' || (reply.kind !== 'kafka' && !isTls)) return null
   const { name, loginAdvice } = security.mechanism!
   const offered = (reply.kind === 'kafka' && reply.mechanisms) || [name]
   if (!offered.includes(name)) {
-    return {
-      id: 'sasl-mechanism',
-      severity: 'error',
+    return newError('sasl-mechanism', {
       problem: `${at} offers ${offered.join(', ')}, but the client logs in with ${name}.`,
       fix: `Add ${name} to the broker's sasl.enabled.mechanisms, or set in the client:`,
       settings: loginSettings(offered),
-    }
+    })
   }
-  return {
-    id: 'login-failed',
-    severity: 'error',
+  return newError('login-failed', {
     problem: `The login at ${at} failed: ${failure.error.message}.`,
     fix: loginAdvice ?? `Check that the user has credentials for ${name}, and set them in the client:`,
     ...(loginAdvice === undefined && { settings: loginSettings([name]) }),
-  }
+  })
 }
 
 function loginSettings(offered: readonly string[]): Record<string, string> {
@@ -140,27 +120,23 @@ function loginSettings(offered: readonly string[]): Record<string, string> {
   }
 }
 
-function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }: HandshakeFailure): Finding {
+function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }: FailedStep): Finding {
   if (reply.kind === 'closed') {
-    return {
-      id: 'no-response',
-      severity: 'error',
+    return newError('no-response', {
       problem: `${at} accepts connections and closes them without a response.`,
       fix:
         'The broker may be at max.connections or max.connections.per.ip. If a proxy or a container publishes ' +
         'this port, the broker behind it must run, and listen on more than localhost:',
       settings: { listeners: '<listener>://0.0.0.0:<port>,<other listeners>' },
-    }
+    })
   }
   const what = reply.kind === 'silent' ? `does not respond within ${stepMs} ms` : `a request failed: ${error.message}`
-  return {
-    id: 'no-response',
-    severity: 'error',
+  return newError('no-response', {
     problem: `${at} accepts connections, but ${what}.`,
     fix:
       "Read the broker's log. It may be overloaded, at max.connections, or still waiting for the nodes in " +
       'controller.quorum.voters. On a slow network, raise --timeout.',
-  }
+  })
 }
 
 /** The first code of an error or its causes, or ''. */

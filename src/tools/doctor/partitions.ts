@@ -1,15 +1,18 @@
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
+import { ascending, groupBy, unique } from '../../base/lists.js'
+import { REMOTE_METADATA_TOPIC } from '../../config/remote-metadata-topic.js'
+import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-transactions.js'
+import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import { counted } from '../../runtime/text.js'
+import { abridged, counted } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
-import { type BrokerConnection, METADATA_VERSION_MIN } from './connect.js'
-import { type Finding, firstFew, listed } from './finding.js'
-import { fewestInSync, loweringCommands, stoppedUsesText } from './under-min-isr.js'
+import { type BrokerLink, METADATA_VERSION_MIN } from './connect.js'
+import { type Finding, firstFew, newError, newWarning } from './finding.js'
 
 export interface PartitionState {
   readonly topic: string
@@ -32,7 +35,7 @@ export interface ReplicaOverview {
   readonly partitions: readonly PartitionState[]
 }
 
-export async function readReplicaOverview(link: BrokerConnection): Promise<ReplicaOverview> {
+export async function readReplicaOverview(link: BrokerLink): Promise<ReplicaOverview> {
   const request = { topics: null, allowAutoTopicCreation: false }
   const { brokers, topics } = await link.peer.send(Metadata, METADATA_VERSION_MIN, request)
   const minIsr = await minIsrOfTopics(
@@ -52,11 +55,11 @@ export async function readReplicaOverview(link: BrokerConnection): Promise<Repli
     }),
   )
   for (const { nodeId } of brokers) known.delete(nodeId)
-  return { brokers, down: sorted(known), partitions }
+  return { brokers, down: ascending(known), partitions }
 }
 
 /** Lists all registered brokers, including fenced ones. The list is empty before Kafka 4.0. */
-async function registeredBrokers({ peer }: BrokerConnection): Promise<number[]> {
+async function registeredBrokers({ peer }: BrokerLink): Promise<number[]> {
   try {
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
     return (await peer.send(DescribeCluster, 2, request)).brokers.map(({ brokerId }) => brokerId)
@@ -67,7 +70,7 @@ async function registeredBrokers({ peer }: BrokerConnection): Promise<number[]> 
 }
 
 /** Reads the replicas that reassignments are adding. Errors are ignored, because the quorum check reports them. */
-async function addedReplicas({ peer }: BrokerConnection): Promise<Map<string, readonly number[]>> {
+async function addedReplicas({ peer }: BrokerLink): Promise<Map<string, readonly number[]>> {
   const { topics } = await peer.send(ListPartitionReassignments, 0, {}).catch(() => ({ topics: [] }))
   return new Map(
     topics.flatMap(({ name, partitions }) =>
@@ -79,41 +82,35 @@ async function addedReplicas({ peer }: BrokerConnection): Promise<Map<string, re
 export function* partitionFindings(overview: ReplicaOverview): Generator<Finding> {
   const { down, partitions } = overview
   if (down.length > 0) {
-    yield {
-      id: 'broker-down',
-      severity: 'warning',
+    yield newWarning('broker-down', {
       problem: `Stopped, fenced, or without this listener: ${brokersText(down)}.`,
       fix:
         'Start each one. If it runs, check its log, controller.quorum.voters and listeners. If it is gone for good, ' +
         're-create its replicas on the other brokers and remove it:',
       commands: firstFew(down).map(id => `ottla cluster remove ${id}`),
-    }
+    })
   }
   const offline = partitions.filter(({ hasLeader }) => !hasLeader)
   if (offline.length > 0) {
-    yield {
-      id: 'partitions-offline',
-      severity: 'error',
+    yield newError('partitions-offline', {
       problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
       fix:
         `Bring back ${brokersText(offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas)))}, each with its previous disk. ` +
         'As a last resort, elect replicas that are out of sync, which loses records. To see what would be lost:',
       commands: ['ottla cluster elect-leaders --unclean --dry-run'],
-    }
+    })
   }
   const behind = partitions.filter(one => one.hasLeader && missingOf(one).length > 0)
   const blocked = behind.filter(isBlocked)
   if (blocked.length > 0) {
-    yield {
-      id: 'under-min-isr',
-      severity: 'error',
+    yield newError('under-min-isr', {
       problem: `Writes with acks=all fail in ${partitionsText(blocked, 'below min.insync.replicas')}.${stoppedUsesText(blocked)}`,
       fix:
         `Bring back or replace ${brokersText(blocked.flatMap(missingOf))}. Until then, a new leader may also hide its last ` +
         'records. To go on with fewer copies, set this on the topics, and set it back afterwards:',
       commands: loweringCommands(blocked),
       settings: { 'min.insync.replicas': String(fewestInSync(blocked)) },
-    }
+    })
   }
   const weakened = behind.filter(one => !isBlocked(one))
   if (weakened.length > 0) yield underReplicated(weakened, down)
@@ -121,7 +118,7 @@ export function* partitionFindings(overview: ReplicaOverview): Generator<Finding
 }
 
 function underReplicated(partitions: readonly PartitionState[], down: readonly number[]): Finding {
-  const missing = sorted(partitions.flatMap(missingOf))
+  const missing = ascending(unique(partitions.flatMap(missingOf)))
   const running = missing.filter(id => !down.includes(id))
   const problem = `Replicas on ${brokersText(missing)} are out of sync in ${partitionsText(partitions, 'that can still be used')}.`
   const finding = { id: 'under-replicated', severity: 'warning', problem } as const
@@ -143,13 +140,11 @@ function* rackFindings({ brokers, partitions }: ReplicaOverview): Generator<Find
     return replicas.length > 1 && typeof rack === 'string' && replicas.every(id => racks.get(id) === rack)
   })
   if (together.length === 0) return
-  yield {
-    id: 'single-rack',
-    severity: 'warning',
+  yield newWarning('single-rack', {
     problem: `The failure of one rack stops ${partitionsText(together, 'with all replicas in it')}.`,
     fix: 'Move replicas to brokers with another broker.rack:',
     commands: ['ottla cluster balance'],
-  }
+  })
 }
 
 /** Whether writes with acks=all fail. Leaders cap min.insync.replicas at the replication factor. */
@@ -162,16 +157,12 @@ function missingOf({ replicas, isr }: PartitionState): number[] {
 }
 
 function partitionsText(partitions: readonly PartitionState[], state: string): string {
-  return `${counted(partitions.length, 'partition')} ${state}: ${listed(partitions.map(({ name }) => name))}`
+  return `${counted(partitions.length, 'partition')} ${state}: ${abridged(partitions.map(({ name }) => name))}`
 }
 
 function brokersText(ids: readonly number[]): string {
-  const distinct = sorted(ids)
-  return `${distinct.length === 1 ? 'broker' : 'brokers'} ${listed(distinct)}`
-}
-
-function sorted(ids: Iterable<number>): number[] {
-  return [...new Set(ids)].sort((left, right) => left - right)
+  const distinct = ascending(unique(ids))
+  return `${distinct.length === 1 ? 'broker' : 'brokers'} ${abridged(distinct)}`
 }
 
 /** Reports hanging transactions in the partitions that have a leader. */
@@ -179,14 +170,41 @@ export async function transactionFindings(client: Client): Promise<Finding[]> {
   const led = (await choosePartitions(client, [])).filter(({ leader }) => leader !== null)
   const hanging = await findHanging(client, led)
   if (hanging.length === 0) return []
-  const places = listed(hanging.map(one => `${nameOf(one)} at offset ${one.startOffset}`))
+  const places = abridged(hanging.map(one => `${nameOf(one)} at offset ${one.startOffset}`))
   return [
-    {
-      id: 'hanging-transaction',
-      severity: 'error',
+    newError('hanging-transaction', {
       problem: `Consumers with read_committed stop at transactions that no coordinator will end: ${places}.`,
       fix: 'Abort them. Each command shows what it will do:',
       commands: firstFew(hanging).map(abortCommandOf),
-    },
+    }),
   ]
+}
+
+/** The feature that depends on writes to each internal topic. */
+const USES = new Map([
+  [GROUP_TOPIC, 'consumer groups'],
+  [TRANSACTION_TOPIC, 'transactions'],
+  [SHARE_TOPIC, 'share groups'],
+  [SCHEMAS_TOPIC, 'changes of schemas'],
+  [REMOTE_METADATA_TOPIC, 'uploads of tiered topics'],
+])
+
+/** A sentence to append that names the features stopped by blocked internal topics, or '' if there are none. */
+export function stoppedUsesText(blocked: readonly PartitionState[]): string {
+  const uses = [...USES].filter(([name]) => blocked.some(({ topic }) => topic === name)).map(([, use]) => use)
+  return uses.length === 0 ? '' : ` That stops ${uses.join(', ')}.`
+}
+
+/**
+ * Builds commands that lower min.insync.replicas for all blocked internal topics and a few others. They change each
+ * topic, because topics may override the cluster's default, and changing that default clears all ELRs.
+ */
+export function loweringCommands(blocked: readonly PartitionState[]): string[] {
+  const topics = [...groupBy(blocked, ({ topic }) => topic)]
+  const named = [...topics.filter(([name]) => USES.has(name)), ...firstFew(topics.filter(([name]) => !USES.has(name)))]
+  return named.map(([name, some]) => `ottla configs set --topic ${name} min.insync.replicas=${fewestInSync(some)}`)
+}
+
+export function fewestInSync(blocked: readonly PartitionState[]): number {
+  return blocked.reduce((least, { isr }) => Math.min(least, isr.length), Infinity)
 }

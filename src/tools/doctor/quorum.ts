@@ -1,3 +1,5 @@
+/** Checks the controller quorum, and compares this machine's clock with that of the active controller. */
+
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
 import type { ConfigMap } from '../../config/layers.js'
@@ -7,9 +9,10 @@ import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../.
 import { PeerError } from '../../peers/peer.js'
 import { foreignNodesFields, readForeignNodes } from '../../raft/history/history-tag.js'
 import type { Millis } from '../../runtime/ports.js'
+import { abridged } from '../../runtime/text.js'
 import type { ExaminedClient } from './client.js'
-import type { BrokerConnection } from './connect.js'
-import { CheckSkipped, type Finding, firstFew, listed } from './finding.js'
+import type { BrokerLink } from './connect.js'
+import { CheckSkipped, type Finding, firstFew, newError, newWarning } from './finding.js'
 
 type Replicas = DescribeQuorumResponse['topics'][number]['partitions'][number]['currentVoters']
 
@@ -28,10 +31,7 @@ export interface ExaminedQuorum {
 const VOTER_LAG_MS_MAX = 10_000
 const CLOCK_DIFFERENCE_MS_MAX = 5000
 
-export async function readQuorum(
-  { peer }: BrokerConnection,
-  client: ExaminedClient,
-): Promise<ExaminedQuorum | Finding> {
+export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): Promise<ExaminedQuorum | Finding> {
   const sentAt = client.wallTime()
   let response: DescribeQuorumResponse
   try {
@@ -56,7 +56,7 @@ export async function readQuorum(
 }
 
 /** Asks the voters to test their connections to each other, which can take seconds. */
-export async function examineLinks({ peer }: BrokerConnection): Promise<Finding[]> {
+export async function examineLinks({ peer }: BrokerLink): Promise<Finding[]> {
   try {
     const report = readLinkReport(await peer.send(DescribeQuorum, 1, LINKS_REQUEST))
     if (report.refused.length === 0 && report.links.every(({ problem }) => problem === null)) return []
@@ -71,14 +71,12 @@ export async function examineLinks({ peer }: BrokerConnection): Promise<Finding[
 }
 
 function noController(reason: string): Finding {
-  return {
-    id: 'no-controller',
-    severity: 'error',
+  return newError('no-controller', {
     problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced.`,
     fix:
       'Start more than half of the voters. All nodes must reach them at the addresses in controller.quorum.voters ' +
       'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operate/operations.md.',
-  }
+  })
 }
 
 export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum): Generator<Finding> {
@@ -93,13 +91,11 @@ export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum
   )
   if (replaced.length > 0) {
     const ids = replaced.map(({ replicaId }) => replicaId)
-    yield {
-      id: 'voter-replaced',
-      severity: 'warning',
-      problem: `Of ${voters.length} voters, these run with a new disk, which has no vote: ${listed(ids)}.`,
+    yield newWarning('voter-replaced', {
+      problem: `Of ${voters.length} voters, these run with a new disk, which has no vote: ${abridged(ids)}.`,
       fix: 'Give the vote of the old disk to the new one:',
       commands: firstFew(ids).map(id => `ottla cluster add-voter ${id}`),
-    }
+    })
   }
   // Under a new leader, a voter has no caught-up timestamp yet, so the time of its last fetch counts.
   const behind = voters
@@ -109,28 +105,24 @@ export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum
         leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,
     )
   if (behind.length === 0) return
-  yield {
-    id: 'voter-behind',
-    severity: 'warning',
-    problem: `Of ${voters.length} voters, these do not follow the active controller: ${listed(behind.map(one => one.replicaId))}.`,
+  yield newWarning('voter-behind', {
+    problem: `Of ${voters.length} voters, these do not follow the active controller: ${abridged(behind.map(one => one.replicaId))}.`,
     fix:
       'Start them. If they run, check their controller.quorum.voters or controller.quorum.bootstrap.servers. If one ' +
       'is gone for good:',
     commands: firstFew(behind).map(({ replicaId }) => `ottla cluster remove ${replicaId}`),
-  }
+  })
 }
 
 export function* linkFindings(report: LinkReport, leaderId: number, running: readonly number[]): Generator<Finding> {
   const broken = brokenLinks(report, leaderId, running)
   if (broken.length > 0) {
-    yield {
-      id: 'voter-unreachable',
-      severity: 'warning',
+    yield newWarning('voter-unreachable', {
       problem: `The next election may fail. ${firstFew(broken).map(describeLink).join(' ')}`,
       fix:
         'Check the firewall, the controller listeners, and controller.quorum.voters or ' +
         `controller.quorum.bootstrap.servers. Restart the nodes whose files you correct, node ${leaderId} last.`,
-    }
+    })
   }
   const bypassed = report.links.filter(({ detour }) => detour !== null).map(link => ({ ...link, voter: link.to }))
   const wrong = new Map(
@@ -139,12 +131,10 @@ export function* linkFindings(report: LinkReport, leaderId: number, running: rea
       .map(({ voter, address, problem }) => [voter, `Voter ${voter} does not answer at ${address}: ${problem}.`]),
   )
   if (wrong.size === 0) return
-  yield {
-    id: 'voter-address',
-    severity: 'warning',
+  yield newWarning('voter-address', {
     problem: firstFew([...wrong.values()]).join(' '),
     fix: 'Correct the controller listener in listeners and advertised.listeners of each such node, and restart it.',
-  }
+  })
 }
 
 export function* clockFindings({ leaderId, aheadMs }: ExaminedQuorum, broker: ConfigMap): Generator<Finding> {
@@ -169,14 +159,12 @@ export function* clockFindings({ leaderId, aheadMs }: ExaminedQuorum, broker: Co
 /** Reports the nodes that the active controller has recently rejected for having another metadata history. */
 export function* historyFindings(foreignNodes: readonly number[]): Generator<Finding> {
   if (foreignNodes.length === 0) return
-  yield {
-    id: 'other-history',
-    severity: 'error',
+  yield newError('other-history', {
     problem:
-      `These nodes have another history of the metadata than the active controller: ${listed(foreignNodes)}. ` +
+      `These nodes have another history of the metadata than the active controller: ${abridged(foreignNodes)}. ` +
       'They may have topics and records that the running cluster lacks.',
     fix:
       'Delete no data yet. Check that each voter runs with its own, current volume, and read the logs of these ' +
       'nodes. See "Another history" in docs/operate/quorum.md.',
-  }
+  })
 }

@@ -2,6 +2,7 @@
  * Reads the oldest batch of a few partitions from the object store. A broker is asked both as a leader and as a
  * follower. As a follower, it reads what another broker has uploaded, which shows whether they have the same store.
  */
+
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
 import { groupBy } from '../../base/lists.js'
@@ -10,7 +11,8 @@ import type { Client } from '../../kafka-client/client.js'
 import { EARLIEST, fetchFromLeader, listFromLeader } from '../../kafka-client/leader-requests.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
-import { type Finding, listed } from './finding.js'
+import { abridged } from '../../runtime/text.js'
+import { type Finding, newError, newWarning } from './finding.js'
 import type { TieredPartition } from './uploads.js'
 
 interface Probe {
@@ -47,24 +49,24 @@ export async function remoteReadFindings(client: Client, partitions: readonly Ti
   const slow = results.filter(({ outcome }) => outcome === 'slow')
   const findings: Finding[] = []
   if (failed.length > 0) {
-    findings.push({
-      id: 'remote-unreadable',
-      severity: 'error',
-      problem: `Records in the object store cannot be read: ${listed(failed)}.`,
-      fix:
-        "The broker's log has the cause. All brokers need the same bucket and prefix, or the same folder on a shared " +
-        'file system, and permission to read it. Nothing else may delete objects, not even a lifecycle rule.',
-    })
+    findings.push(
+      newError('remote-unreadable', {
+        problem: `Records in the object store cannot be read: ${abridged(failed)}.`,
+        fix:
+          "The broker's log has the cause. All brokers need the same bucket and prefix, or the same folder on a shared " +
+          'file system, and permission to read it. Nothing else may delete objects, not even a lifecycle rule.',
+      }),
+    )
   }
   if (slow.length > 0 && client.timeoutMs >= PATIENCE_MS_MIN) {
-    findings.push({
-      id: 'remote-unreadable',
-      severity: 'warning',
-      problem: `No records came from the object store within ${client.timeoutMs} ms: ${listed(slow.map(textOf))}.`,
-      fix:
-        'After a restart, wait until the broker has read __remote_log_metadata. Otherwise check that it reaches the ' +
-        'store, and raise remote.log.manager.fetch.max.bytes.per.second if it is set.',
-    })
+    findings.push(
+      newWarning('remote-unreadable', {
+        problem: `No records came from the object store within ${client.timeoutMs} ms: ${abridged(slow.map(textOf))}.`,
+        fix:
+          'After a restart, wait until the broker has read __remote_log_metadata. Otherwise check that it reaches the ' +
+          'store, and raise remote.log.manager.fetch.max.bytes.per.second if it is set.',
+      }),
+    )
   }
   return findings
 }

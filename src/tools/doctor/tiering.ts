@@ -1,4 +1,5 @@
 /** The check of tiered storage. */
+
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
 import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'
@@ -9,8 +10,8 @@ import { surveyTiers } from '../../kafka-client/admin/tiers.js'
 import type { Client } from '../../kafka-client/client.js'
 import { EARLIEST, LATEST } from '../../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
-import { counted } from '../../runtime/text.js'
-import { type Examined, type Finding, listed } from './finding.js'
+import { abridged, counted } from '../../runtime/text.js'
+import { type Examined, type Finding, newWarning } from './finding.js'
 import { remoteReadFindings } from './remote-reads.js'
 import { localRetentionFindings, type TieredPartition, uploadFindings } from './uploads.js'
 
@@ -58,25 +59,23 @@ async function readPartitions(
 }
 
 function storeMissing(brokers: readonly number[]): Finding {
-  return {
-    id: 'store-missing',
-    severity: 'warning',
-    problem: `Only some brokers have tiered storage. These can neither upload nor read remote records: ${listed(brokers)}.`,
+  return newWarning('store-missing', {
+    problem: `Only some brokers have tiered storage. These can neither upload nor read remote records: ${abridged(brokers)}.`,
     fix: 'Give them the object store of the others (in Ottla: remote.log.storage.url), set this, and restart them:',
     settings: { [ENABLE]: 'true' },
-  }
+  })
 }
 
 async function metadataFindings(client: Client, topic: Topic): Promise<Finding[]> {
   const findings: Finding[] = []
   const warn = (problem: string, fix: string, command: string) =>
-    findings.push({
-      id: 'remote-metadata',
-      severity: 'warning',
-      problem: `${REMOTE_METADATA_WARNING} ${problem}`,
-      fix,
-      commands: [command],
-    })
+    findings.push(
+      newWarning('remote-metadata', {
+        problem: `${REMOTE_METADATA_WARNING} ${problem}`,
+        fix,
+        commands: [command],
+      }),
+    )
   const wanted = Math.min(METADATA_REPLICAS, (await client.metadata([])).brokers.length)
   const fewest = topic.partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), wanted)
   if (fewest < wanted) {

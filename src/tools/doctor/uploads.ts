@@ -1,11 +1,12 @@
 /** Uploads that fail or fall behind, and local retentions that cannot work. */
+
 import { groupBy, sum, unique } from '../../base/lists.js'
 import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
 import { savesSpace, type TopicTiering } from '../../kafka-client/admin/tier-options.js'
 import { nameOf, type Partition } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
-import { counted } from '../../runtime/text.js'
-import { type Finding, firstFew, listed } from './finding.js'
+import { abridged, counted } from '../../runtime/text.js'
+import { type Finding, firstFew, newWarning } from './finding.js'
 
 export interface TieredPartition extends Partition {
   readonly tiering: TopicTiering
@@ -14,7 +15,7 @@ export interface TieredPartition extends Partition {
   readonly offsets: Readonly<Record<'start' | 'localStart' | 'uploadedEnd' | 'end', number>> | null
 }
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 const MINUTE_MS: Millis = 60_000
 /** An upload is late after this time. The limit is one minute if the backlog exceeds the free disk space. */
 const WAITING_MS_MAX: Millis = 15 * MINUTE_MS
@@ -26,16 +27,14 @@ export function* uploadFindings(partitions: readonly TieredPartition[]): Generat
   const failing = partitions.filter(({ log }) => typeof log?.tier?.failure === 'string')
   if (failing.length > 0) {
     const { leader, log } = failing[0]!
-    yield {
-      id: 'store-failing',
-      severity: 'warning',
+    yield newWarning('store-failing', {
       problem:
-        `Uploads or deletions fail in ${listed(failing.map(nameOf))}, so local disks fill. ` +
+        `Uploads or deletions fail in ${abridged(failing.map(nameOf))}, so local disks fill. ` +
         `Broker ${leader} says: ${log!.tier!.failure!.replace(/\.$/, '')}.`,
       fix:
         "Check that the store is reachable and has room, and that the broker's credentials may write and delete. " +
         'The broker keeps the segments and tries again by itself.',
-    }
+    })
   }
   const uploading = partitions.filter(({ tiering, log }) => log !== null && !tiering.isCopyDisabled)
   for (const onDisk of groupBy(uploading, ({ leader, log }) => `${leader} ${log!.directory.path}`).values()) {
@@ -54,18 +53,16 @@ function* backlogFindings(partitions: readonly TieredPartition[]): Generator<Fin
   const longestMs = late.reduce((most, one) => Math.max(most, one.log!.tier?.copyLagMs ?? 0), 0)
   const time = longestMs > 0 ? `, the oldest for ${counted(Math.floor(longestMs / MINUTE_MS), 'minute')}` : ''
   const free = usableBytes < 0 ? '' : ` ${path} has ${Math.floor(usableBytes / MIB)} MiB left.`
-  yield {
-    id: 'upload-behind',
-    severity: 'warning',
+  yield newWarning('upload-behind', {
     problem:
-      `Broker ${leader} is behind with the uploads of ${listed(late.map(nameOf))}: ` +
+      `Broker ${leader} is behind with the uploads of ${abridged(late.map(nameOf))}: ` +
       `${Math.ceil(bytes / MIB)} MiB wait${time}.${free}`,
     fix:
       "Local segments stay until they are uploaded. Look for errors in the broker's log, and for open transactions, " +
       'which hold segments back. If uploads are only slow, raise ' +
       'remote.log.manager.copy.max.bytes.per.second if it is set, or set on the brokers:',
     settings: { 'remote.log.manager.copier.thread.pool.size': '<up to twice as many as now>' },
-  }
+  })
 }
 
 function isLate(partition: TieredPartition, limitMs: Millis): boolean {
@@ -92,15 +89,13 @@ export function* localRetentionFindings(partitions: readonly TieredPartition[]):
   for (const [cause, affected] of Object.entries(causes)) {
     const topics = unique(affected.map(({ topic }) => topic))
     if (topics.length === 0) continue
-    yield {
-      id: 'local-retention',
-      severity: 'warning',
-      problem: `Tiered storage frees no disk space for ${listed(topics)}: the local retention ${cause}.`,
+    yield newWarning('local-retention', {
+      problem: `Tiered storage frees no disk space for ${abridged(topics)}: the local retention ${cause}.`,
       fix: 'Set a shorter one, as a time or as a size for each partition. For example:',
       commands: firstFew(topics).map(
         topic => `ottla topics alter ${topic} --local-retention ${exampleOf(affected, topic)}`,
       ),
-    }
+    })
   }
 }
 

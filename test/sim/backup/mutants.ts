@@ -66,7 +66,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     episode: 'overtaking',
     seed: 1,
     edits: [
-      { file: 'src/tools/backup/backup-run.js', find: 'await chain.findRivals(highest)', put: '[]' },
+      { file: 'src/tools/backup/backup-run.js', find: 'await chain.findConcurrent(highest)', put: '[]' },
       { file: 'src/tools/backup/format/manifest.js', find: 'names.unshift(name)', put: 'names.push(name)' },
     ],
   },
@@ -75,7 +75,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
     breaks: 'full heals',
     episode: 'damage',
     seed: 6,
-    edits: [{ file: 'src/tools/backup/chain.js', find: 'return rivals;', put: 'return [];' }],
+    edits: [{ file: 'src/tools/backup/chain.js', find: 'return concurrent;', put: 'return [];' }],
   },
   {
     name: 'leaves a full backup on top of a later one',
@@ -238,7 +238,7 @@ export const MUTANTS: readonly (SeededMutant | TestedMutant)[] = [
   {
     name: 'signs the login of MSK for another service',
     test: ['test/src/kafka-client/msk/login.test.js', 'tokens are those of'],
-    edits: [{ file: 'src/kafka-client/msk/token.js', find: "service: 'kafka-cluster'", put: "service: 'kafka'" }],
+    edits: [{ file: 'src/kafka-client/msk/login.js', find: "service: 'kafka-cluster'", put: "service: 'kafka'" }],
   },
 ]
 

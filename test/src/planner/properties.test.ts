@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { groupBy, sum, unique } from '#src/base/lists.js'
-import type { Goal, Move, NodeOrDirectory } from '#src/planner/goal.js'
+import type { Goal, Location, Move } from '#src/planner/goal.js'
 import type { Layout, PartitionLayout } from '#src/planner/layout.js'
 import { endsBelowMinIsr } from '#src/planner/layout.js'
 import { applied, computeLoads } from '#src/planner/outcome.js'
@@ -73,7 +73,7 @@ function troubled(random: SeededRandom): Layout {
 }
 
 function anyGoal(random: SeededRandom, { nodes, partitions }: Layout): Goal {
-  const place = (): NodeOrDirectory => ({ node: random.pick(nodes).id, directory: random.pick([undefined, '/disk-0']) })
+  const place = (): Location => ({ node: random.pick(nodes).id, directory: random.pick([undefined, '/disk-0']) })
   return {
     evens: random.pick([undefined, 'all', 'all', 'leaders'] as const),
     relieves: random.next() < 0.5,

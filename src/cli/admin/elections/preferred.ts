@@ -1,5 +1,5 @@
 import { errorName } from '#protocol/errors.js'
-import { electPreferred, lacksPreferredLeader } from '../../../kafka-client/admin/elections.js'
+import { lacksPreferredLeader, runElection } from '../../../kafka-client/admin/elections.js'
 import { checked } from '../../../kafka-client/failure.js'
 import { choosePartitions, nameOf } from '../../../kafka-client/partitions.js'
 import type { Session } from '../session.js'
@@ -31,7 +31,7 @@ export async function electPreferredLeaders(session: Session, options: ElectionO
     await session.confirm(`elect ${counted(count, 'leader')}`, rows, linesOf(rows))
     return
   }
-  const failures = await electPreferred(client, moved)
+  const failures = await runElection(client, 'preferred', moved)
   const rows = rowsWith(one => (failures.has(nameOf(one)) ? errorName(failures.get(nameOf(one))!.errorCode) : null))
   await session.show(rows, linesOf(rows))
   for (const [name, failure] of failures) checked(failure, name)

@@ -3,7 +3,7 @@
 import { groupBy, unique } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { getTopics } from '../../../kafka-client/partitions.js'
-import type { NodeOrDirectory } from '../../../planner/goal.js'
+import type { Location } from '../../../planner/goal.js'
 import { balancing } from '../../../tools/balance/balance.js'
 import { cancelAll, needsItsMove } from '../../../tools/balance/cancel.js'
 import { carryOut, isElectable } from '../../../tools/balance/carry-out.js'
@@ -117,6 +117,6 @@ export async function cancel(session: Session, flags: MoveFlags): Promise<void> 
   if (failures.length > 0) throw new Failure(failures.join('; '))
 }
 
-function placesOf(nodes: readonly number[], { dir }: PlaceFlags): NodeOrDirectory[] {
+function placesOf(nodes: readonly number[], { dir }: PlaceFlags): Location[] {
   return unique(nodes).map(node => ({ node, directory: dir }))
 }

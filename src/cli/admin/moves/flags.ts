@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { withoutUnit } from '../../../config/units.js'
 import { PARALLEL_MAX } from '../../../planner/goal.js'
-import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_MIN } from '../../../tools/balance/settings.js'
+import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_BYTES_MIN } from '../../../tools/balance/settings.js'
 import { integer, nonEmpty, once } from '../../flag-values.js'
 import { careful } from '../definition.js'
 import { sizeText } from '../table.js'
@@ -32,6 +32,6 @@ function throttle(text: string): number | 'none' {
   if (!converted.ok)
     throw new InvalidArgumentError(`${converted.message.replace(/^[^:]*: (.)/, (_, first) => first.toUpperCase())}.`)
   const rate = Number(converted.text)
-  if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
+  if (Number.isSafeInteger(rate) && rate >= THROTTLE_BYTES_MIN) return rate
   throw new InvalidArgumentError('Allowed are none, and bytes per second from 1KiB on, such as 200MiB.')
 }

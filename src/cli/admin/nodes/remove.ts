@@ -18,7 +18,7 @@ import { registeredBrokers, unregisterBroker, unregisterController } from '../..
 import { expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/admin/voters.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { NodeOrDirectory } from '../../../planner/goal.js'
+import type { Location } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
 import { nodesText } from '../../../runtime/text.js'
 import { type CarryOptions, carryOut } from '../../../tools/balance/carry-out.js'
@@ -101,7 +101,7 @@ async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly nu
 }
 
 /** Returns the nodes of `ids` that are brokers of the layout or still hold replicas. */
-function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): NodeOrDirectory[] {
+function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Location[] {
   const isThere = (id: number) =>
     nodes.some(node => node.id === id) || partitions.some(({ replicas }) => replicas.includes(id))
   return ids.filter(isThere).map(node => ({ node }))

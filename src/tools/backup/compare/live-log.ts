@@ -5,7 +5,7 @@ import { checked, Failure, refusal } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
 import { type LogRange, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf, type Topic } from '../../../kafka-client/partitions.js'
-import type { Context } from './context.js'
+import type { Context } from './findings.js'
 import { type LogEntry, readEntries } from './log-entries.js'
 
 const WAIT_MS = 500

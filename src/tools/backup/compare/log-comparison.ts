@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { SavedPartition } from '../format/manifest.js'
-import type { Context } from './context.js'
+import type { Context } from './findings.js'
 import { type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
 import { FETCH_BYTES_MAX, type LiveLog } from './live-log.js'
 import { isSameBytes, isSameEntry, type LogEntry, readEntries } from './log-entries.js'

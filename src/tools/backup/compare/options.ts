@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches, unique } from '../../../base/lists.js'
 import { refusal } from '../../../kafka-client/failure.js'
-import type { Context } from './context.js'
+import type { Context } from './findings.js'
 
 type Values = Readonly<Record<string, string>>
 

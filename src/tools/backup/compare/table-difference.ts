@@ -30,8 +30,8 @@ interface Write {
 }
 
 /**
- * extra: only the backup has the last value. lacking: only the cluster has it. undeleted: the cluster has a tombstone
- * after a value that only the backup has.
+ * How a key differs. 'extra': only the backup has its last value. 'lacking': only the cluster has it.
+ * 'undeleted': the cluster has a tombstone after a value that only the backup has.
  */
 type Kind = 'extra' | 'lacking' | 'undeleted'
 

@@ -1,14 +1,15 @@
 /** Compares which topics exist, and their partitions and options. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { refusal } from '../../../kafka-client/failure.js'
 import { findTopics, type Topic } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { nullIfDamaged } from '../format/document.js'
 import { listBackups, readManifest, type SavedTopic } from '../format/manifest.js'
 import { isSelected } from '../source/selection.js'
-import type { Context } from './context.js'
+import type { Context } from './findings.js'
 import { type LiveOptions, optionDifferences, readLiveOptions } from './options.js'
 
 const EARLIER_BACKUPS_MAX = 20
@@ -93,10 +94,7 @@ async function earlierTopics({ manifest, signal }: Context, store: ObjectStore):
   for await (const name of listBackups(store, signal)) {
     if (name.timeMs >= manifest.timeMs) continue
     if (count++ === EARLIER_BACKUPS_MAX) break
-    const earlier = await readManifest(store, name, signal).catch(error => {
-      if (error instanceof StoreFailure && ['missing', 'damaged'].includes(error.kind)) return null
-      throw error
-    })
+    const earlier = await readManifest(store, name, signal).catch(nullIfDamaged)
     if (earlier === null || earlier.completedMs > manifest.timeMs) continue
     for (const { id } of earlier.topics) if (!backups.has(id)) backups.set(id, earlier.id)
   }

@@ -7,7 +7,7 @@ import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
 import { writerOf } from './keys.js'
-import { count, listOf, number, recordOf, type TypeGuard, text } from './shape.js'
+import { count, type Guard, listOf, number, recordOf, text } from './shape.js'
 
 export interface IndexReference {
   readonly key: string
@@ -46,7 +46,7 @@ export interface SavedChunk {
   readonly crc: number
 }
 
-const ownKey: TypeGuard<string> = (value): value is string => text(value) && writerOf(value) !== null
+const ownKey: Guard<string> = (value): value is string => text(value) && writerOf(value) !== null
 
 export const INDEX_REFERENCE = recordOf<IndexReference>({ key: ownKey, crc: count, level: count, chunks: count })
 
@@ -62,7 +62,7 @@ const CHUNK = recordOf<SavedChunk>({
 
 const OBJECT = recordOf<DataObject>({ key: ownKey, size: count, chunks: listOf(CHUNK) })
 
-export const DATA_OBJECT: TypeGuard<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
+export const DATA_OBJECT: Guard<DataObject> = (value): value is DataObject => OBJECT(value) && isLaidOut(value)
 
 const PAGE = recordOf<IndexPage>({
   children: listOf(INDEX_REFERENCE),

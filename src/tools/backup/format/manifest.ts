@@ -8,19 +8,7 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey, sequenceOf } from './keys.js'
-import {
-  count,
-  flag,
-  integer,
-  listOf,
-  mapOf,
-  nullable,
-  number,
-  optional,
-  recordOf,
-  type TypeGuard,
-  text,
-} from './shape.js'
+import { count, flag, type Guard, integer, listOf, mapOf, nullable, number, optional, recordOf, text } from './shape.js'
 
 const FORMAT_VERSION = 1
 const FORMAT = 'ottla-backup'
@@ -225,7 +213,7 @@ export const PARTITION = recordOf<SavedPartition>({
 })
 
 /** Accepts only legal topic names, because a restore uses the name in the path of a directory. */
-const topicName: TypeGuard<string> = (value): value is string => text(value) && /^(?!\.\.?$)[\w.-]{1,249}$/.test(value)
+const topicName: Guard<string> = (value): value is string => text(value) && /^(?!\.\.?$)[\w.-]{1,249}$/.test(value)
 
 const TOPIC = recordOf<SavedTopic>({
   name: topicName,

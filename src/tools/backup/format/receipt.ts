@@ -1,6 +1,6 @@
 /**
  * A receipt describes one data object of a backup that has no manifest yet. It is written with its object, and has
- * the same number. With the receipts, the next backup continues an interrupted one. progress.ts explains how.
+ * the same number. With the receipts, the next backup continues an interrupted one. See interrupted-runs.ts.
  */
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'

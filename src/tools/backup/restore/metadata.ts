@@ -12,7 +12,7 @@ import { createAcls } from '../../../controller/access/create-acls.js'
 import type { Command } from '../../../controller/command.js'
 import { alterClientQuotas } from '../../../controller/configs/alter-client-quotas.js'
 import { Controller } from '../../../controller/controller.js'
-import type { ResponseStatus } from '../../../kafka-client/failure.js'
+import type { ApiOutcome } from '../../../kafka-client/failure.js'
 import { PermissionType } from '../../../metadata/acl/acl-codes.js'
 import { DirectoryId } from '../../../metadata/directory-id.js'
 import { bootstrapFeatureRecords } from '../../../metadata/format/bootstrap-records.js'
@@ -91,7 +91,7 @@ export function accessRecords(
   const identity = { nodeId: broker.node.nodeId, clusterId: '', supportedFeatures: [] }
   const parts = { identity, staticConfig: broker, state, kraftVersion: () => 0, random, clock: { wallTime: () => 0 } }
   const controller = new Controller(parts, 0)
-  const run = <R>(kind: string, name: string, command: Command<R>, resultOf: (response: R) => ResponseStatus) => {
+  const run = <R>(kind: string, name: string, command: Command<R>, resultOf: (response: R) => ApiOutcome) => {
     try {
       const { records, response } = controller.evaluate(command, 0, 0)
       const { errorCode, errorMessage } = resultOf(response)

@@ -2,18 +2,28 @@ import { createHash } from 'node:crypto'
 import { uuidOfHash } from '../../../base/hashes.js'
 import { sortedBy, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { ReplicaPlacer } from '../../../controller/topics/replica-placement.js'
 import { usage } from '../../../kafka-client/failure.js'
 import { scramRecord } from '../../../metadata/format/add-scram.js'
 import { ResourceType } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
+import { MetadataState } from '../../../metadata/state/metadata-state.js'
+import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
 import { type BackupManifest, mayRedeliver, type SavedTopic } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
 import { buildGroupTopics } from './group-topics.js'
 import { controllerAddresses, seededRandom } from './identity.js'
-import { accessRecords, clusterRecords, configRecords, topicRecords, unusedProducerId } from './metadata.js'
-import { placed } from './placement.js'
+import {
+  accessRecords,
+  clusterRecords,
+  configRecords,
+  registration,
+  topicRecords,
+  unusedProducerId,
+} from './metadata.js'
+import type { RestoredTopic } from './plan-types.js'
 import {
   Changes,
   type RestoredBroker,
@@ -151,4 +161,30 @@ function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly Met
     notes.push('the ACLs act only if the nodes start with authorizer.class.name')
   }
   return notes
+}
+
+/** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */
+export function placed(
+  topics: readonly UnplacedTopic[],
+  brokers: readonly RestoredBroker[],
+  random: Random,
+): RestoredTopic[] {
+  const state = new MetadataState()
+  for (const broker of brokers) state.replay(registration(broker, false))
+  const placement = new ReplicaPlacer(state.cluster, random)
+  const replicasOf = new Map(
+    topics.map(one => [one.name, [...placement.place(one.partitions.length, one.replicationFactor)]]),
+  )
+  const partitions = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ bytes }, partition) => {
+      const replicas = replicasOf.get(topic)![partition]!
+      const health = { leader: replicas[0]!, isr: replicas, minIsr: 1, isMoving: false }
+      return { topic, partition, replicas, directories: replicas.map(() => null), bytes, ...health }
+    }),
+  )
+  const nodes = brokers.map(broker => ({ ...broker, isUp: true, directories: [] }))
+  for (const { topic, partition, to } of plan({ nodes, partitions }, { evens: 'all' }).moves) {
+    replicasOf.get(topic)![partition] = to
+  }
+  return topics.map(topic => ({ ...topic, replicas: replicasOf.get(topic.name)! }))
 }

@@ -9,17 +9,18 @@ import { topicConfigOf } from '../../../config/topic-config.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
+import type { BackupChoices } from './choice.js'
 import { type ClusterFolder, RestoreDirectories } from './destination.js'
 import { checkLabelIsNew } from './identity.js'
 import { type PlanChoices, planRestore } from './plan.js'
 import type { RestorePlan } from './plan-types.js'
-import { noteTimestamp, readSource, type Source, type SourceChoices } from './source.js'
+import { noteTimestamp, readSource, type Source } from './source.js'
 import { checkNodes, type LocalNode, writeNodes } from './write-nodes.js'
 
 /** Records that retention deletes within this time count as expiring, because the nodes may not start at once. */
 const EXPIRY_MARGIN_MS = 3_600_000
 
-export interface RestoreOptions extends SourceChoices, PlanChoices {
+export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly store: ObjectStore
   readonly disk: Disk
   /** The nodes whose directories are written. The plan uses the options of the first. */

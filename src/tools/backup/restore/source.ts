@@ -11,8 +11,6 @@ import { isSelected, matches } from '../source/selection.js'
 import { type BackupChoices, chooseBackup } from './choice.js'
 import { cutAt } from './cut.js'
 
-export type SourceChoices = BackupChoices
-
 export interface Source {
   /** The backup's manifest, reduced to the topics and offsets that are restored. */
   readonly manifest: BackupManifest
@@ -28,7 +26,7 @@ export interface Source {
 /** Reads the manifest and the index of the chosen backup. To cut it at an earlier time, it also reads records. */
 export async function readSource(
   store: ObjectStore,
-  choices: SourceChoices,
+  choices: BackupChoices,
   schemaTopic: string,
   signal?: AbortSignal,
 ): Promise<Source> {
@@ -79,7 +77,7 @@ function isCoherent(topics: readonly SavedTopic[]): boolean {
   )
 }
 
-function selected(all: readonly SavedTopic[], choices: SourceChoices, schemaTopic: string): SavedTopic[] {
+function selected(all: readonly SavedTopic[], choices: BackupChoices, schemaTopic: string): SavedTopic[] {
   const { topics: patterns = [], exclude = [] } = choices
   const names = all.map(({ name }) => name)
   const unknown = [...patterns, ...exclude].find(pattern => !names.some(name => matches(pattern, name)))

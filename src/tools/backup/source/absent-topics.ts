@@ -1,10 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import { allFinished } from '../../../base/concurrency.js'
 import { unique } from '../../../base/lists.js'
-import { hiddenTopics } from '../../../kafka-client/admin/hidden-topics.js'
+import { hiddenTopics } from '../../../kafka-client/admin/brokers.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-import type { Client } from '../../../kafka-client/client.js'
-import { Failure } from '../../../kafka-client/failure.js'
+import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
+import { nullIfFailure } from '../../../kafka-client/failure.js'
 import type { SavedTopic } from '../format/manifest.js'
 import type { Partitions } from './partitions.js'
 import type { BackupReport } from './report.js'
@@ -44,10 +46,35 @@ async function findHidden(
 ): Promise<string[]> {
   const { brokers, topics } = await client.metadata(expected)
   const ids = brokers.map(({ nodeId }) => nodeId)
-  const onDisks = await hiddenTopics(new Survey(client), ids, visible).catch(error => {
-    if (error instanceof Failure) return []
-    throw error
-  })
+  const onDisks = await hiddenTopics(new Survey(client), ids, visible).catch(nullIfFailure)
   const refused = topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-  return [...onDisks, ...refused.map(({ name }) => name!)]
+  return [...(onDisks ?? []), ...refused.map(({ name }) => name!)]
+}
+
+/** How many brokers are asked. With two, at least one differs from the client's usual broker. */
+const WITNESSES = 2
+
+/** Lists the topics on several brokers, because one that is cut off from the controller lacks new topics. */
+export class TopicWitnesses {
+  readonly #client: Client
+  readonly #unreachable = new Set<number>()
+
+  constructor(client: Client) {
+    this.#client = client
+  }
+
+  /** Returns the concatenated topic lists of the brokers, including duplicates. */
+  async listTopics(): Promise<ClusterMetadata['topics']> {
+    const { brokers } = await this.#client.metadata([])
+    if (brokers.length < 2) return []
+    const asked = brokers.filter(({ nodeId }) => !this.#unreachable.has(nodeId)).slice(0, WITNESSES)
+    return (await allFinished(asked.map(({ nodeId }) => this.#ask(nodeId)))).flat()
+  }
+
+  async #ask(broker: number): Promise<ClusterMetadata['topics']> {
+    const request = { topics: null, allowAutoTopicCreation: false }
+    const response = await this.#client.toBroker(broker, Metadata, request).catch(nullIfFailure)
+    if (response === null) this.#unreachable.add(broker)
+    return response?.topics ?? []
+  }
 }

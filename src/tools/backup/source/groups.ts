@@ -94,13 +94,7 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
   await mapConcurrently(byKind.get(true) ?? [], group =>
     keep(group, async () => {
       const offsets = await groupOffsets(client, group.id, 'share').read()
-      return offsets.map(({ topic, partition, offset }) => ({
-        topic,
-        partition,
-        offset,
-        leaderEpoch: -1,
-        metadata: '',
-      }))
+      return offsets.map(({ lag: _, ...position }) => ({ ...position, leaderEpoch: -1, metadata: '' }))
     }),
   )
   for (const some of batches(byKind.get(false) ?? [], GROUPS_PER_REQUEST)) await readCommitted(some)

@@ -5,7 +5,7 @@ import { entryOf } from '../../../base/lists.js'
 import { readerOf } from '../../../coordinator/record-codec.js'
 import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import type { TransactionPart } from '../cut.js'
+import type { TxnPart } from '../cut.js'
 import type { SavedGroup, SavedOffset } from '../format/manifest.js'
 import type { LogCopy } from '../log-copy.js'
 
@@ -13,7 +13,7 @@ interface Commit extends TopicPartition {
   readonly group: string
   /** The committed offset, or null if the record deletes it. */
   readonly value: SavedOffset | null
-  readonly part: TransactionPart | null
+  readonly part: TxnPart | null
 }
 
 /**
@@ -38,7 +38,7 @@ export class OffsetCommits {
     }
   }
 
-  appliedTo(groups: readonly SavedGroup[], late: ReadonlySet<TransactionPart>): SavedGroup[] {
+  appliedTo(groups: readonly SavedGroup[], late: ReadonlySet<TxnPart>): SavedGroup[] {
     const byId = new Map(groups.map(group => [group.id, group]))
     const offsets = new Map(groups.map(group => [group.id, new Map(group.offsets.map(one => [nameOf(one), one]))]))
     for (const commit of this.#commits) {
@@ -53,7 +53,7 @@ export class OffsetCommits {
     }))
   }
 
-  #add(key: Uint8Array, bytes: Uint8Array | null, part: TransactionPart | null): void {
+  #add(key: Uint8Array, bytes: Uint8Array | null, part: TxnPart | null): void {
     const keyReader = readerOf(key)
     // Only key types 0 and 1 are offset commits, and both have the same fields.
     if (keyReader.int16() > OffsetCommitKey.key) return

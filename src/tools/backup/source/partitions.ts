@@ -78,9 +78,7 @@ export class Partitions {
     return new Set(this.#metadata.keys())
   }
 
-  /**
-   * Finds the selected topics that other brokers have `listed` or that have errors, and that we lack in part or whole.
-   */
+  /** Finds the selected topics whose partitions we lack, among those that are `listed` or have a metadata error. */
   findMissing(listed: readonly TopicMetadata[]): string[] {
     const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const missing = [...listed, ...failed].filter(one => {

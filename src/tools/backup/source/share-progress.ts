@@ -10,6 +10,7 @@
  * `__share_group_state` has the ranges. If it cannot be read, the lag tells how many records are finished, but not
  * which, so it settles only the cases of all and none. Otherwise the stored start offset stays, and skips no record.
  */
+
 import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { partitionOf } from '../../../base/java-order.js'
@@ -22,7 +23,7 @@ import { updated } from '../../../coordinator/share/stored-states.js'
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Consumer } from '../../../kafka-client/consumer.js'
-import { Failure, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { Failure, fallback, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import { LATEST, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
@@ -158,9 +159,6 @@ async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Pr
 /** Reads a share group's start offsets and lags by partition, unless its delivery states are already known. */
 async function readPositions(client: Client, group: SavedGroup) {
   const reading = mayRedeliver(group) ? groupOffsets(client, group.id, 'share').read() : Promise.resolve([])
-  const positions = await reading.catch(error => {
-    if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return []
-    throw error
-  })
+  const positions = await reading.catch(fallback([], ErrorCode.GROUP_ID_NOT_FOUND))
   return new Map(positions.map(one => [nameOf(one), one]))
 }

@@ -16,16 +16,16 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
 import { pause } from '../../../runtime/node/real-time.js'
-import { findCut, type TransactionCut } from '../cut.js'
+import { type Cut, findCut } from '../cut.js'
 import type { SavedGroup } from '../format/manifest.js'
 import type { LogCopy } from '../log-copy.js'
+import { TopicWitnesses } from './absent-topics.js'
 import { Coordinators } from './coordinators.js'
 import { Copier, type CopierParts } from './copier.js'
 import { type FoundGroups, readGroups } from './groups.js'
 import { OffsetCommits } from './offset-commits.js'
 import type { SourceTopic } from './partitions.js'
 import { BackupReport } from './report.js'
-import { TopicWitnesses } from './topic-witnesses.js'
 import { restartRepaired } from './unreadable.js'
 
 /**
@@ -51,7 +51,7 @@ type Series = (typeof SERIES)[number]
 export interface SourceSnapshot extends FoundGroups {
   readonly timeMs: number
   readonly topics: readonly SourceTopic[]
-  readonly cut: TransactionCut
+  readonly cut: Cut
   readonly hasExactOffsets: boolean
 }
 
@@ -217,11 +217,7 @@ function describeLosses(
   ]
 }
 
-function reportCut(
-  { guessed, assumed, isCausal }: TransactionCut,
-  coordinators: Coordinators,
-  report: BackupReport,
-): void {
+function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: BackupReport): void {
   if (!isCausal) report.problem('A saved transaction has consumed one that is not saved, so a pipeline may repeat it.')
   for (const id of guessed) {
     report.problem(`The last transaction of producer ${id} is not proven to be whole; it was found by timestamps.`)

@@ -3,9 +3,10 @@
  * backup would get the records after them. Each later backup tries the segment again, and copies the partition from
  * scratch when it can be read.
  */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { Failure } from '../../../kafka-client/failure.js'
+import { nullIfFailure } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
 import type { LogCopy } from '../log-copy.js'
 import type { Partitions } from './partitions.js'
@@ -46,13 +47,10 @@ async function isReadable({ client, signal }: Partitions, log: LogCopy, offset: 
   const position = { topic, partition, leader, leaderEpoch, topicId: ZERO_UUID, offset }
   const limits = { isCommitted: false, waitMs: WAIT_MS, partitionBytes: 1 }
   for (let count = 0; count < FETCHES_MAX; count++) {
-    try {
-      const { errorCode, records } = (await fetchFromLeader(client, [position], limits))[0]!
-      if (records.length > 0) return true
-      if (errorCode !== ErrorCode.NONE) return false
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error
-    }
+    const [fetched] = (await fetchFromLeader(client, [position], limits).catch(nullIfFailure)) ?? []
+    if (fetched === undefined) continue
+    if (fetched.records.length > 0) return true
+    if (fetched.errorCode !== ErrorCode.NONE) return false
   }
   return false
 }

@@ -5,7 +5,7 @@ import { Writer } from '#protocol/writer.js'
 import { readerOf } from '#src/coordinator/record-codec.js'
 import { Client } from '#src/kafka-client/client.js'
 import type { ClientSettings } from '#src/kafka-client/connections.js'
-import { checked, Failure, type ResponseStatus, refusal, Status } from '#src/kafka-client/failure.js'
+import { type ApiOutcome, checked, Failure, refusal, Status } from '#src/kafka-client/failure.js'
 import type { SimProcess } from '../../process.js'
 import { SourceBroker } from './broker.js'
 import { BROKERS, type SourceCluster } from './cluster.js'
@@ -52,7 +52,7 @@ export function connect(cluster: SourceCluster, process: SimProcess, link: Link)
   return Object.assign(client, {
     toBroker,
     toAny: (api: Api, request: unknown) => client.retrying(() => toBroker(BROKERS[0]!, api, request)),
-    toCoordinator: (group: string, api: Api, request: unknown, outcomesOf: (response: unknown) => ResponseStatus[]) =>
+    toCoordinator: (group: string, api: Api, request: unknown, outcomesOf: (response: unknown) => ApiOutcome[]) =>
       client.retrying(async () => {
         const { leader } = cluster.groups.get(group)!.home
         if (leader < 0) throw refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }, `group '${group}'`)

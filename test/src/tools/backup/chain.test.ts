@@ -5,7 +5,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { encodeManifest } from '#src/tools/backup/format/manifest.js'
 import { allBackups, type PruneOptions, planPrune, prune } from '#src/tools/backup/prune.js'
-import { readSource, type SourceChoices } from '#src/tools/backup/restore/source.js'
+import type { BackupChoices } from '#src/tools/backup/restore/choice.js'
+import { readSource } from '#src/tools/backup/restore/source.js'
 import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
@@ -37,7 +38,7 @@ function setUp() {
       return (await allBackups(store, signal)).map(({ id }) => id)
     },
     /** The number of records in each partition, and the notes. */
-    async restore(choices: SourceChoices = {}) {
+    async restore(choices: BackupChoices = {}) {
       const { manifest, notes } = await readSource(store, choices, '_schemas')
       return { counts: Object.values(await savedRecords(store, manifest)).map(all => all.length), notes: notes.join() }
     },

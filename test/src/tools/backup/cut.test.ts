@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { unique } from '#src/base/lists.js'
-import { findCut, type IdleCoordinatorSample, type TransactionPart } from '#src/tools/backup/cut.js'
+import { findCut, type IdleCoordinatorSample, type TxnPart } from '#src/tools/backup/cut.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const PARTITIONS = ['a', 'b', 'c']
@@ -46,7 +46,7 @@ function observe(random: SeededRandom) {
   const samples = new Map(PARTITIONS.map(name => [name, slots.map(slot => slot + random.pick([0.001, 0.5, 0.999]))]))
   const slotOf = (partition: string, time: number) => samples.get(partition)!.findIndex(sample => time < sample)
   const all = history.flatMap(({ written }) => written)
-  const parts = new Map<Written, TransactionPart>()
+  const parts = new Map<Written, TxnPart>()
   for (const { producerId, epoch, isCommit, written } of history) {
     // The transaction consumes one partition up to its last stable offset.
     const input = random.pick(PARTITIONS)

@@ -7,7 +7,7 @@ import {
   deleteAcls,
   findAcls,
   inWords,
-  parseAclHost,
+  parseHost,
   principalOf,
   wordOf,
 } from '../../../../kafka-client/admin/acls.js'
@@ -61,7 +61,7 @@ export async function saveAcls(request: HttpRequest, { client }: ConsoleContext)
   const acls = body.acls.map(acl => ({
     ...acl,
     principal: principalOf(acl.principal),
-    host: parseAclHost(acl.host, 'host'),
+    host: parseHost(acl.host, 'host'),
   }))
   await createAcls(client, acls)
   await untilVisible(async () => (await findAcls(client, acls.at(-1)!)).length > 0)

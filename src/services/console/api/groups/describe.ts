@@ -2,7 +2,7 @@ import { HttpError } from '../../../../base/http.js'
 import { consumedPartitions, surveyEnds, withLag } from '../../../../kafka-client/admin/group-lag.js'
 import { groupLags, memberCounts } from '../../../../kafka-client/admin/group-list.js'
 import { groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
-import { findGroup, type GroupWithMembers } from '../../../../kafka-client/admin/groups.js'
+import { type FoundGroup, findGroup } from '../../../../kafka-client/admin/groups.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { promptly } from '../waiting.js'
@@ -38,7 +38,7 @@ export async function groupDetail(client: Client, name: string): Promise<GroupDe
   return { ...withLag(group, consumedPartitions(group, committed), ends), gaps: survey.gaps }
 }
 
-export async function getGroup(client: Client, name: string): Promise<GroupWithMembers> {
+export async function getGroup(client: Client, name: string): Promise<FoundGroup> {
   const group = await findGroup(client, name)
   if (group === null) throw new HttpError(404, `group '${name}' does not exist`)
   return group

@@ -1,7 +1,6 @@
 import { HttpError } from '../../../../base/http.js'
 import { unique } from '../../../../base/lists.js'
-import { withCopiedBytes } from '../../../../kafka-client/admin/copied-bytes.js'
-import { moving } from '../../../../kafka-client/admin/reassignments.js'
+import { moving, withCopiedBytes } from '../../../../kafka-client/admin/reassignments.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../../kafka-client/partitions.js'

@@ -1,7 +1,7 @@
-import { electPreferred } from '../../../../kafka-client/admin/elections.js'
+import { runElection } from '../../../../kafka-client/admin/elections.js'
 import { describeQuorum } from '../../../../kafka-client/admin/quorum.js'
 import { reassign } from '../../../../kafka-client/admin/reassignments.js'
-import { checked, type ResponseStatus } from '../../../../kafka-client/failure.js'
+import { type ApiOutcome, checked } from '../../../../kafka-client/failure.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, index, integer, nonEmpty, optional, partitionsWith, setOf } from '../fields.js'
@@ -43,7 +43,7 @@ export function nodeRoutes(): ConsoleRoute[] {
 
 async function electLeaders(_request: HttpRequest, { client }: ConsoleContext): Promise<{ elected: number }> {
   const partitions = (await partitionsOf(client, null)).filter(isElectable)
-  expectNoFailure(await electPreferred(client, partitions), partitions.length)
+  expectNoFailure(await runElection(client, 'preferred', partitions), partitions.length)
   const lastTopic = partitions.slice(-1).map(({ topic }) => topic)
   await untilVisible(async () => !(await partitionsOf(client, lastTopic)).some(isElectable))
   return { elected: partitions.length }
@@ -62,7 +62,7 @@ async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Pr
 }
 
 /** The controller decides for each partition, so the message says how many it did change. */
-function expectNoFailure(failures: ReadonlyMap<string, ResponseStatus>, count: number): void {
+function expectNoFailure(failures: ReadonlyMap<string, ApiOutcome>, count: number): void {
   for (const [name, failure] of failures) {
     checked(failure, count === 1 ? name : `Changed ${count - failures.size} of ${count} partitions. ${name}`)
   }

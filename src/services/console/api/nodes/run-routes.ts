@@ -2,7 +2,7 @@ import { HttpError } from '../../../../base/http.js'
 import { PARALLEL_MAX } from '../../../../planner/goal.js'
 import { knownPlaces, uncordon } from '../../../../tools/balance/cordon.js'
 import { readLayout } from '../../../../tools/balance/read-layout.js'
-import { THROTTLE_MIN } from '../../../../tools/balance/settings.js'
+import { THROTTLE_BYTES_MIN } from '../../../../tools/balance/settings.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
 import { bodyOf, type Check, index, integer, nonEmpty, nullable, object, oneOf, optional, queryOf } from '../fields.js'
@@ -27,7 +27,7 @@ const taskAsText: Check<Task> = (value, place) => {
 
 const RUN = {
   task,
-  throttle: nullable(integer(THROTTLE_MIN)),
+  throttle: nullable(integer(THROTTLE_BYTES_MIN)),
   parallel: integer(1, PARALLEL_MAX),
   previewedBytes: integer(0),
 }

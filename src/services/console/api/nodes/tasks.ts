@@ -2,7 +2,7 @@
 
 import { sum } from '../../../../base/lists.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import type { NodeOrDirectory, Plan } from '../../../../planner/goal.js'
+import type { Location, Plan } from '../../../../planner/goal.js'
 import type { Layout } from '../../../../planner/layout.js'
 import { applying, computeLoads, copiedBytes } from '../../../../planner/outcome.js'
 import { balancing } from '../../../../tools/balance/balance.js'
@@ -18,7 +18,7 @@ import type { LoadChange, Task, TaskPreview } from './types.js'
 
 const SHOWN_MOVES_MAX = 1000
 
-function placesOf({ broker, directory }: Task & { kind: 'drain' }): NodeOrDirectory[] {
+function placesOf({ broker, directory }: Task & { kind: 'drain' }): Location[] {
   return [{ node: broker, directory }]
 }
 

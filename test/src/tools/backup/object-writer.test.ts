@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type CopiedBatches, LogCopy } from '#src/tools/backup/log-copy.js'
 import type { ObjectWriter } from '#src/tools/backup/object-writer.js'
-import { HeldChunks } from '#src/tools/backup/source/held-chunks.js'
+import { HeldChunks } from '#src/tools/backup/object-writer.js'
 
 test('at most 32 MiB are held, as copies, and the chunks of a log reach the writer in their order', async () => {
   const written: number[] = []
