@@ -189,8 +189,7 @@ export class FetchResponseWriter {
       this.#at = at + 16
       return
     }
-    const bytes = Buffer.byteLength(topicName)
-    const at = this.#need(bytes + VARINT_BYTES_MAX)
+    const at = this.#need(Buffer.byteLength(topicName) + VARINT_BYTES_MAX)
     this.#at = writeText(this.#chunk, at, topicName, version >= FLEXIBLE_FROM)
   }
 

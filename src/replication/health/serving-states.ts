@@ -20,7 +20,7 @@ export interface ServingStatesParts<Directory> {
   readonly sessionTimeoutMs: Millis
 }
 
-/** The hold time doubles with each stall, until the directory has served for HOLD_RESET_MS. */
+/** How long a directory stays `held` after a stall. The time doubles if it stalls again within HOLD_RESET_MS. */
 const HOLD_MS_MIN: Millis = 5000
 const HOLD_MS_MAX: Millis = 300_000
 const HOLD_RESET_MS: Millis = 600_000

@@ -369,11 +369,12 @@ export class Partition {
     this.#isEpochAssigned = false
     // A copy that missed a truncation of the log may start later than the log did.
     this.#setHighWatermark(log.localStartOffset)
-    ignoreLogError(() => {
+    const syncName = (): void => {
       // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
       directory.syncNames()
       this.durability.onRenamed()
-    })
+    }
+    ignoreLogError(syncName)
     if (log.isTiered) this.#checkpointStart()
   }
 
