@@ -47,7 +47,7 @@ import type { DynamicConfig } from './dynamic-config.js'
 import type { NodeIdentity } from './network/identity.js'
 import type { OwnRequests } from './network/own-requests.js'
 import type { BrokerPorts } from './ports.js'
-import { RegisteredGate } from './registered-gate.js'
+import { gateUntilRegistered } from './registered-gate.js'
 import { LiveReplicationConfig } from './replication-config.js'
 import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering/tiering-switch.js'
@@ -186,7 +186,7 @@ export class BrokerRole {
     }
     const logs = [loader, this.#logEnds.damageCheck, this.replicas, this.#logEnds]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
-    return [...new RegisteredGate(config.node.nodeId, incarnationId, [...acting, this.#tiering]).subscribers, own]
+    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering]), own]
   }
 
   /** The services for request handlers. */

@@ -1,5 +1,4 @@
-import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
-import type { MetadataImage } from '../metadata/image.js'
+import type { MetadataSubscriber } from '../metadata/delta.js'
 import { imageDifference } from '../metadata/image-difference.js'
 import { MetadataState } from '../metadata/state/metadata-state.js'
 
@@ -11,31 +10,21 @@ import { MetadataState } from '../metadata/state/metadata-state.js'
  *   ... leader 3, epoch 0 | broker 3 registers anew: leader 2, epoch 1 | ...
  *   withheld -------------> the first metadata that subscribers get
  */
-export class RegisteredGate {
-  readonly #nodeId: number
-  readonly #incarnationId: string
-  readonly #subscribers: readonly MetadataSubscriber[]
-
-  /** `incarnationId` identifies the registration of this process. */
-  constructor(nodeId: number, incarnationId: string, subscribers: readonly MetadataSubscriber[]) {
-    this.#nodeId = nodeId
-    this.#incarnationId = incarnationId
-    this.#subscribers = subscribers
-  }
-
-  /** Wrappers of the subscribers, in the same order, for the publisher. */
-  get subscribers(): readonly MetadataSubscriber[] {
-    return this.#subscribers.map(subscriber => {
-      let isOpen = false
-      return {
-        name: subscriber.name,
-        onMetadata: (delta: MetadataDelta, image: MetadataImage) => {
-          if (isOpen) return subscriber.onMetadata(delta, image)
-          if (image.cluster.broker(this.#nodeId)?.incarnationId !== this.#incarnationId) return
-          isOpen = true
-          return subscriber.onMetadata(imageDifference(new MetadataState(), image), image)
-        },
-      }
-    })
-  }
+export function gateUntilRegistered(
+  nodeId: number,
+  incarnationId: string,
+  subscribers: readonly MetadataSubscriber[],
+): MetadataSubscriber[] {
+  return subscribers.map(subscriber => {
+    let isOpen = false
+    return {
+      name: subscriber.name,
+      onMetadata: (delta, image) => {
+        if (isOpen) return subscriber.onMetadata(delta, image)
+        if (image.cluster.broker(nodeId)?.incarnationId !== incarnationId) return
+        isOpen = true
+        return subscriber.onMetadata(imageDifference(new MetadataState(), image), image)
+      },
+    }
+  })
 }

@@ -58,15 +58,13 @@ function* walk(
 }
 
 function featureRecords({ features }: MetadataImage): MetadataRecord[] {
-  const records: MetadataRecord[] = []
-  if (features.hasMetadataVersion) {
-    const value = { name: METADATA_VERSION, featureLevel: features.metadataVersion }
-    records.push({ type: 'FeatureLevelRecord', version: 0, value })
-  }
-  for (const [name, featureLevel] of features.levels) {
-    records.push({ type: 'FeatureLevelRecord', version: 0, value: { name, featureLevel } })
-  }
-  return records
+  const levels = [...features.levels]
+  if (features.hasMetadataVersion) levels.unshift([METADATA_VERSION, features.metadataVersion])
+  return levels.map(([name, featureLevel]) => ({
+    type: 'FeatureLevelRecord',
+    version: 0,
+    value: { name, featureLevel },
+  }))
 }
 
 /** The complete registration of a broker in the format of a metadata.version. */

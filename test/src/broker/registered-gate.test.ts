@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RegisteredGate } from '#src/broker/registered-gate.js'
+import { gateUntilRegistered } from '#src/broker/registered-gate.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
@@ -33,7 +33,7 @@ function registration(incarnationId: string, brokerEpoch: number): MetadataRecor
 test('metadata is withheld until this process is registered, and is then delivered as a whole', () => {
   const heard: MetadataDelta[] = []
   const acting = { name: 'acting', onMetadata: (delta: MetadataDelta) => void heard.push(delta) }
-  const [gated] = new RegisteredGate(NODE_ID, OWN, [acting]).subscribers
+  const [gated] = gateUntilRegistered(NODE_ID, OWN, [acting])
   const state = new MetadataState()
   const publish = (...records: MetadataRecord[]): void => {
     for (const record of records) state.replay(record)
