@@ -6,7 +6,7 @@ export function codeOf(error: unknown): ErrorCode {
   throw error
 }
 
-/** The error code for clients when a shard fails or cannot write, or when a transaction cannot be verified. */
+/** Translates an error of a shard, of its log or of transaction verification into the code that clients expect. */
 export function coordinatorError(code: ErrorCode): ErrorCode {
   switch (code) {
     // The transaction coordinator did not respond. After this error, clients retry without looking for the coordinator.
@@ -31,7 +31,7 @@ export function coordinatorError(code: ErrorCode): ErrorCode {
 /** Error messages quote ids that clients have sent, so they are shortened to fit into a protocol string. */
 const MESSAGE_LENGTH_MAX = 10_000
 
-/** The message for a response. As in Kafka, it is null if it says no more than the code. */
+/** The error message for a response. As in Kafka, it is null for unknown errors and if it only repeats the code. */
 export function clientMessageOf({ code, message }: ApiError): string | null {
   return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === errorName(code)
     ? null

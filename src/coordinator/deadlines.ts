@@ -3,9 +3,9 @@ import type { Millis } from '../runtime/ports.js'
 /** A deadline that can be set, moved and cleared. The owner keeps one object and reuses it. */
 export interface Alarm<Due> {
   readonly due: Due
-  /** When it is due; Infinity if it is not set. */
+  /** The time at which the alarm is due, or Infinity if it is not set. */
   at: Millis
-  /** The earliest of its entries in the heap; Infinity if it has none. */
+  /** The time of this alarm's earliest entry in the heap, or Infinity if the heap has no entry for it. */
   queuedAt: Millis
 }
 
@@ -20,7 +20,7 @@ interface Entry<Due> {
   readonly order: number
 }
 
-/** The heap is cleaned up only when it is larger than this. */
+/** Stale entries are swept out only when the heap has more entries than this. */
 const STALE_ENTRIES_MIN = 64
 
 /**
@@ -66,7 +66,7 @@ export class Deadlines<Due> {
     }
   }
 
-  /** If the next alarm is due at `now`, clears it and returns what it was set for. */
+  /** Clears the next alarm and returns its `due` value. Returns null if no alarm is due at `now`. */
   takeDue(now: Millis): Due | null {
     if (this.next > now) return null
     const { alarm } = this.#pop()!

@@ -24,7 +24,7 @@ export class ShardLoadError extends Error {
 
 export interface ShardLoad<Rec extends ShardRecord> {
   readonly log: ShardLog
-  /** Replays the records. */
+  /** The state machine that receives the records. */
   readonly target: {
     replay(record: Rec, origin: RecordOrigin): void
     replayMarker(producerId: number, isCommitted: boolean): void
@@ -33,7 +33,7 @@ export interface ShardLoad<Rec extends ShardRecord> {
   readonly decode: (key: Uint8Array | null, value: Uint8Array | null) => Rec | null
   readonly bytesMax: number
   readonly clock: Clock
-  /** Checked between reads: whether the result is no longer needed. */
+  /** Returns true if the load should stop because its result is no longer needed. It is called between batches. */
   readonly isAbandoned: () => boolean
 }
 
@@ -53,7 +53,7 @@ export async function loadShard<Rec extends ShardRecord>(load: ShardLoad<Rec>): 
   while (offset < load.log.endOffset && !load.isAbandoned()) {
     const chunk = await load.log.read(offset, load.bytesMax)
     const next = await replayChunk(load, chunk, offset, summary)
-    // A compacted log may have no records before its end offset.
+    // Stop if the read made no progress: compaction may have removed the last records of the log.
     if (next === offset) break
     offset = next
     await new Promise<void>(resolve => load.clock.soon(resolve))

@@ -2,11 +2,11 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import type { ShardLimits } from './shard-machine.js'
 
 export interface AppendedTransaction {
-  /** The batch is an atomic change of a large group, which may exceed `batchBytesMax`. */
+  /** Whether the batch may exceed `batchBytesMax`. An atomic change of a large group needs that. */
   readonly isUnlimited?: boolean
   /** For markers: the version of the transaction protocol (0, 1 or 2). */
   readonly transactionVersion?: number
-  /** For records: the permission to start the transaction in this log. */
+  /** For transactional records: the proof that the transaction was verified, which its first append needs. */
   readonly guard?: VerificationGuard | null
 }
 
@@ -16,13 +16,13 @@ export interface ShardLog extends ShardLimits {
   readonly startOffset: number
   /** The log end offset. */
   readonly endOffset: number
-  /** The leader epoch of the partition, and so the epoch of this coordinator. It may increase while it leads. */
+  /** The partition's leader epoch, which is also the coordinator epoch. It can rise without a change of leader. */
   readonly leaderEpoch: number
-  /** The log directory. Each has its own queue of loads, so that a stalled one delays no other. */
+  /** The log directory. Loads are queued per directory, so that a stalled disk does not delay other disks. */
   readonly directory?: string
-  /** The disk is too far behind the appends, so the shard must take no commands for now. */
+  /** True while too many writes wait for the disk. The shard then refuses commands. */
   readonly isFull?: boolean
-  /** Loads what appends need; null if it is loaded. See `PartitionLog.prepare`. */
+  /** Loads the log state that appends need. Returns null if it is loaded already. See `PartitionLog.prepare`. */
   prepare?(): Promise<void> | null
   /**
    * Reads whole batches up to the log end offset, from the one that contains `offset` on. Returns as many as fit into
@@ -35,6 +35,6 @@ export interface ShardLog extends ShardLimits {
    * TRANSACTION_COORDINATOR_FENCED. `transaction`: what the log must know about a marker or transactional records.
    */
   append(batch: Buffer, transaction?: AppendedTransaction): { readonly baseOffset: number; readonly lastOffset: number }
-  /** Calls `done` when all records before `endOffset` are committed: at once, later or never. */
+  /** Calls `done` once all records before `endOffset` are committed. The call may be synchronous, or never come. */
   whenCommitted(endOffset: number, done: () => void): void
 }

@@ -10,7 +10,7 @@ import type { LogLevel, Millis } from '../runtime/ports.js'
 /** A record of a shard as stored in the log. Machines extend it with the decoded content. */
 export interface ShardRecord {
   readonly key: Uint8Array
-  /** null is a tombstone. */
+  /** The encoded value, or null for a tombstone. */
   readonly value: Uint8Array | null
 }
 
@@ -24,7 +24,7 @@ export interface RecordOrigin {
 export interface TransactionalProducer {
   readonly producerId: number
   readonly producerEpoch: number
-  /** The result of `Partition.beginVerification`. A marker that is written before the records makes it invalid. */
+  /** The proof from `Partition.beginVerification` that the transaction is open. A later marker invalidates it. */
   readonly guard: VerificationGuard | null
 }
 
@@ -42,9 +42,9 @@ export interface TransactionMarker {
 /** An event of a shard. `wallTimeMs` is for stored timestamps; deadlines use the `now` of `step`. */
 export type ShardEvent<Command> =
   | { readonly type: 'command'; readonly ticket: Ticket; readonly command: Command; readonly wallTimeMs: Millis }
-  /** `deadline` has been reached. */
+  /** The machine's `deadline` has been reached. */
   | { readonly type: 'tick'; readonly wallTimeMs: Millis }
-  /** The log has been replayed: deadlines start. Always the first event. */
+  /** The log has been replayed, so the machine may start its timers. This is always the first event. */
   | { readonly type: 'loaded'; readonly wallTimeMs: Millis }
 
 export type ShardEffect<Response, Rec extends ShardRecord> =
@@ -60,18 +60,15 @@ export type ShardEffect<Response, Rec extends ShardRecord> =
       readonly type: 'append'
       readonly records: readonly Rec[]
       readonly atomic: boolean
-      /**
-       * The machine has already replayed the records during its step, to read their result. They may exceed the batch
-       * size limit.
-       */
+      /** Whether the machine has applied the records already. Such records may exceed the batch size limit. */
       readonly isReplayed?: boolean
       readonly producer?: TransactionalProducer
     }
   /** Sends a response once everything appended so far is committed. */
   | { readonly type: 'response'; readonly ticket: Ticket; readonly response: Response }
-  /** Sends an error instead of a response, under the same condition. */
+  /** Sends an error instead of a response, once everything appended so far is committed. */
   | { readonly type: 'refuse'; readonly ticket: Ticket; readonly error: ErrorCode }
-  /** Informs an observer. */
+  /** Calls a listener outside the machine, for example to report a rebalance. */
   | { readonly type: 'notify'; readonly notify: () => void }
   | { readonly type: 'log'; readonly level: LogLevel; readonly fields: object; readonly message: string }
 
@@ -98,7 +95,7 @@ function lengthBytes(length: number): number {
   return length < 64 ? 1 : length < 8192 ? 2 : length < 1048576 ? 3 : length < 134217728 ? 4 : 5
 }
 
-/** The bytes of a record in a batch of one timestamp, `index` records after the first. */
+/** The encoded size of the record at position `index` in a batch whose records all have the same timestamp. */
 export function recordBytes(record: ShardRecord, index: number): number {
   const { key, value } = record
   const valueBytes = value === null ? 1 : lengthBytes(value.length) + value.length

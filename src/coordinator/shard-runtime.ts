@@ -19,7 +19,7 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #shards = new Map<number, Shard<Command, Response, Rec>>()
-  /** By log directory. */
+  /** The queues of partitions to load, by log directory. */
   readonly #loads = new Map<string | undefined, Loads>()
 
   constructor(kind: ShardKind<Command, Response, Rec>, clock: Clock, logger: Logger) {
@@ -29,8 +29,8 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
   }
 
   /**
-   * This broker has become the leader of the partition. Replays its log and then accepts commands; with an empty log,
-   * at once. Has no effect if the log is loaded already, or being loaded.
+   * Starts a shard after this broker has become the leader of its partition. The shard replays the log and then accepts
+   * commands. Has no effect if the log is loaded already, or being loaded.
    */
   lead(partition: number, log: ShardLog): void {
     const shard = this.#shards.get(partition)
@@ -41,7 +41,7 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
     this.#shards.set(partition, new Shard(partition, log, this.#kind, ports))
   }
 
-  /** This broker no longer leads the partition. Waiting commands fail with NOT_COORDINATOR. */
+  /** Closes the shard of a partition that this broker no longer leads. Waiting commands fail with NOT_COORDINATOR. */
   resign(partition: number): void {
     this.#shards.get(partition)?.close()
     this.#shards.delete(partition)
@@ -61,7 +61,7 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
     return shard.submitWhenLoaded(command)
   }
 
-  /** Ends a transaction in a partition. Resolves when the marker is committed; rejects as `submit`. */
+  /** Writes a transaction marker to a partition. Resolves when it is committed, or rejects with ApiError. */
   writeMarker(partition: number, marker: TransactionMarker): Promise<void> {
     const shard = this.#shards.get(partition)
     if (shard === undefined) return Promise.reject(new ApiError(ErrorCode.NOT_COORDINATOR))

@@ -25,7 +25,7 @@ import {
 
 /** The properties that all shards of a coordinator share. */
 export interface ShardKind<Command, Response, Rec extends ShardRecord> {
-  /** The topic of the shards. */
+  /** The internal topic in which the coordinator stores its state. */
   readonly topic: string
   readonly createMachine: (partition: number, log: ShardLog) => ShardMachine<Command, Response, Rec>
   /** Decodes a record. Returns null for an unknown type, which stays in the log; throws for invalid bytes. */
@@ -38,14 +38,14 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly compression: CompressionType
   /** The base sequence of batches without a producer; -1 by default. Kafka writes 0 for groups, -1 for transactions. */
   readonly baseSequence?: number
-  /** Commands that may wait in one shard. Further ones fail with COORDINATOR_NOT_AVAILABLE. */
+  /** The most commands that may wait in one shard. Further commands fail with COORDINATOR_NOT_AVAILABLE. */
   readonly ticketsMax: number
 }
 
 export interface ShardPorts {
   readonly clock: Clock
   readonly logger: Logger
-  /** Runs loads in order, a few at a time. */
+  /** Queues the loading of a partition. Only a few partitions are loaded at the same time. */
   readonly queueLoad: (load: () => Promise<void>) => void
 }
 
@@ -78,7 +78,10 @@ interface Held<Response> {
 const AFTER_LOAD_MAX = 1000
 const BACK_OFF = doubling(100, 10_000)
 
-/** The driver of one shard. Only `#turn` and `#activate` call `step` of the machine, never while it is running. */
+/**
+ * Drives the state machine of one coordinator partition: loads the log, passes commands to the machine, appends its
+ * records and sends its responses. Only `#turn` and `#activate` call the machine's `step`, and never re-entrantly.
+ */
 export class Shard<Command, Response, Rec extends ShardRecord> {
   readonly partition: number
   readonly #kind: ShardKind<Command, Response, Rec>
@@ -98,7 +101,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   /** The timer for the deadline of an active machine, or for the next attempt to load the shard. */
   #timer: { readonly at: Millis; readonly timer: Timer } | null = null
 
-  /** Records that are replayed and not yet appended, and the size of their batch. */
+  /** The records that the machine has applied but that are not in the log yet, and the size of their batch. */
   #batch: Rec[] = []
   #batchBytes = 0
   /** The offset of the next record. */
@@ -167,7 +170,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     return new Promise((resolve, reject) => this.#afterLoad.push({ command, waiter: { resolve, reject } }))
   }
 
-  /** This broker no longer leads the partition. Waiting commands fail with NOT_COORDINATOR. */
+  /** Closes the shard when this broker stops leading the partition. Waiting commands fail with NOT_COORDINATOR. */
   close(): void {
     if (this.#state === 'closed') return
     this.#drop(ErrorCode.NOT_COORDINATOR)
@@ -192,7 +195,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     const life = this.#life
     const machine = this.#kind.createMachine(this.partition, this.#log)
     this.#machine = machine
-    // An empty partition, as every new one is, needs no loading.
+    // An empty partition has nothing to replay, so it can become active at once.
     if (
       this.#log.startOffset === this.#log.endOffset &&
       isCompressionLoaded(this.#kind.compression) &&
@@ -213,7 +216,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
 
   #isPrepared(): boolean {
     const preparing = this.#log.prepare?.() ?? null
-    // The load asks again, and gets the same error.
+    // Ignore a failure here. `#replayLog` calls `prepare` again and gets the same error.
     preparing?.catch(() => {})
     return preparing === null
   }
@@ -322,9 +325,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     })
   }
 
-  /**
-   * Does `work`, appends its records and sets the timer. If appending fails, the machine is dropped and loaded again.
-   */
+  /** Runs `work`, appends its records and sets the timer. If appending fails, the state is reloaded from the log. */
   #carryOut(work: () => void): void {
     const life = this.#life
     try {
@@ -332,7 +333,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       this.#flush()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      // A failed write takes its log directory offline, which closes this shard before the write returns.
+      // The shard may be closed by now, because a failed write takes its log directory offline at once.
       if (life !== this.#life) return
       const code = error.code
       const text = `cannot append to the partition (${errorName(code)}): reloading its state from the log`
@@ -369,7 +370,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #setTimer(): void {
     const at = this.#machine!.deadline
     if (this.#timer !== null) {
-      // Waking up too early is cheaper than moving the timer at every heartbeat.
+      // Keep a timer that fires too early. That is cheaper than moving the timer at every heartbeat.
       if (this.#timer.at <= at) return
       this.#timer.timer.cancel()
       this.#timer = null
@@ -394,7 +395,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       const offset = this.#nextOffset++
       if (!isReplayed) this.#machine!.replay(record, { offset, producerId: -1 })
     }
-    // The machine cannot take these records back, and a part of an assignment must never be stored.
+    // Write an oversized batch anyway: the machine has applied the records, and they must be stored atomically.
     if (isReplayed && this.#batchBytes > bytesMax) this.#flush({ isUnlimited: true })
   }
 
@@ -417,7 +418,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#awaitCommit()
   }
 
-  /** Appends a batch that must end before `endOffset`. */
+  /** Appends a batch, and throws unless the log then ends at `endOffset`. */
   #write(batch: Buffer, endOffset: number, transaction?: AppendedTransaction): void {
     const { lastOffset } = this.#log.append(batch, transaction)
     if (lastOffset + 1 === endOffset) return
@@ -436,7 +437,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       producerId,
       producerEpoch,
       isTransactional: true,
-      // Batches of coordinators are not numbered. Kafka writes 0.
+      // Coordinators do not use sequence numbers. Kafka always writes 0 here.
       baseSequence: 0,
     })
     if (!this.#writeOrFail(batch, records.length, command, { guard })) return false
@@ -445,7 +446,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     return true
   }
 
-  /** Appends a marker. Its sender learns when it is committed, or why the log refuses it. */
+  /** Appends a transaction marker. Answers the request when the marker is committed, or when the log refuses it. */
   #appendMarker(ticket: Ticket, marker: TransactionMarker, onCommitted: () => void): void {
     const { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion } = marker
     const batch = buildEndTransactionMarker({
@@ -463,8 +464,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /**
-   * Appends a batch of `count` records that are not replayed yet, after all records before it. If the log refuses the
-   * batch and is unchanged, the state is still correct: only the request fails, and the result is false.
+   * Appends a batch of `count` records that the machine has not applied yet. If the log refuses the batch without
+   * writing anything, fails the request of `ticket` and returns false. The shard needs no reload in that case.
    */
   #writeOrFail(batch: Buffer, count: number, ticket: Ticket, transaction: AppendedTransaction): boolean {
     this.#flush()

@@ -1,6 +1,6 @@
 /**
- * Limits the memory of all coordinator shards of a broker. At the limit, requests for new state are refused. Records of
- * the log are always replayed, whatever they need.
+ * Limits the memory of all coordinator shards of a broker. At the limit, requests that would add state are refused.
+ * Records that are in the log already are always replayed, even if that exceeds the limit.
  */
 export class StateBudget {
   readonly bytesMax: number
@@ -37,17 +37,17 @@ export class StateBudget {
   }
 }
 
-/** The memory of one shard. */
+/** Tracks how much of the memory budget one shard uses. */
 export interface StateAccount {
   readonly bytes: number
   /** The reason for log messages when `hasRoomFor` returns false. */
   readonly fullMessage: string
   hasRoomFor(bytes: number): boolean
-  /** Allows a quarter more, so that admitted members get their assignments while new ones are refused. */
+  /** Like `hasRoomFor` with a 25% higher limit, so that existing members get assignments when the budget is full. */
   hasReserveFor(bytes: number): boolean
-  /** Takes the bytes even if that exceeds the limit. */
+  /** Charges bytes to the budget, even if that exceeds the limit. */
   take(bytes: number): void
   give(bytes: number): void
-  /** Gives everything back. */
+  /** Releases all bytes that this account has charged. */
   close(): void
 }

@@ -20,7 +20,7 @@ export interface AddPartitionsToTxnServices {
   readonly transactions: Pick<TransactionCoordinator, 'addPartitions' | 'verifyPartitions'>
 }
 
-/** The first version for brokers. Producers use the earlier ones. */
+/** From this version on, only brokers send the request. Producers use the earlier versions. */
 const FOR_BROKERS_FROM = 4
 const NO_TOPICS: ReadonlySet<string> = new Set()
 
@@ -103,7 +103,7 @@ function distinct(topics: readonly TopicPartitions[]): TopicPartitions[] {
   return [...byName].map(([name, partitions]) => ({ name, partitions: [...partitions] }))
 }
 
-/** Kafka collects the results of single partitions in a hash map. */
+/** Sorts topics as in Kafka's response, which has the iteration order of a Java HashMap. */
 function inMapOrder<T extends { readonly name: string }>(topics: readonly T[]): T[] {
   return hashMapOrder(topics, ({ name }) => javaHash(name))
 }

@@ -29,7 +29,7 @@ export const alterPartitionReassignments = clusterHandler(
   },
 )
 
-/** Sets the error for the response and for each partition. `allowReplicationFactorChange` is then always true. */
+/** Builds a response that has the error at the top level and in each partition. */
 function failed(
   { topics }: AlterPartitionReassignmentsRequest,
   { code: errorCode }: ApiError,

@@ -4,7 +4,7 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { clusterHandler } from '../request/handler.js'
 
-/** The longest folder name. The folder of a future replica also contains a uuid and a suffix. */
+/** The longest folder name that file systems allow, and the characters that a future replica adds to its name. */
 const FOLDER_NAME_MAX = 255
 const FUTURE_SUFFIX = 40
 
@@ -33,7 +33,7 @@ export const alterReplicaLogDirs = clusterHandler(
   },
 )
 
-/** The new path of each replica, without topics that have no partitions in the request. */
+/** Collects the requested log directory of each replica, by topic and partition. Skips topics without partitions. */
 function pathsByTopic(dirs: AlterReplicaLogDirsRequest['dirs']): ReadonlyMap<string, ReadonlyMap<number, string>> {
   const byTopic = new Map<string, Map<number, string>>()
   for (const { path, topics } of dirs) {
@@ -66,7 +66,7 @@ function move(replicas: ReplicaManager, path: string, topic: string, index: numb
   } catch (error) {
     if (!isExpectedError(error)) throw error
     const code = errorCodeOf(error)
-    // Clients of this API expect the old name of the error.
+    // Clients of this API expect REPLICA_NOT_AVAILABLE instead of NOT_LEADER_OR_FOLLOWER.
     return code === ErrorCode.NOT_LEADER_OR_FOLLOWER ? ErrorCode.REPLICA_NOT_AVAILABLE : code
   }
 }

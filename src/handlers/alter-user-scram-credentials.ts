@@ -26,7 +26,7 @@ export const forwardedAlterUserScramCredentials: Handler<ForwardingServices> = {
     forwarded(alterUserScramCredentials).handle(services, lasting(request), context),
 }
 
-/** Copies the bytes, which are views of the receive buffer. */
+/** Copies the salts and passwords of a request, because they are views of the receive buffer, which is reused. */
 function lasting({ deletions, upsertions }: AlterUserScramCredentialsRequest): AlterUserScramCredentialsRequest {
   return {
     deletions,

@@ -3,14 +3,14 @@ import { ApiVersions, type ApiVersionsRequest } from '#protocol/messages/api-ver
 import type { ListenerKind } from '#protocol/schema.js'
 import { handler } from '../request/handler.js'
 
-/** What this node advertises. The functions return the current state. */
+/** The API versions and features that this node advertises. The functions return the current state. */
 export interface AdvertisedVersions {
-  /** Sorted by API key. */
+  /** The APIs of a kind of listener with their version ranges, sorted by API key. */
   apis(
     kind: ListenerKind,
   ): readonly { readonly apiKey: number; readonly minVersion: number; readonly maxVersion: number }[]
   supportedFeatures(): readonly { readonly name: string; readonly minVersion: number; readonly maxVersion: number }[]
-  /** Levels above 0 by name, and the metadata offset to which they belong; -1 if there is none yet. */
+  /** The finalized feature levels above 0, by name. `epoch` is their metadata offset, or -1 before any metadata. */
   finalizedFeatures(): { readonly epoch: number; readonly levels: ReadonlyMap<string, number> }
   readonly clusterId: string
   readonly nodeId: number
@@ -19,7 +19,7 @@ export interface AdvertisedVersions {
 /** Legal names and versions of client software (KIP-511). */
 const CLIENT_SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
-/** Clients fail if an older response contains a feature whose range starts at 0 (KAFKA-17011). */
+/** The first version whose response may list a feature with minimum level 0. Older clients fail on it (KAFKA-17011). */
 const FEATURES_FROM_ZERO_FROM = 4
 
 /**

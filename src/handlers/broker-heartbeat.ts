@@ -4,11 +4,11 @@ import { processHeartbeat } from '../controller/nodes/broker-heartbeat.js'
 import { clusterHandler } from '../request/handler.js'
 import { OWN_PROCESS, type RequestContext } from '../request/request-context.js'
 
-/** Learns on which connections broker heartbeats arrive. */
+/** An observer that tracks the connection on which each broker sends its heartbeats. */
 export interface HeartbeatWatch {
-  /** The heartbeat of a broker was accepted. */
+  /** Called after the controller has accepted a broker's heartbeat. */
   heard(brokerId: number, brokerEpoch: number, context: RequestContext): void
-  /** A process wants to register as this broker, so the registered process may be dead. */
+  /** Called before a registration, to check whether the process that has this broker id so far is dead. */
   registering?(brokerId: number, incarnationId: string): Promise<void>
 }
 
@@ -29,7 +29,7 @@ export const brokerHeartbeat = clusterHandler(
   'CLUSTER_ACTION',
   async ({ controller, heartbeatWatch }: BrokerHeartbeatServices, request, context) => {
     const isThisProcess = context.connectionId === OWN_PROCESS
-    // A broker in this process must find the new state in its image when the response arrives.
+    // For a broker in this process, respond only after its metadata image shows the new state.
     const options = { untilPublished: isThisProcess }
     const response = await controller.run(processHeartbeat(request, isThisProcess), options)
     heartbeatWatch?.heard(request.brokerId, request.brokerEpoch, context)

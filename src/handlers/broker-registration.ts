@@ -17,7 +17,7 @@ export const brokerRegistration = clusterHandler(
   'CLUSTER_ACTION',
   async ({ controller, heartbeatWatch }: BrokerHeartbeatServices, request, { connectionId }) => {
     await heartbeatWatch?.registering?.(request.brokerId, request.incarnationId)
-    // A broker in this process must find its registration in its image when the response arrives.
+    // For a broker in this process, respond only after its metadata image shows the registration.
     const untilPublished = connectionId === OWN_PROCESS
     return controller.run(registerBroker(request, connectionId === OWN_PROCESS), { untilPublished })
   },

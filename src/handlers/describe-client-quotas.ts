@@ -6,7 +6,7 @@ import { handler } from '../request/handler.js'
 
 type Components = DescribeClientQuotasRequest['components']
 
-/** The match types, indexed by their code in the request: this name, the default entity, or any of them. */
+/** The match types, indexed by their code. They match one name, the default entity, or any entity of the type. */
 const MATCH_TYPES = ['EXACT', 'DEFAULT', 'SPECIFIED'] as const
 
 /**

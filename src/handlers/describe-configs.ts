@@ -37,13 +37,13 @@ type Result = DescribeConfigsResponse['results'][number]
 const resourceTypes: readonly number[] = Object.values(ResourceType)
 
 /**
- * Groups and client metrics subscriptions have options even if they do not exist. Their description is a thousand times
- * as long as their name, so this is the most resources without options of their own in one request.
+ * The most unconfigured groups and client metrics subscriptions that one request may describe. Any name is valid for
+ * them and returns all defaults, so without a limit a small request could cause a huge response.
  */
 const UNSET_RESOURCES_MAX = 1000
 const TOO_MANY = `more than ${UNSET_RESOURCES_MAX} resources without options of their own in one request`
 
-/** Kafka's message for a request that makes no sense. */
+/** Kafka's standard message for INVALID_REQUEST. */
 const MALFORMED =
   'This most likely occurs because of a request being malformed by the client library or the message was sent to an ' +
   'incompatible broker. See the broker logs for more details.'
@@ -108,7 +108,7 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
   const failure = (errorCode: ErrorCode, errorMessage: string): Result => {
     return { errorCode, errorMessage, resourceType, resourceName, configs: [] }
   }
-  // Kafka's message is empty, not null, if there is no error, and also for an unknown topic.
+  // As in Kafka, a successful result has an empty error message instead of null.
   const success = (configs: readonly DescribedConfig[]): Result => {
     return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType, resourceName, configs }
   }

@@ -14,12 +14,12 @@ import type { Clock, Millis } from '../runtime/ports.js'
 export interface DescribeLogDirsServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
-  /** Including that of the metadata log. */
+  /** All log directories, including the directory of the metadata log. */
   readonly allDirectories?: readonly LogDirectory[]
   readonly clock: Clock
 }
 
-/** How long the response waits for a new figure of the free space. A slower disk reports the previous one. */
+/** How long the response waits for the free space to be measured. After that, it has the previous measurement. */
 const MEASURING_MS_MAX: Millis = 500
 
 interface DescribedPartition {
@@ -125,7 +125,7 @@ function add(
   })
 }
 
-/** How far a log is behind the high watermark, or a copy behind its log; -1 without an online replica. */
+/** How far a log is behind the high watermark, or a future log behind the current log. -1 if the replica is offline. */
 function offsetLagOf(replica: Partition | undefined, { logEndOffset }: PartitionLog, isFutureKey: boolean): number {
   if (replica === undefined || replica.isOffline) return -1
   return isFutureKey ? replica.log.logEndOffset - logEndOffset : Math.max(0, replica.highWatermark - logEndOffset)

@@ -42,7 +42,7 @@ export const describeProducers = handler(
   },
 )
 
-/** Begins to load the producer state of the cold replicas. `describe` reports their errors. */
+/** Starts to load the producer state of the requested replicas, where needed. `describe` reports any load error. */
 function loadProducers(replicas: ReplicaManager, topics: readonly AskedTopic[]): Promise<void>[] {
   const asked = topics.flatMap(({ name, partitionIndexes }) => {
     const hosted = replicas.topics.byName(name)?.hosted ?? []

@@ -50,7 +50,7 @@ export const describeTopicPartitions = handler(
       }
       const topic = image.byName(name)
       if (topic === undefined) {
-        // A request for all topics ignores one that was deleted in the meantime.
+        // Report an unknown topic only if the request names it.
         if (!isForAll) topics.push(missing(name))
         continue
       }

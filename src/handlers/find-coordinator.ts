@@ -15,14 +15,11 @@ export interface BrokerEndpoint {
 
 /** Finds the partitions of internal topics and their leaders. */
 export interface CoordinatorLocator {
-  /**
-   * The internal topic for keys of a type (0 group, 1 transaction, 2 share); null if this broker has no such
-   * coordinator.
-   */
+  /** The internal topic for a key type (0 group, 1 transaction, 2 share), or null if the type is not served here. */
   topicOf(keyType: number): string | null
   /**
-   * Creates the topic if it does not exist. Resolves when this broker knows its leaders and the coordinators of
-   * partitions that it leads itself are ready. Rejects with ApiError if that takes too long.
+   * Creates the topic if it does not exist. Resolves when this broker knows the partition leaders, and its own
+   * coordinators for the topic are ready. Rejects with ApiError if that takes too long.
    */
   ensureInternalTopic(name: string): Promise<void>
   /** The number of partitions of a topic, or 0 if it does not exist. */
@@ -43,7 +40,7 @@ const RESOURCE_TYPES = ['GROUP', 'TRANSACTIONAL_ID'] as const
 
 interface Found extends BrokerEndpoint {
   readonly errorCode: ErrorCode
-  /** For versions with an error message. */
+  /** The error message, which is sent from version 1 on. */
   readonly errorMessage: string
 }
 
@@ -92,7 +89,7 @@ export const findCoordinator = handler(
     }
     if (!isBatch) return find(request.key)
     const found = request.coordinatorKeys.map(key => ({ key, ...find(key) }))
-    // In a batch, Kafka has a message only for unknown key types.
+    // In a response for several keys, Kafka sends an error message only for an unknown key type.
     return { coordinators: topic === null && !isTooEarly ? found : found.map(each => ({ ...each, errorMessage: '' })) }
   },
 )

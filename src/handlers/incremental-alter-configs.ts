@@ -76,7 +76,7 @@ type Resource = IncrementalAlterConfigsRequest['resources'][number]
 const isLogger = ({ resourceType }: Pick<Resource, 'resourceType'>): boolean =>
   resourceType === ResourceType.BROKER_LOGGER
 
-/** This broker handles its loggers itself. Everything else goes to the controller. */
+/** Splits a request: this broker changes its logger levels itself, and everything else goes to the controller. */
 export function splitIncremental(
   request: IncrementalAlterConfigsRequest,
   services: OwnOptionsServices,

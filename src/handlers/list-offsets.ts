@@ -14,7 +14,7 @@ const DEBUGGING_CONSUMER = -2
 const READ_UNCOMMITTED = 0
 const READ_COMMITTED = 1
 
-/** A device answers several cold lookups in the time of one. A search by time holds one batch in memory. */
+/** The most lookups of a request that run in parallel. Parallel disk reads are faster, but each may hold a batch. */
 const LOOKUPS_AT_ONCE_MAX = 8
 
 /** The first version with OFFSET_NOT_AVAILABLE, the error of a new leader without a high watermark (KIP-207). */
@@ -49,7 +49,7 @@ export const listOffsets = handler(
     const { isolationLevel } = request
     const asked = { ...request, version: apiVersion, startedAt: replicas.now() }
     if (isolationLevel !== READ_UNCOMMITTED && isolationLevel !== READ_COMMITTED) {
-      // Kafka has no error code for this.
+      // Kafka has no specific error code for an unknown isolation level.
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, `unknown isolation level ${isolationLevel}`)
     }
     const { allowed, denied } = splitAllowed(request.topics, ({ name }) =>

@@ -76,9 +76,9 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
 })
 
 /**
- * The brokers in a response. If all brokers are fenced, the response still contains this one. That happens when all
- * brokers shut down at once. Clients with librdkafka 2.10 and later drop every broker that is not in a response, even
- * configured ones, and some never reconnect.
+ * Lists the unfenced brokers for a response. If all brokers are fenced, as when the whole cluster shuts down, it lists
+ * this broker anyway. Clients with librdkafka 2.10 and later forget every broker that is not in a response, even their
+ * bootstrap servers, and some never reconnect.
  */
 function brokersFor(cluster: ClusterImage, listenerName: string, brokerId: number): readonly BrokerRegistration[] {
   const reachable = reachableBrokers(cluster, listenerName)
@@ -96,7 +96,7 @@ function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
       const message = `Topic IDs are not supported in requests for version ${apiVersion}`
       throw new ApiError(ErrorCode.INVALID_REQUEST, message)
     }
-    // Kafka has no better error for a topic with neither name nor id.
+    // A topic with neither name nor id gets UNKNOWN_SERVER_ERROR, as in Kafka.
     if (name === null && topicId === ZERO_UUID) throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
   }
 }
@@ -156,7 +156,7 @@ function byId(
   return [...unknown, ...found, ...hidden]
 }
 
-/** The responses for unknown names, after an attempt to create them if that is allowed. */
+/** Builds the responses for topics that do not exist. If `mayCreate` is true, tries to create them first. */
 async function missingTopics(
   services: MetadataServices,
   names: readonly string[],
@@ -189,9 +189,9 @@ function errorCodeOf(error: unknown): ErrorCode {
 }
 
 /**
- * The error for a topic that does not exist after its creation ended with `created`. It is LEADER_NOT_AVAILABLE if the
- * topic may still be created. Kafka reports an unknown topic for every refusal, also for a name that collides by '.'
- * and '_'. A name that collides by case is reported as invalid, so that the client does not retry until its timeout.
+ * Chooses the error for a topic that is still missing after auto-creation returned the code `created`. If the creation
+ * may yet succeed, the error is LEADER_NOT_AVAILABLE. A refusal gives UNKNOWN_TOPIC_OR_PARTITION, as in Kafka. But a
+ * name that differs from an existing topic only by case is reported as invalid, so that the client stops retrying.
  */
 function missingTopicError({ topics }: MetadataImage, name: string, created: ErrorCode): ErrorCode {
   if (created === ErrorCode.REQUEST_TIMED_OUT || created === ErrorCode.NOT_CONTROLLER) {

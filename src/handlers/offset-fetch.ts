@@ -51,7 +51,7 @@ interface AskedGroup {
   readonly groupId: string
   readonly memberId?: string | null
   readonly memberEpoch?: number
-  /** Null for all topics. */
+  /** The topics whose offsets are wanted, or null for all topics. */
   readonly topics: readonly AskedTopic[] | null
 }
 
@@ -79,7 +79,7 @@ async function fetchGroups(
       for (const topic of group.topics) countRepeated(topic, known, repeated)
       return { ...group, groupId }
     }
-    // A repeated group shares its offsets, but each mention is checked, because it may name another member.
+    // Fetch the offsets of a repeated group only once. Still check each entry's member id and epoch, which may differ.
     const before = whole.get(groupId)
     const all = before ?? fetchGroup(services, { groupId, topics }, options)
     whole.set(groupId, all)

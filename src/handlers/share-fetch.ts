@@ -7,7 +7,7 @@ import { ALL_PERMISSIONS } from '../security/acl/authorizer.js'
 import type { ShareLeader } from '../share-delivery/share-leader.js'
 
 export interface ShareLeaderServices {
-  /** Returns the share leader, and creates it at the first call. */
+  /** Returns the component that delivers records to share groups. The first call creates it. */
   readonly shareLeader: () => ShareLeader
 }
 

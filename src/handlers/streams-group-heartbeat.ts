@@ -26,7 +26,7 @@ export interface StreamsServices {
 }
 
 const FAILURES_SHOWN = 3
-/** A list of names in a message is cut here, so that it fits into a string of the protocol. */
+/** A list of topic names in an error message is cut to this length, so that it fits into a protocol string. */
 const NAMES_LENGTH_MAX = 10_000
 
 /**

@@ -62,11 +62,11 @@ export const txnOffsetCommit = handler(
 
 interface Verdict {
   readonly errorCode: ErrorCode
-  /** The guard that the append needs. It is null if the transaction already has offsets in the partition. */
+  /** The proof of verification for the log. It is null if the transaction already has offsets in the partition. */
   readonly guard: VerificationGuard | null
 }
 
-/** Makes sure that the partition of the group belongs to the open transaction of the producer (KIP-890). */
+/** Verifies that the group's partition of `__consumer_offsets` is in the producer's open transaction (KIP-890). */
 async function verify(
   { groups, replicas, partitionVerifier }: TxnOffsetCommitServices,
   request: {
@@ -105,7 +105,7 @@ function rejected(code: ErrorCode): Verdict {
   return { errorCode: coordinatorError(code), guard: null }
 }
 
-/** Producers before Kafka 2.0 may fail after COORDINATOR_LOAD_IN_PROGRESS. */
+/** Replaces COORDINATOR_LOAD_IN_PROGRESS, which producers before Kafka 2.0 may treat as fatal. */
 function withoutLoading(topics: PartitionErrors['topics']): PartitionErrors['topics'] {
   const codeOf = (code: ErrorCode) =>
     code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.COORDINATOR_NOT_AVAILABLE : code

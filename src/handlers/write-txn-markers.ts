@@ -29,14 +29,11 @@ type Marker = WriteTxnMarkersRequest['markers'][number]
 /** Appending yields to the event loop after this time. */
 const SLICE_MS: Millis = 5
 /**
- * How long the response waits for replication. Coordinators send one request at a time, so a partition with a slow
- * follower delays all their transactions with this broker. They repeat its marker, which is harmless.
+ * The longest time that the response waits for replication. A coordinator sends one request at a time, so one slow
+ * partition would delay all its transactions. After the timeout it sends the marker again, which is harmless.
  */
 const RESPONSE_MS_MAX: Millis = 2000
-/**
- * The response waits at most this share of `request.timeout.ms`, because coordinators close the connection after that
- * timeout.
- */
+/** The response waits at most this fraction of `request.timeout.ms`, after which the coordinator would disconnect. */
 const TIMEOUT_SHARE = 0.5
 
 /**
@@ -56,7 +53,7 @@ export const writeTxnMarkers = handler(
   },
 )
 
-/** The marker of one partition. */
+/** Tracks the write of one transaction marker to one partition. */
 class MarkerAppend implements OffsetWaiter {
   readonly topic: string
   readonly partitionIndex: number
@@ -72,7 +69,7 @@ class MarkerAppend implements OffsetWaiter {
     this.#onOver = onOver
   }
 
-  /** The marker is in the log and waits for replication. */
+  /** Starts to wait for the replication of the marker, after it was appended at `lastOffset`. */
   appended(partition: Partition, lastOffset: number): void {
     this.#partition = partition
     this.endOffset = lastOffset + 1
@@ -96,12 +93,12 @@ class MarkerAppend implements OffsetWaiter {
   }
 }
 
-/** The markers of one request. */
+/** Writes all markers of one request and collects their results. */
 class MarkerAppends implements Parkable {
   readonly deadline: Millis
   parkedAt = -1
   readonly #services: WriteTxnMarkersServices
-  /** By producer id. Kafka's coordinators expect one result for each producer. */
+  /** The writes by producer id, because Kafka's coordinators expect one result for each producer. */
   readonly #appends = new Map<number, MarkerAppend[]>()
   #missing = 0
   #respond: (() => void) | null = null
@@ -134,7 +131,7 @@ class MarkerAppends implements Parkable {
     }
   }
 
-  /** The same bytes serve all partitions: each append sets the offset and writes them. Null for an invalid marker. */
+  /** Encodes a marker as a control batch, which is reused for all its partitions. Returns null if it is invalid. */
   #batchOf(marker: Marker): Buffer | null {
     const { producerId, producerEpoch, transactionResult, coordinatorEpoch, transactionVersion } = marker
     if (producerId < 0 || producerEpoch < 0 || transactionVersion < 0) return null
@@ -158,7 +155,7 @@ class MarkerAppends implements Parkable {
       const { log } = partition
       const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
       if (waiting !== null) {
-        // After its timeout the marker must not be written: the coordinator may already have sent the next one.
+        // Do not write the marker if the request has timed out: the producer's next transaction may have begun.
         const retry = (): void => (append.isOver ? undefined : this.#write(append, marker, batch))
         void whileInPlace(partition, waiting).then(retry, fail)
         return
@@ -190,7 +187,7 @@ class MarkerAppends implements Parkable {
     if (this.#missing === 0) return this.#response()
     return new Promise(resolve => {
       this.#respond = () => resolve(this.#response())
-      // If too many requests wait, this one has no deadline. The leader still decides about its markers.
+      // Start the timeout. If too many requests wait for one, this request waits for its markers without a timeout.
       this.#services.replicas.parking.park(this)
     })
   }

@@ -9,7 +9,7 @@ export function tokenSecretOf(config: BrokerConfig): string | null {
   return config.get('delegation.token.secret.key') || null
 }
 
-/** The password of a token. It is not stored: each node computes it. */
+/** Computes the HMAC of a token, which serves as its password. The HMAC is never stored. */
 export function tokenHmac(secret: string, tokenId: string): Buffer {
   return createHmac('sha512', secret).update(tokenId).digest()
 }
@@ -18,7 +18,7 @@ export function isTokenExpired(token: DelegationToken, wallTime: Millis): boolea
   return Math.min(token.expirationTimestamp, token.maxTimestamp) < wallTime
 }
 
-/** Splits the owner, requester or a renewer of a token: 'User:alice'. */
+/** Splits a principal such as 'User:alice' into its type and name. */
 export function splitPrincipal(text: string): Pick<Principal, 'type' | 'name'> {
   const colon = text.indexOf(':')
   return { type: text.slice(0, Math.max(0, colon)), name: text.slice(colon + 1) }

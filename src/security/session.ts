@@ -2,8 +2,8 @@ import type { SecurityProtocol } from '../config/listeners.js'
 import { ANONYMOUS, type Principal } from './principal.js'
 
 /**
- * Who sends the requests of a connection. A connection has one session object from its login until it is closed, so
- * results that depend only on the session can be cached with it.
+ * The identity of the client on a connection. A connection has one session object from its login until it is closed, so
+ * the object can serve as a cache key.
  */
 export interface Session {
   readonly principal: Principal

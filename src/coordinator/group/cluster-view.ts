@@ -58,7 +58,7 @@ function groupValuesOf(broker: BrokerValues, overrides: ConfigMap): GroupValues 
     values[name] =
       parse(overrides.get(name)) ?? broker[`group.${name}` as BrokerOptionName] ?? parse(option.defaultText)
   }
-  // The limits of the broker may have changed since the option was set.
+  // Clamp the group's options to the broker's limits, which may have changed since the options were set.
   for (const [name, min, max] of GROUP_BOUNDS) {
     if (!overrides.has(name)) continue
     if (min !== null) values[name] = Math.max(values[name] as number, broker[min] as number)

@@ -24,7 +24,7 @@ export function subscribedTopicsOf(subscriptions: readonly Uint8Array[]): Readon
   return topics
 }
 
-/** The partitions in the assignment of such a member by topic; null if it cannot be read. */
+/** Decodes the assignment of a classic consumer into partitions by topic. Returns null if it is malformed. */
 export function assignedPartitionsOf(assignment: Uint8Array): ReadonlyMap<string, readonly number[]> | null {
   if (assignment.length === 0) return new Map()
   try {

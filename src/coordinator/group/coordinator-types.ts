@@ -1,4 +1,4 @@
-/** What handlers and the broker can ask of the group coordinator. */
+/** The interfaces of the group coordinator: one for request handlers and one for the broker. */
 import type { ErrorCode } from '#protocol/errors.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
@@ -44,8 +44,7 @@ export interface Outcome {
 
 /**
  * The coordinator of the groups whose partition of `__consumer_offsets` this broker leads. Errors of clients and of the
- * log become error codes in the response; the promises do not reject for them. The bytes of a request are copied at
- * once.
+ * log become error codes in the response, not rejected promises. The methods copy a request's bytes before they return.
  */
 export interface GroupCoordinator {
   /** Tracks the connections of members. It is null unless `group.disconnect.timeout.ms` is set. */
@@ -70,23 +69,23 @@ export interface GroupCoordinator {
     operation: (turn: GroupTurn, groupId: string) => Result,
     failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
   ): Promise<Result[]>
-  /** Resolves when the rebalance is complete, which may take minutes. */
+  /** Handles a JoinGroup. Resolves when the join phase of the rebalance ends, which may take minutes. */
   join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
-  /** Resolves when the leader has sent the assignment. */
+  /** Handles a SyncGroup. Resolves when the group leader has sent the assignment. */
   sync(request: Request<SyncCommand>): Promise<SyncResponse>
   heartbeat(request: Request<HeartbeatCommand>): Promise<ErrorCode>
   leave(request: Request<LeaveCommand>): Promise<LeaveResponse & Outcome>
-  /** The topics must be known to exist. */
+  /** Commits offsets. The caller must have checked that the topics exist. */
   commit(request: Request<CommitCommand>): Promise<PartitionErrors>
-  /** The topics must be known to exist, and the transaction must be verified. */
+  /** Commits offsets in a transaction. The caller must have checked the topics and verified the transaction. */
   commitTransactional(request: Request<CommitTransactionalCommand>): Promise<PartitionErrors>
   fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome>
-  /** The topics must be known to exist. */
+  /** Deletes committed offsets. The caller must have checked that the topics exist. */
   deleteOffsets(request: Request<DeleteOffsetsCommand>): Promise<PartitionErrors & Outcome>
-  /** Describes a group as often as it is named; the mentions share one object, so they cost no memory. */
+  /** Describes classic groups. A repeated id gets the same result object again, which saves memory. */
   describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]>
   list(request: Request<ListCommand>): Promise<ListResponse & Outcome>
-  /** Calls `deleteShareState` for each share group, and keeps the group if that fails. */
+  /** Deletes empty groups. A share group is deleted only after `deleteShareState` has succeeded for it. */
   deleteGroups(
     groupIds: readonly string[],
     deleteShareState?: DeleteShareState,
@@ -101,7 +100,7 @@ export interface GroupCoordinator {
 
 /** How the broker controls the coordinator. */
 export interface GroupCoordinatorControl {
-  /** This broker has become the leader of a partition of `__consumer_offsets`. */
+  /** Loads and serves a partition of `__consumer_offsets` after this broker has become its leader. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
   /** The machines of the loaded partitions. Callers must not change them. */
@@ -130,7 +129,7 @@ export interface GroupCoordinatorOptions {
   readonly compression: CompressionType
   /** The memory that groups share with transactions. At the limit, new members, groups and offsets are refused. */
   readonly budget: StateBudget
-  /** The limit for parked and queued requests per partition. */
+  /** The most requests that may wait in one partition of `__consumer_offsets`. */
   readonly ticketsMax: number
   readonly clock: Clock
   readonly random: Random

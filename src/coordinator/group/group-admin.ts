@@ -75,9 +75,9 @@ function deleteOne(turn: GroupTurn, groupId: string, records: GroupRecord[]): De
   const group = turn.groups.get(groupId)
   if (group === undefined) return result(ErrorCode.GROUP_ID_NOT_FOUND)
   if (group.state !== 'Empty') return result(ErrorCode.NON_EMPTY_GROUP)
-  // A member has joined and left again since that state was deleted.
+  // The caller has deleted the group's share state. If there is state again, a member has joined in the meantime.
   if (rulesOf(group).hasExternalState?.(group)) return result(ErrorCode.NON_EMPTY_GROUP)
-  // Not `push(...records)`: a call accepts only about 100,000 arguments.
+  // Push one by one, because `push(...records)` overflows the stack at about 100,000 records.
   for (const record of allOffsetTombstones(turn, groupId)) records.push(record)
   for (const record of rulesOf(group).tombstones(group)) records.push(record)
   return result(ErrorCode.NONE)

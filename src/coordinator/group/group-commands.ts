@@ -1,6 +1,6 @@
 /**
- * The commands of the group machine and their responses. They do not depend on the version of the request: what differs
- * by version is a field here. The machine owns all bytes that it gets.
+ * The commands of the group machine and their responses. Commands have no API version: handlers translate differences
+ * between versions into fields. The machine keeps the byte arrays of a command, so callers must not reuse them.
  */
 import type { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -12,7 +12,7 @@ import type { GroupTurn } from './group-turn.js'
 export interface JoinCommand {
   readonly type: 'join'
   readonly groupId: string
-  /** '' for a client without a member id. */
+  /** The member id, or '' if the client does not have one yet. */
   readonly memberId: string
   /** The id to assign if the client has none. */
   readonly newMemberId: string
@@ -23,11 +23,11 @@ export interface JoinCommand {
   readonly rebalanceTimeoutMs: Millis
   readonly protocolType: string
   readonly protocols: readonly GroupProtocol[]
-  /** The reason that the client gives. */
+  /** The client's reason for joining, which is logged. */
   readonly reason: string
-  /** A new dynamic member first gets an id and then joins with it (KIP-394, version 4). */
+  /** Whether a new dynamic member must first get an id and then join again with it (KIP-394, from version 4). */
   readonly mustKnowMemberId: boolean
-  /** The leader understands that it must not assign again (KIP-814, version 9). */
+  /** Whether the client supports the response field `skipAssignment` (KIP-814, from version 9). */
   readonly canSkipAssignment: boolean
 }
 
@@ -77,7 +77,7 @@ export interface LeaveCommand {
   readonly type: 'leave'
   readonly groupId: string
   readonly members: readonly {
-    /** '' if an administrator removes a static member by its instance id. */
+    /** The member id, or '' if an administrator removes a static member by its instance id. */
     readonly memberId: string
     readonly groupInstanceId: string | null
     readonly reason: string
@@ -97,9 +97,9 @@ interface OffsetsToCommit {
   readonly groupId: string
   readonly memberId: string
   readonly groupInstanceId: string | null
-  /** -1 for administrators and for consumers that are not group members. */
+  /** The generation or member epoch. It is -1 for administrators and for consumers that are not group members. */
   readonly generationId: number
-  /** Whether the request version knows member epochs and their errors (KIP-848): OffsetCommit 9, TxnOffsetCommit 6. */
+  /** Whether the request supports member epochs (KIP-848), as OffsetCommit 9+ and TxnOffsetCommit 6+ do. */
   readonly knowsMemberEpochs: boolean
   readonly topics: readonly {
     readonly name: string
@@ -115,11 +115,11 @@ interface OffsetsToCommit {
 
 export interface CommitCommand extends OffsetsToCommit {
   readonly type: 'commit'
-  /** How long to keep the offsets; -1: `offsets.retention.minutes`. */
+  /** How long to keep the offsets, or -1 to use `offsets.retention.minutes`. */
   readonly retentionTimeMs: Millis
 }
 
-/** Commits offsets as part of a transaction: they count when its marker commits it. */
+/** Commits offsets as part of a transaction. They take effect when the transaction commits. */
 export interface CommitTransactionalCommand extends OffsetsToCommit {
   readonly type: 'commitTransactional'
   readonly producer: TransactionalProducer
@@ -137,14 +137,14 @@ export interface PartitionErrors {
 export interface FetchCommand {
   readonly type: 'fetch'
   readonly groupId: string
-  /** Set by members of consumer and streams groups. */
+  /** The member that asks. Only members of consumer and streams groups send it. */
   readonly memberId?: string | null | undefined
   readonly memberEpoch?: number | undefined
-  /** Null: all offsets of the group. */
+  /** The partitions whose offsets are wanted, or null for all offsets of the group. */
   readonly topics:
     | readonly { readonly name: string; readonly topicId: string; readonly partitionIndexes: readonly number[] }[]
     | null
-  /** Partitions with offsets of an unfinished transaction return UNSTABLE_OFFSET_COMMIT (KIP-447). */
+  /** If true, a partition with an offset in an open transaction returns UNSTABLE_OFFSET_COMMIT (KIP-447). */
   readonly requireStable: boolean
 }
 
@@ -221,7 +221,7 @@ export interface TopicsDeletedCommand {
   readonly topics: readonly { readonly name: string; readonly topicId: string }[]
 }
 
-/** A command of one type of group. It is as pure as the machine, and throws ApiError for a mistake of the client. */
+/** A function that runs inside one step of the group machine. It does no I/O, and throws ApiError to refuse. */
 export type GroupOperation<Result> = (turn: GroupTurn) => Result
 
 export type GroupCommand =

@@ -7,7 +7,7 @@ export interface GroupConfig {
   readonly sessionTimeoutMsMax: Millis
   /** `group.initial.rebalance.delay.ms`: how long an empty group waits for further members. */
   readonly initialRebalanceDelayMs: Millis
-  /** `group.disconnect.timeout.ms`; negative or missing for none. */
+  /** `group.disconnect.timeout.ms`. The timeout is off if this is negative or missing. */
   readonly disconnectTimeoutMs?: Millis
   /** `group.fast.rebalance.enable`. */
   readonly isFastRebalanceEnabled?: boolean
@@ -21,7 +21,7 @@ export interface GroupConfig {
   readonly offsetsRetentionCheckIntervalMs: Millis
 }
 
-/** How long the JoinGroup of a new member waits, because its client may have left. A constant in Kafka too. */
+/** The longest wait of a new member's JoinGroup. Then the member is removed, because its client may have left. */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS: Millis = 5 * 60 * 1000
 
 /**

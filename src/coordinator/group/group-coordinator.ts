@@ -55,7 +55,7 @@ export const OFFSETS_TOPIC = '__consumer_offsets'
 
 export type { GroupCoordinator, GroupCoordinatorControl, GroupCoordinatorOptions }
 
-/** Creates the group coordinator. It serves no groups before `lead`. */
+/** Creates the group coordinator. It serves no groups until `lead` is called for a partition. */
 export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupCoordinator & GroupCoordinatorControl {
   return new LocalGroupCoordinator(options)
 }
@@ -94,7 +94,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
       timeoutMs,
       groupOf: this.#groupOf,
       topics: this.cluster.topics,
-      // If this fails, the session of the member expires.
+      // A failure can be ignored, because the member is removed anyway when its session expires.
       remove: (groupId, memberId) =>
         void this.#removeMember(groupId, memberId, 'its client has closed its connections'),
     })
@@ -183,7 +183,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const failed = (errorCode: ErrorCode) => ({ errorCode })
     const partition = this.partitionOf(request.groupId)
     const { errorCode } = await this.#submit(partition, { ...request, type: 'heartbeat' }, failed)
-    // Members keep their assignment while the group is being loaded.
+    // Report success while the group is being loaded, so that members keep their assignment.
     return errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : errorCode
   }
 
@@ -212,7 +212,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   async fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome> {
     const response = await this.#submit(this.partitionOf(request.groupId), { ...request, type: 'fetch' }, code => ({
-      // Consumers before Kafka 3.9 do not retry after COORDINATOR_NOT_AVAILABLE.
+      // Send NOT_COORDINATOR instead, because consumers before Kafka 3.9 do not retry COORDINATOR_NOT_AVAILABLE.
       errorCode: code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : code,
       topics: [],
     }))
@@ -245,7 +245,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     const ordered = concurrentMapOrder([...states.keys()], partition => topicPartitionHash(OFFSETS_TOPIC, partition))
     const asked = ordered.map(partition => this.#submit(partition, { ...request, type: 'list' }, failed))
     const responses = (await Promise.all(asked)).map(response => ({ errorCode: ErrorCode.NONE, ...response }))
-    // Another broker now leads the partitions that return NOT_COORDINATOR.
+    // Ignore NOT_COORDINATOR: that partition has moved to another broker, which lists its groups.
     const wrong = responses.find(
       ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.NOT_COORDINATOR,
     )
@@ -368,7 +368,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
   }
 }
 
-/** The errors of a shard that does not accept markers yet, or no longer. */
+/** The errors of a shard that cannot take a transaction marker because it is busy, loading or closed. */
 const NOT_READY: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -386,7 +386,7 @@ export function commitFailed({ topics }: Pick<CommitCommand, 'topics'>, errorCod
   }
 }
 
-/** A client's reason is logged up to this length, which is the longest that Kafka's clients send. */
+/** A client's reason for joining or leaving is cut to this length in the log. Kafka's clients send no more. */
 const SHOWN_REASON_MAX = 255
 
 function shownReason(reason: string): string {

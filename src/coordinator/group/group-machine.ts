@@ -32,12 +32,12 @@ import { OffsetStore } from './offset-store.js'
 import type { TableContent } from './record-table.js'
 import type { GroupRecord } from './records.js'
 
-/** Only records of offsets need their origin. */
+/** A placeholder for `replay`, which uses a record's log position and producer only for committed offsets. */
 const NO_ORIGIN: RecordOrigin = { offset: -1, producerId: -1 }
 
 /**
- * The groups of one partition of `__consumer_offsets`. The log holds each group's last complete generation and its
- * offsets. Parked requests and deadlines exist only on this coordinator, and start again when another one takes over.
+ * The state machine for the groups of one partition of `__consumer_offsets`. The log holds the groups and their
+ * offsets. Waiting requests and timers exist only in memory: when another broker takes over, it restarts the timers.
  */
 export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, GroupRecord> {
   readonly #tables: GroupTables
@@ -70,7 +70,7 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
     return this.#tables.deadlines.next
   }
 
-  /** Read-only, for tests and metrics. */
+  /** The groups by id. Callers must not change them. */
   get groups(): ReadonlyMap<string, Group> {
     return this.#tables.groups
   }
@@ -136,7 +136,7 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
       return
     }
     const group = classicGroupOf(this.#tables, groupId)
-    // After loading, the group in memory is newer than its record: members may have joined or left since.
+    // Rebuild the group from a record only while loading. Afterwards the group in memory is newer than its record.
     if (this.#isLoaded && group !== undefined) group.written = value
     else putGroup(this.#tables, ClassicGroup.fromMetadata(groupId, value))
   }
@@ -146,14 +146,14 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
     let group = this.#tables.groups.get(content.groupId)
     if (group === undefined || group.type === 'classic' || group.type !== content.type) {
       if (content.value === null) return
-      // In a compacted log, offsets can come first. They have created a classic group, which is replaced here.
+      // This may replace an empty classic group, which is created when a compacted log has the group's offsets first.
       group = rules.create(content.groupId)
       putGroup(this.#tables, group)
     }
     rules.replay(this.#tables, group, content)
   }
 
-  /** The log has been replayed: starts the sessions of the members. */
+  /** Starts the session timers of all members and the expiration timer, once the log has been replayed. */
   #begin(turn: GroupTurn): void {
     this.#isLoaded = true
     for (const group of [...turn.groups.values()]) {
@@ -170,7 +170,7 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
       if (due.type === 'expiry') {
         turn.deadlines.set(this.#expiry, turn.now + turn.config.offsetsRetentionCheckIntervalMs)
         expire(turn)
-        // Further deadlines wait for the next tick, by which time the tombstones have been replayed.
+        // Stop here, so that the tombstones from `expire` are applied before the next deadline is handled.
         return
       }
       if (due.type === 'call') {

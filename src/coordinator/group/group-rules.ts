@@ -1,4 +1,4 @@
-/** What the shared code for offsets, deadlines, listing and deletion needs to know about each type of group. */
+/** The interface that each type of group implements for the shared code of offsets, timers, listing and deletion. */
 import type { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -15,7 +15,7 @@ import type { TableContent } from './record-table.js'
 import type { CommittedOffset, GroupRecord } from './records.js'
 import type { TopicView } from './topic-view.js'
 
-/** The types whose members send only heartbeats and get their assignment from the broker. */
+/** The group types in which the broker computes the assignment, and members send only heartbeats. */
 export type ModernGroupType = 'consumer' | 'share' | 'streams'
 export type GroupType = 'classic' | ModernGroupType
 
@@ -41,7 +41,7 @@ export interface GroupRules<G extends GroupBase> {
   protocolType(group: G): string
   /** Summarizes a member, which must exist. */
   member(group: G, memberId: string, topics: TopicView): MemberSummary
-  /** Returns NONE, an error, or a check for each partition. */
+  /** Checks whether the sender may commit offsets. Returns NONE, an error, or a function that checks each partition. */
   admitCommit(
     turn: GroupTurn,
     group: G,
@@ -50,20 +50,20 @@ export interface GroupRules<G extends GroupBase> {
   /** Checks the sender of an OffsetFetch. For administrators and before version 9, the id is null and the epoch -1. */
   fetchError(group: G, memberId: string | null, memberEpoch: number): ErrorCode
   deleteOffsetsError(group: G): ErrorCode
-  /** Offsets of subscribed topics neither expire nor can be deleted. */
+  /** Whether a member subscribes to the topic. If so, the topic's offsets do not expire and cannot be deleted. */
   isSubscribedTo(group: G, topic: string): boolean
   /** The time at which the retention of an offset begins; null if it does not expire now. */
   retentionStartMs(group: G, offset: CommittedOffset): Millis | null
   /** Whether the group is removed when it is empty and has no offsets. */
   expires(group: G): boolean
-  /** Whether other coordinators have state of the group, which must be deleted before it. */
+  /** Whether share coordinators hold state of the group. That state must be deleted before the group is. */
   hasExternalState?(group: G): boolean
   onTopicsDeleted?(turn: GroupTurn, group: G, topicIds: ReadonlySet<string>): void
-  /** The records that delete the group, without those of its offsets. */
+  /** The tombstones that delete the group itself. They do not delete its offsets. */
   tombstones(group: G): readonly GroupRecord[]
-  /** The log has been replayed: starts the deadlines. */
+  /** Starts the group's timers, once the log has been replayed. */
   onLoaded(turn: GroupTurn, group: G): void
-  /** Removes a member, also a static one, if it still exists. */
+  /** Removes a dynamic or static member, if it still exists. */
   removeMember(turn: GroupTurn, group: G, memberId: string, reason: string): void
   /** Clears the deadlines of a group that is removed from memory. */
   clearDeadlines(tables: GroupTables, group: G): void
@@ -77,10 +77,10 @@ export interface GroupRules<G extends GroupBase> {
 export type ClassicCommand = JoinCommand | SyncCommand | HeartbeatCommand | LeaveCommand
 
 export interface ModernGroupRules<G extends GroupBase, Content extends TableContent> extends GroupRules<G> {
-  /** Creates the group for its first record that is not a tombstone. In a compacted log, that can be any record. */
+  /** Creates an empty group when its first record is replayed. In a compacted log, that can be any kind of record. */
   create(groupId: string): G
-  /** Calls `dropGroup` for the tombstone that ends the group. */
+  /** Applies a record to the group. For the group's own tombstone, it must call `dropGroup`. */
   replay(tables: GroupTables, group: G, content: Content): void
-  /** Responds to a request of the classic protocol for a group with members. By default they are refused. */
+  /** Serves a request of the classic protocol in a non-empty group. Without this method, such requests are refused. */
   serveClassic?(turn: GroupTurn, ticket: Ticket, group: G, command: ClassicCommand): void
 }

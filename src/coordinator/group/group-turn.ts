@@ -21,7 +21,10 @@ export type GroupDue =
   | { readonly type: 'expiry' }
   | { readonly type: 'call'; readonly onDue: (turn: GroupTurn) => void }
 
-/** Creates a deadline for `turn.deadlines`. `onDue` must hold only ids: a cleared alarm can stay in the heap. */
+/**
+ * Creates an alarm that calls `onDue`. The callback should capture ids instead of groups or members: a cleared alarm
+ * can stay in the heap, and would keep those objects in memory.
+ */
 export function groupAlarm(onDue: (turn: GroupTurn) => void): Alarm<GroupDue> {
   return alarm({ type: 'call', onDue })
 }
@@ -42,11 +45,11 @@ export interface GroupTables {
   readonly config: GroupConfig
   readonly limits: ShardLimits
   readonly groups: Map<string, Group>
-  /** The largest number of groups at one time. */
+  /** The peak number of groups. It determines the size of Kafka's hash table, and so the order of ListGroups. */
   readonly most: { groups: number }
   readonly cluster: ClusterView
   readonly onRebalance: RebalanceListener | null
-  /** The rules of a group's type. The code of the types cannot import this function, because it imports them. */
+  /** Returns the rules for a group's type. It is passed in here to avoid an import cycle. */
   readonly rulesOf: (group: Group) => GroupRules<Group>
   /** Replays a record at once. Only `write` calls this. */
   readonly replay: (record: GroupRecord) => void
@@ -80,8 +83,8 @@ export function refuse(turn: GroupTurn, ticket: Ticket, error: ErrorCode): void 
 }
 
 /**
- * Appends records and replays them at once, so that the rest of the step sees their result. All writes for one command
- * or deadline form one atomic batch. Not for offsets, and not after an `append` for the same group.
+ * Appends records and applies them at once, so that the rest of the step sees their result. All writes for one command
+ * or deadline form one atomic batch. Do not use it for offset records, or after `append` for the same group.
  */
 export function write(turn: GroupTurn, records: readonly GroupRecord[]): void {
   for (const record of records) {
@@ -94,12 +97,12 @@ export function write(turn: GroupTurn, records: readonly GroupRecord[]): void {
   }
 }
 
-/** Appends records. They are replayed after the step. */
+/** Appends records to the log. Unlike with `write`, the state changes only after the current step. */
 export function append(turn: GroupTurn, records: readonly GroupRecord[], atomic: boolean): void {
   if (records.length > 0) turn.effects.push({ type: 'append', records, atomic })
 }
 
-/** Appends records as part of a transaction. The effects after it depend on its success. */
+/** Appends records as part of a transaction. If the log refuses them, the step's later effects are dropped. */
 export function appendInTransaction(
   turn: GroupTurn,
   records: readonly GroupRecord[],
@@ -112,7 +115,7 @@ export function log(turn: GroupTurn, level: LogLevel, fields: object, message: s
   turn.effects.push({ type: 'log', level, fields, message })
 }
 
-/** Tells the listener that the group epoch or generation `epoch` ends. */
+/** Tells the listener that a rebalance starts. `epoch` is the group epoch or generation before the rebalance. */
 export function reportRebalance(
   turn: GroupTurn,
   group: Pick<GroupBase, 'type' | 'groupId'>,

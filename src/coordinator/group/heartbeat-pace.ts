@@ -27,7 +27,10 @@ export function pacedHeartbeatMs(turn: GroupTurn, group: PacedGroup, configuredM
   )
 }
 
-/** Small groups are assigned at once. In large ones, an assignment for each joining member takes quadratic time. */
+/**
+ * The shortest time between two assignments. With fast rebalances it is 0 for a small group. It grows with the group,
+ * because a new assignment for each joining member would take quadratic time.
+ */
 export function pacedAssignmentMs(turn: GroupTurn, group: PacedGroup, configuredMs: Millis): Millis {
   if (turn.config.isFastRebalanceEnabled !== true) return configuredMs
   return Math.min(configuredMs, 4 * Math.floor(group.members.size / 20))

@@ -13,8 +13,8 @@ export function isBlank(text: string | null): boolean {
 }
 
 /**
- * Throws ApiError if the group of a member has vanished, as after a test has reset its broker. Clients give up after
- * Kafka's GROUP_ID_NOT_FOUND, so with `group.fast.rebalance.enable` they get an error that makes them join again.
+ * With `group.fast.rebalance.enable`, throws UNKNOWN_MEMBER_ID if a member's group no longer exists, for example after
+ * a test has reset its broker. This error makes clients rejoin, whereas Kafka's GROUP_ID_NOT_FOUND makes them give up.
  */
 export function rejoinIfVanished(turn: GroupTurn, groupId: string, memberEpoch: number): void {
   if (turn.config.isFastRebalanceEnabled !== true || memberEpoch <= 0 || turn.groups.has(groupId)) return
@@ -23,13 +23,13 @@ export function rejoinIfVanished(turn: GroupTurn, groupId: string, memberEpoch: 
 
 /** Whether the assignment interval has passed (KIP-1263). The timestamp is 0 before the first assignment. */
 export function mayAssign(turn: GroupTurn, assignmentTimestampMs: Millis, intervalMs: Millis): boolean {
-  // The distance counts in both directions: the clock of the previous coordinator may have been far ahead.
+  // Use the absolute difference, because the clock of the previous coordinator may have been far ahead.
   return assignmentTimestampMs === 0 || Math.abs(turn.wallTimeMs - assignmentTimestampMs) >= intervalMs
 }
 
 /**
- * Throws ApiError unless `records` fit into a batch, and the state may grow by `bytes`. Call it before the first
- * `write`, with the records whose size the client determines.
+ * Throws ApiError if `records` do not fit into one batch, or if `bytes` more would exceed the memory budget. Call it
+ * before the first `write`, and pass the records whose size depends on the request.
  */
 export function requireRoom(turn: GroupTurn, groupId: string, records: readonly GroupRecord[], bytes: number): void {
   if (batchBytes(records) > turn.limits.batchBytesMax) {

@@ -8,7 +8,7 @@ import type { ConsumerGroup } from './consumer/group.js'
 import type { CurrentAssignment } from './consumer/member.js'
 import type { TaskHolders } from './streams/task-holders.js'
 
-/** A member of a consumer group gains only partitions that no other member has or is still revoking. */
+/** Asserts that a member of a consumer group gains only partitions that no other member has or is still revoking. */
 export function expectFreePartitions(
   group: Pick<ConsumerGroup, 'groupId' | 'isOwned'>,
   current: Pick<CurrentAssignment, 'assigned' | 'revoking'>,
@@ -24,7 +24,7 @@ export function expectFreePartitions(
   }
 }
 
-/** A member of a streams group gains only active tasks that no member runs or is still revoking. */
+/** Asserts that a member of a streams group gains only active tasks that no member runs or is still revoking. */
 export function expectFreeTasks(groupId: string, holders: TaskHolders, current: Tasks, next: Tasks): void {
   for (const [id, partitions] of next.active) {
     const active = current.active.get(id)

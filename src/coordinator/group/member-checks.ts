@@ -1,4 +1,4 @@
-/** Who may join a group with a heartbeat protocol, and who may commit its offsets. */
+/** Checks whether a client may join a consumer, share or streams group, or commit its offsets. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CommitCommand, CommitTransactionalCommand } from './group-commands.js'
 import type { GroupBase, ModernGroupType } from './group-rules.js'
@@ -49,7 +49,7 @@ interface Members<Member> {
   staticMember(instanceId: string): Member | undefined
 }
 
-/** The sender of a request. Throws ApiError if it is unknown or has been replaced. */
+/** Returns the member that sent a request. Throws ApiError if the member is unknown or has been replaced. */
 export function requireMember<Member extends { readonly memberId: string }>(
   group: Members<Member>,
   memberId: string,
@@ -66,6 +66,6 @@ export function requireMember<Member extends { readonly memberId: string }>(
 export function mayCommitWithoutMember(group: GroupBase, command: CommitCommand | CommitTransactionalCommand): boolean {
   const { type, memberId, groupInstanceId, generationId } = command
   if (generationId < 0 && group.members.size === 0) return true
-  // Producers before Kafka 2.5 do not send the member that has read the records.
+  // Transactional commits may name no member, because producers before Kafka 2.5 do not send the consumer's id.
   return type === 'commitTransactional' && generationId === -1 && memberId === '' && groupInstanceId === null
 }

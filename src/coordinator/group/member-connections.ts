@@ -31,12 +31,12 @@ interface Watched {
   readonly groupId: string
   readonly memberId: string
   readonly client: string
-  /** Open connections with requests of this member, and the functions that stop watching them. */
+  /** The open connections that this member has used, by id. Each value removes the connection's close listener. */
   readonly connections: Map<number, () => void>
   /** When the member last asked for its assignment. Earlier fetches of its partitions came from another member. */
   assignedAt: Millis
   closedAt: Millis
-  /** When the last connection that fetched its partitions was closed; null if none was seen. */
+  /** When the last connection that fetched this member's partitions was closed, or null if none was seen. */
   stoppedFetchingAt: Millis | null
 }
 
@@ -51,14 +51,11 @@ interface Fetching {
 /** The interval of checks while members are disconnected. */
 const CHECK_MS: Millis = 50
 /**
- * A stable group waits for this many disconnect timeouts, because healthy clients pause for seconds before they
- * reconnect.
+ * In a stable group, a disconnected member is removed only after this many times the disconnect timeout, because
+ * healthy clients may pause for seconds before they reconnect.
  */
 const STABLE_TIMEOUTS = 10
-/**
- * Limits on what is tracked. Further members keep their session timeout, and further partitions of a connection are not
- * recorded.
- */
+/** The most members, and partitions per connection, that are tracked. Untracked members expire with their session. */
 const MEMBERS_MAX = 10_000
 const PARTITIONS_MAX = 100_000
 
@@ -77,7 +74,7 @@ const PARTITIONS_MAX = 100_000
  */
 export class MemberConnections {
   readonly #parts: MemberConnectionsParts
-  /** By `memberKey`. */
+  /** The tracked members, by `memberKey`. */
   readonly #members = new Map<string, Watched>()
   readonly #disconnected = new Set<Watched>()
   /** The fetching connections by connection id. A closed connection stays here for `timeoutMs`. */
@@ -112,7 +109,7 @@ export class MemberConnections {
     if (isOpen) watched.connections.set(connectionId, cancel)
   }
 
-  /** A member of a consumer or streams group has sent a heartbeat. It has no partitions before its first one. */
+  /** Records a heartbeat in a consumer or streams group. The first one counts as the request for an assignment. */
   onHeartbeat(groupId: string, memberId: string, connection: ClientConnection): void {
     this.onRequest(groupId, memberId, connection, !this.#members.has(memberKey(groupId, memberId)))
   }
@@ -122,7 +119,7 @@ export class MemberConnections {
     const fetching = this.#fetching.get(connection.connectionId) ?? this.#watchFetching(connection)
     const { partitions } = fetching
     fetching.fetchedAt = this.#parts.clock.now()
-    // Later requests of a fetch session name only the changes.
+    // A full fetch lists all partitions, so start over. An incremental fetch lists only the changes.
     if (request.sessionEpoch <= 0) partitions.clear()
     for (const { topic, index } of request.partitions) {
       if (topic !== undefined && partitions.size < PARTITIONS_MAX) partitions.add(partitionKey(topic.name, index))
@@ -244,7 +241,7 @@ function partitionKey(topic: string, index: number): string {
   return `${topic}-${index}`
 }
 
-/** Clients choose their member ids, which are unique only within a group. */
+/** The map key of a member. It includes the group id, because member ids are unique only within a group. */
 function memberKey(groupId: string, memberId: string): string {
   return `${groupId.length} ${groupId}${memberId}`
 }

@@ -1,11 +1,9 @@
 import type { Random } from '../../runtime/ports.js'
 
-/** Strings in records have a 16-bit length. */
+/** The longest member id that a record can store, because strings in records have a 16-bit length. */
 const NAME_BYTES_MAX = 32767
 
-/**
- * Creates a member id: the client id (or the instance id) and a UUID. Returns null if that is too long for a record.
- */
+/** Creates a member id from a client id or instance id and a UUID. Returns null if that is too long for a record. */
 export function makeMemberId(prefix: string, random: Random): string | null {
   const hex = Buffer.from(random.uuid(), 'base64url').toString('hex')
   const uuid = [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-')

@@ -1,6 +1,6 @@
 /**
  * The hash of the subscribed topics that groups store (KIP-1101). It equals Kafka's, so a group does not rebalance when
- * it moves between the two kinds of brokers. Numbers are little endian; a string is UTF-16, followed by its length.
+ * it moves between Kafka and Ottla. Numbers are hashed little endian, and strings as UTF-16 followed by their length.
  */
 import type { GroupTopic } from './topic-view.js'
 import { xxh3 } from './xxh3.js'

@@ -53,8 +53,8 @@ function store(turn: GroupTurn, ticket: Ticket, command: CommitCommand | CommitT
 }
 
 /**
- * The records of one commit, which must fit into one batch. Creates no more when the batch is full: every key contains
- * the group id, so the records can be a thousand times larger than the request.
+ * Collects the records of one commit, which must fit into one batch. It stops encoding records once the batch is full:
+ * every key repeats the group id, so the records can be a thousand times larger than the request.
  */
 class CommitRecords {
   readonly records: GroupRecord[] = []
@@ -84,10 +84,10 @@ class CommitRecords {
 function commitError(turn: GroupTurn, command: CommitCommand | CommitTransactionalCommand): ErrorCode {
   const group = turn.groups.get(command.groupId)
   if (group === undefined) {
-    // Offsets without a generation create a group of their own.
+    // A commit without a generation is allowed for an unknown group, and creates the group.
     if (command.generationId < 0) return ErrorCode.NONE
     if (!command.knowsMemberEpochs) return ErrorCode.ILLEGAL_GENERATION
-    // See `rejoinIfVanished`.
+    // UNKNOWN_MEMBER_ID makes the client rejoin, whereas GROUP_ID_NOT_FOUND makes it give up.
     return turn.config.isFastRebalanceEnabled === true ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
   }
   const check = rulesOf(group).admitCommit(turn, group, command)
@@ -145,7 +145,7 @@ function hasRoomFor(
     ? turn.offsets.pending.get(command.producer.producerId)?.groups.get(groupId)
     : turn.offsets.of(groupId)
   const bytesOf = isPending ? pendingOffsetBytes : offsetBytes
-  // A pending offset is stored in two tables, so their levels count twice.
+  // A transactional offset is stored in two tables, so the maps for its group and topic count twice.
   const levelBytes = isPending ? 2 * OFFSET_LEVEL_BYTES : OFFSET_LEVEL_BYTES
   let bytes = current === undefined || current.size === 0 ? levelBytes : 0
   if (!turn.groups.has(groupId)) bytes += groupBytes(groupId)
@@ -253,7 +253,7 @@ export function allOffsetTombstones(turn: GroupTurn, groupId: string): GroupReco
   )
 }
 
-/** Removes the offsets of deleted topics. Offsets without a topic id belong to the topic with that name. */
+/** Removes the offsets of deleted topics. An offset that was stored without a topic id is matched by topic name. */
 export function topicsDeleted(turn: GroupTurn, ticket: Ticket, command: TopicsDeletedCommand): void {
   const idOf = new Map(command.topics.map(({ name, topicId }) => [name, topicId]))
   const records: GroupRecord[] = []

@@ -2,17 +2,17 @@ import type { RecordOrigin } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
 import type { CommittedOffset, GroupRecordContent } from './records.js'
 
-/** A committed offset with the offset of its record. A single flat object, because there can be very many. */
+/** A committed offset and the log position of its record. It is one flat object, to save memory. */
 export interface StoredOffset extends CommittedOffset {
   readonly recordOffset: number
 }
 
-/** The memory of each group and topic in the table: a map, and its entry in the map above, in bytes. */
+/** The memory of one nested map in an `OffsetTable`. Each group has such a map, and so does each of its topics. */
 export const OFFSET_LEVEL_BYTES = 230
 
 /**
- * The memory that an offset takes, in bytes. Names are stored once but count for each offset, because they are in the
- * key of each tombstone, and deleting a group creates all of its tombstones at once.
+ * Estimates the memory of an offset. The group id and topic name are charged for every offset, although they are stored
+ * once: deleting a group builds one tombstone per offset at the same time, and each tombstone has both names.
  */
 export function offsetBytes(groupId: string, topic: string, value: Pick<CommittedOffset, 'metadata'>): number {
   return 136 + groupId.length + topic.length + 2 * value.metadata.length
@@ -75,7 +75,7 @@ class OffsetTable<V> {
   }
 }
 
-/** Shares equal strings with another offset of the same topic. */
+/** Builds a stored offset. To save memory, it reuses equal strings of `neighbour`, an offset of the same topic. */
 function storedOffset(value: CommittedOffset, recordOffset: number, neighbour: StoredOffset | undefined): StoredOffset {
   const { offset, leaderEpoch, commitTimestampMs, expireTimestampMs } = value
   const metadata = value.metadata === neighbour?.metadata ? neighbour.metadata : value.metadata
@@ -90,7 +90,7 @@ function storedOffset(value: CommittedOffset, recordOffset: number, neighbour: S
 export class OffsetStore {
   readonly #account: StateAccount
   readonly #committed: OffsetTable<StoredOffset>
-  /** By producer id. */
+  /** The offsets of open transactions, by producer id. */
   readonly #pending = new Map<number, OffsetTable<StoredOffset>>()
   /** The producers that have a pending offset, for each partition. */
   readonly #open: OffsetTable<Set<number>>
@@ -170,7 +170,7 @@ export class OffsetStore {
     else this.#hold(origin.producerId, groupId, topic, partition, stored)
   }
 
-  /** A transaction has ended: commits or drops its offsets. */
+  /** Commits or drops the pending offsets of a producer whose transaction has ended. */
   replayMarker(producerId: number, isCommitted: boolean): void {
     const table = this.#pending.get(producerId)
     if (table === undefined) return
@@ -180,7 +180,7 @@ export class OffsetStore {
           this.#release(producerId, groupId, topic, partition)
           this.#close(producerId, groupId, topic, partition)
           if (!isCommitted) continue
-          // The last record in the log wins, whenever its transaction ended, because compaction keeps only that one.
+          // Keep the offset whose record is later in the log, because compaction will keep that record too.
           const current = this.get(groupId, topic, partition)
           if (current === undefined || stored.recordOffset > current.recordOffset) {
             this.#commit(groupId, topic, partition, stored)
@@ -212,7 +212,7 @@ export class OffsetStore {
     else producers.add(producerId)
   }
 
-  /** Removes a pending offset, and the producer's table with the last one. */
+  /** Removes a pending offset. Also removes the producer's table if it becomes empty. */
   #release(producerId: number, groupId: string, topic: string, partition: number): void {
     const table = this.#pending.get(producerId)
     const pending = table?.remove(groupId, topic, partition)

@@ -9,7 +9,7 @@ import type { GroupRecord } from './records.js'
 /** The schemas of key and value for each kind of record. Every key has a `groupId`. */
 type Schemas = Readonly<Record<string, readonly [key: Message<Fields>, value: Message<Fields>]>>
 
-/** The content of a record of any table. A null value is a tombstone. */
+/** A decoded record of a consumer, share or streams group. A null value is a tombstone. */
 export interface TableContent {
   readonly type: ModernGroupType
   readonly groupId: string
@@ -18,7 +18,7 @@ export interface TableContent {
   readonly value: object | null
 }
 
-/** The contents of the records of one table: a union by `kind`. */
+/** The type of the decoded records of a `RecordTable`: a union that `kind` discriminates. */
 export type ContentOf<Table extends { readonly schemas: Schemas }> = {
   [Kind in keyof Table['schemas'] & string]: Pick<TableContent, 'type' | 'groupId'> & {
     readonly kind: Kind
@@ -50,7 +50,7 @@ export class RecordTable<const S extends Schemas> {
     }
   }
 
-  /** Returns null for a record of another table. Bytes in the result are slices of `bytes`: copy them to keep them. */
+  /** Decodes a record, or returns null if its type is not in this table. Byte fields are views of `bytes`. */
   read(recordType: number, reader: Reader, bytes: Uint8Array | null): TableContent | null {
     for (const kind in this.schemas) {
       const [keySchema, valueSchema] = this.schemas[kind]!

@@ -25,7 +25,7 @@ import { streamsRecords } from './streams/records.js'
 /** An offset that a group has committed for a partition. */
 export interface CommittedOffset {
   readonly offset: number
-  /** -1 if the client did not send it. */
+  /** The leader epoch of the last consumed record, or -1 if the client did not send it. */
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
@@ -54,11 +54,11 @@ export interface GroupRecord extends ShardRecord {
   readonly content: GroupRecordContent
 }
 
-/** The last version that is not flexible, so that every version of Kafka can read it. */
+/** Group records are written in the last version without tagged fields, so that older Kafka brokers can read them. */
 const GROUP_METADATA_VERSION = 3
 /** The version of offset records that has a topic id. */
 const OFFSET_COMMIT_VERSION = 4
-/** The only version with an expiration time. */
+/** The only version of offset records that has an expiration time. */
 const OFFSET_COMMIT_EXPIRING_VERSION = 1
 
 function encodeKey<F extends Fields>(message: Message<F>, value: Encodable<F>): Buffer {

@@ -8,18 +8,18 @@ const WAIT_MS_MAX: Millis = 300
 const GROUPS_MAX = 1000
 
 interface Start {
-  /** Open connections that asked for the coordinator, and the functions that stop watching them. */
+  /** The open connections that sent FindCoordinator, by id. Each value removes the connection's close listener. */
   readonly seekers: Map<number, () => void>
-  /** The peak size of `seekers`. librdkafka closes its first connection and asks again on another one. */
+  /** The number of consumers to wait for: the peak size of `seekers`. A total would count librdkafka clients twice. */
   expected: number
   readonly joins: (() => void)[]
   readonly timer: Timer
 }
 
 /**
- * Brings consumers that start together into the first generation of their group. Otherwise the fastest forms one alone,
- * and the others wait for its next heartbeat. Unlike `group.initial.rebalance.delay.ms`, this waits only while another
- * client has asked for the coordinator or has got a member id.
+ * Delays JoinGroup so that consumers that start together all join the first generation. Otherwise the fastest consumer
+ * forms a generation alone, and the rest wait for its next heartbeat. Unlike `group.initial.rebalance.delay.ms`, the
+ * delay lasts only while another client is expected, because it has sent FindCoordinator or has got a member id.
  */
 export class StartingMembers {
   readonly #clock: Clock
@@ -35,7 +35,7 @@ export class StartingMembers {
     groupId: string,
     { connectionId, onClose }: Pick<RequestContext, 'connectionId' | 'onClose'>,
   ): void {
-    // Requests of this process have a negative id.
+    // Ignore requests from inside this process, which have a negative connection id.
     const start = connectionId < 0 ? null : this.#startOf(groupId)
     if (start === null || start.seekers.has(connectionId)) return
     let isOpen = true
@@ -47,7 +47,7 @@ export class StartingMembers {
     start.expected = Math.max(start.expected, start.seekers.size)
   }
 
-  /** Resolves when a JoinGroup that adds a member may continue. Null if the group has members. */
+  /** Returns a promise that resolves when a JoinGroup may continue, or null if the request need not wait. */
   admit(groupId: string): Promise<void> | null {
     const start = this.#startOf(groupId)
     if (start === null) return null

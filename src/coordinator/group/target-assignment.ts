@@ -11,13 +11,13 @@ import { completed, type Work } from './assignors/work.js'
 import { type GroupTurn, groupAlarm, write } from './group-turn.js'
 import type { GroupRecord } from './records.js'
 
-/** A slice takes about ten milliseconds. */
+/** The steps that an assignor runs before it pauses. They take about ten milliseconds. */
 const SLICE_STEPS = 20_000
-/** A deadline that is due already would be served in the same step. */
+/** The pause between two slices. With 0, the next slice would run at once, before any waiting request. */
 const PAUSE_MS: Millis = 1
 /** An estimate of the memory that the assignor keeps after each slice. */
 const SLICE_BYTES = 512 * 1024
-/** Encoding a record takes as long as a step for this many of its bytes. */
+/** Encoding this many bytes of a record counts as one step of work. */
 const BYTES_PER_STEP = 8
 
 export interface AssignedGroup<Target> {
@@ -32,10 +32,10 @@ export interface AssignedGroup<Target> {
 export interface TargetJob<Target> {
   /** The value of `assignor.offload.enable` for the group. */
   readonly mayPause: boolean
-  /** Returns the new targets by member id. A target that stays is the same object. */
+  /** Computes the new targets by member id. For an unchanged target, it returns the existing object. */
   readonly assignor: Work<ReadonlyMap<string, Target>>
   recordOf(memberId: string, target: Target): GroupRecord
-  /** The member that has replaced a static member since the start. */
+  /** Returns the id of the member that has replaced a static member while the assignor was running. */
   successorOf?(memberId: string): string | undefined
   /** Writes the assignment epoch, into the same batch as the targets. */
   finish(turn: GroupTurn): void
@@ -54,11 +54,11 @@ export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Targ
   const proceed = (now: GroupTurn): void => {
     now.account.give(bytes)
     group.isAssigning = false
-    // The group may have been deleted or converted, or have got the empty target when its last member left.
+    // Give up if the group was deleted or converted during the pause, or if its last member has left.
     if (!Object.is(now.groups.get(group.groupId), group) || group.assignmentEpoch !== assignmentEpoch) return
     let result = slice(work)
     bytes += SLICE_BYTES
-    // Many groups may pause at the same time. Without memory for that, each frees its own before the next one starts.
+    // A paused assignor holds memory. If the budget has no room for that, finish now instead of pausing.
     if (!job.mayPause || !now.account.hasRoomFor(bytes)) result ??= completed(work)
     if (result !== null) {
       writeTargets(now, group, job, result)
@@ -71,7 +71,7 @@ export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Targ
   proceed(turn)
 }
 
-/** Returns null if the work is not complete. */
+/** Runs one slice of the work. Returns its result, or null if the work is not complete yet. */
 function slice<T>(work: Work<T>): T | null {
   for (let steps = 0; steps < SLICE_STEPS; ) {
     const step = work.next()
@@ -104,14 +104,15 @@ function writeTargets<Target>(
       if (target !== group.targets.get(memberId)) write(turn, [records.get(memberId) ?? job.recordOf(memberId, target)])
       continue
     }
-    // A successor has taken over the old target without a new group epoch, so no later assignment would correct it.
+    // If a static member was replaced meanwhile, its successor gets the new target. A replacement does not raise the
+    // group epoch, so no later assignment would do that.
     const successor = job.successorOf?.(memberId)
     if (successor !== undefined && !targets.has(successor)) write(turn, [job.recordOf(successor, target)])
   }
   job.finish(turn)
 }
 
-/** Returns a function that finds the instance id that a member had at the start. Most jobs never call it. */
+/** Returns a lookup from member id to instance id. Its map is built on first use, because it is rarely needed. */
 export function instanceIdsOf(
   members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
 ): (memberId: string) => string | null {
@@ -122,7 +123,7 @@ export function instanceIdsOf(
   }
 }
 
-/** Makes a lookup repeat its first result for each name, so that topics do not change while an assignor pauses. */
+/** Caches a lookup by name, so that an assignor sees the same topics before and after a pause. */
 export function stableLookup<T>(find: (name: string) => T | undefined): (name: string) => T | undefined {
   const found = new Map<string, T | undefined>()
   return name => {

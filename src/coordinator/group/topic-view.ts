@@ -29,7 +29,7 @@ export class TopicView {
     return this.#image().offset
   }
 
-  /** `offset` at the time when this broker last saw a new topic. */
+  /** The offset in the metadata log at which this broker last saw a new topic. */
   get lastCreationOffset(): number {
     return this.#lastCreationOffset
   }
@@ -42,7 +42,7 @@ export class TopicView {
     return viewOf(this.#image().topics.byId(id))
   }
 
-  /** All names in ascending order. */
+  /** The names of all topics, in ascending order. */
   names(): readonly string[] {
     return this.#image().topics.sortedNames()
   }
@@ -54,7 +54,7 @@ export class TopicView {
     return replicas.flatMap(id => cluster.broker(id)?.rack ?? []).sort()
   }
 
-  /** Kafka's hash over these distinct topics. Those that do not exist are left out. */
+  /** Computes Kafka's metadata hash of the named topics, skipping unknown ones. `names` must have no duplicates. */
   metadataHash(names: Iterable<string>): bigint {
     const { topics } = this.#image()
     const known = [...names].sort().flatMap(name => topics.byName(name) ?? [])

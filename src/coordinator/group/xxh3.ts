@@ -21,7 +21,7 @@ const shiftMix = (value: bigint, bits: bigint) => value ^ (value >> bits)
 const fold = (a: bigint, b: bigint) => wrap(shiftMix(a * b, 64n))
 const avalanche = (sum: bigint) => shiftMix(wrap(shiftMix(wrap(sum), 37n) * 0x165667919e3779f9n), 32n)
 
-/** Hashes at least 4 bytes. The result is signed, as in Java. */
+/** Hashes an input, which must have at least 4 bytes. The result is signed, as in Java. */
 export function xxh3(input: Buffer): bigint {
   const { length } = input
   assert(length >= 4)

@@ -14,7 +14,7 @@ import type { ShareKey, StateBatch } from './share-state.js'
 /** A change since the last snapshot. */
 export interface ShareUpdate {
   readonly snapshotEpoch: number
-  /** -1 for no change, as for `startOffset`. */
+  /** The new leader epoch. In this field and in `startOffset`, -1 means no change. */
   readonly leaderEpoch: number
   readonly startOffset: number
   readonly deliveryCompleteCount: number
@@ -25,7 +25,7 @@ export interface ShareUpdate {
 export interface ShareSnapshot extends ShareUpdate {
   readonly stateEpoch: number
   readonly createTimestamp: number
-  /** Differs from `createTimestamp` in a cold snapshot, which is only written to allow pruning. */
+  /** When the snapshot was written. It differs from `createTimestamp` if the state was rewritten to allow pruning. */
   readonly writeTimestamp: number
 }
 
@@ -47,7 +47,7 @@ export function updateRecord(shareKey: ShareKey, update: ShareUpdate): ShareReco
 }
 
 const STATE_BATCH_BYTES = 20
-/** The batch header, the frame of the record and its other fields, rounded up. */
+/** An upper bound for the bytes of a one-record batch, apart from the group id and the state batches. */
 const FIXED_BYTES = 160
 
 /** An upper bound for the size of a record batch with one snapshot or update. */
@@ -61,7 +61,7 @@ export function decodeShareRecord(key: Uint8Array | null, value: Uint8Array | nu
   const keyReader = readerOf(key)
   const type = keyReader.int16()
   if (type !== ShareSnapshotKey.key && type !== ShareUpdateKey.key) return null
-  // Both keys have the same fields.
+  // The keys of snapshots and updates have the same fields, so one codec reads both.
   const shareKey = messageCodec(ShareSnapshotKey, 0).read(keyReader)
   const reader = value === null ? null : readerOf(value)
   if (reader !== null && reader.int16() !== 0) return null

@@ -18,7 +18,7 @@ const APIS = {
 
 /** The most requests in progress. Further operations wait, and are then sent together. */
 const REQUESTS_MAX = 16
-/** A request takes no further partition when it has this many partitions and state batches. */
+/** A request is full when its partitions and state batches add up to this number. */
 const ITEMS_MAX = 1000
 
 interface Waiting {
@@ -26,12 +26,12 @@ interface Waiting {
   readonly resolve: (outcome: StateOutcome) => void
 }
 
-/** The share coordinator of another broker. Operations of the same type and group go into one request. */
+/** A client for the share coordinator of another broker. Operations of the same type and group share a request. */
 export class RemoteCoordinator {
   readonly #nodeId: number
   readonly #clients: Pick<BrokerClients, 'call'>
   readonly #clock: Clock
-  /** By type and group, in the order in which they are served. */
+  /** The operations that are not sent yet, by type and group. They are sent in the order of this map. */
   readonly #waiting = new Map<string, Waiting[]>()
   #requests = 0
 
@@ -73,7 +73,7 @@ export class RemoteCoordinator {
         resolve(outcome ?? failure(ErrorCode.UNKNOWN_SERVER_ERROR, 'The share coordinator ignored the partition.'))
       }
     } catch (error) {
-      // The waiting operations fail too, so that they look for their coordinator again.
+      // Fail the queued operations too, so that their callers look up the coordinator again.
       const outcome = failure(ErrorCode.COORDINATOR_NOT_AVAILABLE, (error as Error).message)
       for (const { resolve } of [taken, ...this.#waiting.values()].flat()) resolve(outcome)
       this.#waiting.clear()
@@ -82,7 +82,7 @@ export class RemoteCoordinator {
     this.#sendWaiting()
   }
 
-  /** Returns the outcomes by topic id and partition. */
+  /** Sends operations in one request, and returns their outcomes by topic id and partition. */
   async #call(operations: readonly StateOperation[]): Promise<Map<string, StateOutcome>> {
     const byTopic = new Map<string, { partition: number }[]>()
     for (const operation of operations) {
@@ -91,8 +91,8 @@ export class RemoteCoordinator {
     }
     const { type, key } = operations[0]!
     const topics = [...byTopic].map(([topicId, partitions]) => ({ topicId, partitions }))
-    // All five APIs have the fields of DeleteShareGroupState. An operation carries any further fields under the names
-    // that its API uses.
+    // The cast is safe: all five APIs have the fields of DeleteShareGroupState, and each operation already has the
+    // extra fields of its own API.
     const api = APIS[type] as typeof DeleteShareGroupState
     const { results } = await this.#clients.call(this.#nodeId, api, 0, { groupId: key.groupId, topics })
     const outcomes = new Map<string, StateOutcome>()

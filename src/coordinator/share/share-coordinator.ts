@@ -29,7 +29,7 @@ export interface ShareCoordinatorParts
     Pick<Kind, 'topic' | 'commitTimeoutMs' | 'loadBytesMax' | 'compression'> {
   readonly partitionCount: () => number
   readonly pruneIntervalMs: Millis
-  /** Deletes the records of a shard before a committed offset. */
+  /** Deletes the records before `offset` in a partition of `__share_group_state`. The offset must be committed. */
   readonly prune: (partition: number, offset: number) => Promise<void>
   readonly budget: StateBudget
   readonly clock: Clock
@@ -55,7 +55,7 @@ export class ShareCoordinator {
     this.#shards = new ShardRuntime(kind, parts.clock, parts.logger)
   }
 
-  /** Resolves when the operation is committed, or has failed. */
+  /** Runs an operation in the shard of its key. Resolves when the operation is committed or has failed. */
   run(operation: StateOperation): Promise<StateOutcome> {
     const partition = partitionOf(coordinatorKeyOf(operation.key), this.#parts.partitionCount())
     return (this.#shards.submit(partition, operation) as Promise<StateOutcome>).catch((error: Error) => {
@@ -81,7 +81,7 @@ export class ShareCoordinator {
 
   topicsDeleted(topicIds: ReadonlySet<string>): void {
     for (const partition of this.states().keys()) {
-      // If this command fails, the state is removed later, when it is due for a cold snapshot.
+      // A failure can be ignored, because the periodic snapshot of idle partitions also removes deleted topics.
       this.#shards.submitWhenLoaded(partition, { type: 'topics-deleted', topicIds }).catch(codeOf)
     }
   }

@@ -12,7 +12,7 @@ import { memoryBytes, type StoredState, StoredStates, updated } from './stored-s
 export type ShareCommand =
   | StateOperation
   | { readonly type: 'topics-deleted'; readonly topicIds: ReadonlySet<string> }
-  /** Asks for the offset before which the log may be pruned. Like every response, it waits for the commit. */
+  /** Asks for the offset before which the log may be pruned. The answer comes once the log so far is committed. */
   | { readonly type: 'needed-offset' }
 
 /** The response is a number for 'needed-offset', and a `StateOutcome` otherwise. */
@@ -24,7 +24,7 @@ export interface ShareMachineConfig {
   readonly hasPartition: (key: ShareKey) => boolean
 }
 
-/** The records of one step, and their time. */
+/** Collects the records that one step of the machine writes, with the timestamp for them. */
 interface Draft {
   readonly records: ShareRecord[]
   readonly wallTimeMs: Millis
@@ -67,7 +67,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
     this.#states.replay(record, offset)
   }
 
-  /** The log has no transactions. */
+  /** Does nothing, because `__share_group_state` has no transactional records. */
   replayMarker(): void {}
 
   close(): void {
@@ -127,7 +127,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
     return refusal ?? outcomeOf(stored)
   }
 
-  /** A write is checked against the epochs, but does not raise them. */
+  /** Stores a change of a share partition. The stored leader epoch and state epoch stay as they are. */
   #write(stored: StoredState, change: StateWrite, draft: Draft): StateOutcome {
     const { snapshotEpoch, leaderEpoch } = stored.state
     const { startOffset, deliveryCompleteCount } = furthest(stored.state, change)
@@ -175,8 +175,9 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
   }
 
   /**
-   * Repeats old snapshots, because the oldest one limits pruning. An idle shard does that only once. Also removes the
-   * state of topics that were deleted while the shard had no leader.
+   * Writes a fresh snapshot for each share partition whose snapshot is old, because the log can be pruned only up to
+   * the oldest snapshot. Skips that if all snapshots are such rewrites already. Also removes the state of deleted
+   * topics.
    */
   #snapshotCold({ records, wallTimeMs }: Draft): void {
     const all = this.#states.all()

@@ -12,7 +12,7 @@ export interface ShareKey {
 export interface StateBatch {
   readonly firstOffset: number
   readonly lastOffset: number
-  /** 0 available, 2 acknowledged, 3 archiving, 4 archived. */
+  /** The state of the records: 0 is available, 2 acknowledged, 3 archiving and 4 archived. */
   readonly deliveryState: number
   readonly deliveryCount: number
 }
@@ -21,10 +21,10 @@ export interface StateBatch {
 export interface StateWrite {
   readonly stateEpoch: number
   readonly leaderEpoch: number
-  /** -1 keeps the stored start offset. */
+  /** The new start offset, or -1 to keep the stored one. */
   readonly startOffset: number
   readonly deliveryCompleteCount: number
-  /** Where batches overlap each other or stored ones, the higher delivery count wins, and then the higher state. */
+  /** The changed offset ranges. Where ranges overlap, the higher delivery count wins, and then the higher state. */
   readonly stateBatches: readonly StateBatch[]
 }
 
@@ -35,16 +35,16 @@ export interface StateResult {
 
 export interface StateRead extends StateResult {
   readonly stateEpoch: number
-  /** -1 if the group has not consumed the partition yet. */
+  /** The start offset of the share partition, or -1 if the group has not consumed the partition yet. */
   readonly startOffset: number
-  /** In order and without overlaps. There may be gaps. */
+  /** The stored offset ranges, in ascending order and without overlaps. There may be gaps. */
   readonly stateBatches: readonly StateBatch[]
 }
 
 export interface StateSummary extends StateResult {
   readonly stateEpoch: number
   readonly leaderEpoch: number
-  /** -1 if there is no state, or if the group has not consumed the partition yet. */
+  /** The start offset, or -1 if there is no state or the group has not consumed the partition yet. */
   readonly startOffset: number
   /** Acknowledged and archived records from the start offset on; -1 if unknown. */
   readonly deliveryCompleteCount: number
@@ -58,9 +58,9 @@ export interface StateSummary extends StateResult {
 export interface ShareStateClient {
   /** Replaces the state by an empty one that begins at `startOffset`, which may be -1. */
   initialize(key: ShareKey, stateEpoch: number, startOffset: number): Promise<StateResult>
-  /** Also fences the leaders of the partition before `leaderEpoch`. */
+  /** Reads the state, and fences partition leaders whose epoch is lower than `leaderEpoch`. */
   read(key: ShareKey, leaderEpoch: number): Promise<StateRead>
-  /** Resolves when the change is committed. Keeps `change`, so the caller must not modify it. */
+  /** Stores a change, and resolves when it is committed. The caller must not modify `change` afterwards. */
   write(key: ShareKey, change: StateWrite): Promise<StateResult>
   delete(key: ShareKey): Promise<StateResult>
   readSummary(key: ShareKey): Promise<StateSummary>

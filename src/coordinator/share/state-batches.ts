@@ -61,7 +61,7 @@ function compare(a: StateBatch, b: StateBatch): number {
   return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState
 }
 
-/** Appends a part of `batch`, and joins it with an equal neighbour. */
+/** Appends the offsets `from` to `lastOffset` of `batch`. Merges them with an adjacent range in the same state. */
 function extend(run: StateBatch[], batch: StateBatch, from: number, lastOffset: number): void {
   const previous = run.at(-1)
   const isJoined = previous?.lastOffset === from - 1 && compare(previous, batch) === 0
@@ -75,7 +75,7 @@ interface Progress {
   readonly deliveryCompleteCount: number
 }
 
-/** Returns the progress that is further ahead. Its count begins at its start offset, so the two stay together. */
+/** Returns the progress with the higher start offset or, if those are equal, with more completed deliveries. */
 export function furthest(a: Progress, b: Progress): Progress {
   return (a.startOffset - b.startOffset || a.deliveryCompleteCount - b.deliveryCompleteCount) > 0 ? a : b
 }

@@ -2,10 +2,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
 import type { StoredState } from './stored-states.js'
 
-/** The key of a record stores the length in 16 bits. */
+/** The longest group id that a record's key can store, because its length has 16 bits. */
 const GROUP_ID_BYTES_MAX = 0x7fff
 
-/** Why an operation is refused, in the order of Kafka's checks; null if it is not. */
+/** Validates an operation with Kafka's checks, in Kafka's order. Returns the first failure, or null. */
 export function refusalOf(
   operation: StateOperation,
   stored: StoredState | undefined,

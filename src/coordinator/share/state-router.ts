@@ -30,7 +30,7 @@ interface Call {
   readonly resolve: (outcome: StateOutcome) => void
 }
 
-/** The calls for one share partition. Only the first is in progress, so that a retry overtakes nothing. */
+/** The queued calls for one share partition. They run one at a time, so that retries cannot reorder them. */
 interface KeyQueue {
   readonly id: string
   readonly calls: Call[]
@@ -38,7 +38,7 @@ interface KeyQueue {
   pause: Timer | null
 }
 
-/** Takes each operation to its coordinator, and retries while that moves or loads. */
+/** Sends each operation to its share coordinator, and retries while the coordinator moves or loads. */
 export class StateRouter {
   readonly #parts: StateRouterParts
   readonly #queues = new Map<string, KeyQueue>()
@@ -123,7 +123,7 @@ export class StateRouter {
       errorCode === ErrorCode.NOT_COORDINATOR ||
       errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ||
       errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
-      // The coordinator may learn of a new partition later than this broker.
+      // Retry if this broker knows the partition, because the coordinator's metadata may be behind.
       (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && this.#parts.hasPartition(key))
     )
   }

@@ -10,9 +10,9 @@ export interface StoredState {
   readonly state: ShareSnapshot
   /** The offset of the first record that is needed to restore `state`. */
   readonly offset: number
-  /** The highest leader epoch so far. Initializing again resets only the one in `state`. */
+  /** The highest leader epoch so far. Unlike `state.leaderEpoch`, it survives a new initialization. */
   readonly leaderEpochMax: number
-  /** Updates that count towards the next snapshot. */
+  /** Counts the update records. When it reaches the configured limit, the next change is written as a snapshot. */
   readonly updates: number
 }
 
@@ -41,7 +41,7 @@ export function updated(state: ShareSnapshot, update: ShareUpdate): ShareSnapsho
 export class StoredStates {
   readonly #account: StateAccount
   readonly #updatesPerSnapshot: number
-  /** In the order of their offsets. */
+  /** The state of each share partition, ordered by `StoredState.offset`. */
   readonly #byKey = new Map<string, StoredState>()
   #lastOffset = 0
 
@@ -54,7 +54,7 @@ export class StoredStates {
     return this.#byKey.size
   }
 
-  /** Each record before this offset is followed by a snapshot or tombstone of its share partition. */
+  /** The offset of the oldest record that is still needed. The log may be pruned before it. */
   get neededOffset(): number {
     return this.#byKey.values().next().value?.offset ?? this.#lastOffset
   }
@@ -81,7 +81,7 @@ export class StoredStates {
       state = record.snapshot
       if (updates >= this.#updatesPerSnapshot) updates = 0
     } else {
-      // A pruned log may begin with updates whose snapshot is gone. A later record replaces them.
+      // A pruned log may begin with updates whose snapshot is gone. Use a dummy state until a later record replaces it.
       const { update } = record
       state = updated(before?.state ?? { ...update, stateEpoch: 0, createTimestamp: 0, writeTimestamp: 0 }, update)
       offset = before?.offset ?? offset

@@ -1,7 +1,7 @@
 /** Whether a transactional id matches. */
 export type IdPattern = (transactionalId: string) => boolean
 
-/** Longer patterns, and those that compile to more instructions, would block other requests. */
+/** Limits on the length and the compiled size of a pattern, so that it cannot block the event loop. */
 const LENGTH_MAX = 1000
 const PROGRAM_SIZE_MAX = 2000
 

@@ -6,10 +6,10 @@ import type { MarkerOrder } from './marker-order.js'
 /** The most partitions in one request. The leader appends the markers of all of them at once. */
 const PARTITIONS_MAX = 1000
 const BACK_OFF = doubling(10, 1000)
-/** When at least this many parts are ready, the parts of finished orders are removed from the queue. */
+/** The queue length from which entries of finished transactions are swept out of the queue. */
 const SWEPT = 1024
 
-/** An order that is not finished. */
+/** A transaction whose markers are still being written. */
 export interface OpenOrder {
   readonly order: MarkerOrder
   readonly resolve: (isWritten: boolean) => void
@@ -18,7 +18,7 @@ export interface OpenOrder {
   isOver: boolean
 }
 
-/** The part of an order for partitions with the same leader. */
+/** The markers of one transaction for the partitions that one broker leads. */
 export class MarkerPart implements Parkable {
   readonly open: OpenOrder
   readonly queue: LeaderQueue
@@ -38,7 +38,7 @@ export class MarkerPart implements Parkable {
     return this.partitionCount === PARTITIONS_MAX
   }
 
-  /** Adds a partition. Those of one topic must follow each other. */
+  /** Adds a partition. All partitions of a topic must be added consecutively. */
   add(topic: string, partition: number): void {
     const last = this.topics.at(-1)
     if (last?.name === topic) last.partitions.push(partition)
@@ -51,10 +51,10 @@ export class MarkerPart implements Parkable {
   }
 }
 
-/** The markers for one leader. The queue itself is parked while its broker does not respond. */
+/** The transaction markers that wait to be sent to one broker. The queue pauses after a request gets no response. */
 export class LeaderQueue implements Parkable {
   readonly nodeId: number
-  /** A request is in progress. */
+  /** Whether a request to the broker is in flight. */
   isBusy = false
   /** The number of requests in a row that got no response. */
   failures = 0
@@ -82,27 +82,27 @@ export class LeaderQueue implements Parkable {
     this.#onReady()
   }
 
-  /** Sends the part again after a pause, which grows with each retry. */
+  /** Queues markers that the leader has refused. They are sent again after a pause, which grows with each retry. */
   addRefused(part: MarkerPart, now: Millis): void {
     part.deadline = now + backOffMs(BACK_OFF, part.retries - 1)
     this.#refused.add(part)
     this.#parking.park(part)
   }
 
-  /** The pause of a refused part is over. */
+  /** Makes refused markers ready to be sent again, after their pause. */
   resume(part: MarkerPart): void {
     this.#refused.delete(part)
     this.add(part)
   }
 
-  /** The broker did not respond. Sends nothing for a while. */
+  /** Pauses the queue after the broker did not respond. The pause grows with each failure. */
   pause(now: Millis): void {
     this.failures++
     this.deadline = now + backOffMs(BACK_OFF, this.failures - 1)
     this.#parking.park(this)
   }
 
-  /** The broker may respond again. */
+  /** Ends the pause early, because the broker may be reachable again. */
   endPause(): void {
     if (this.#parking.leave(this)) this.#onReady()
   }
@@ -111,7 +111,7 @@ export class LeaderQueue implements Parkable {
     this.#onReady()
   }
 
-  /** Takes the parts for the next request; none if the queue is busy or paused. */
+  /** Removes and returns the markers for the next request. Returns none if the queue is busy or paused. */
   takeRequest(): readonly MarkerPart[] {
     if (this.isBusy || this.parkedAt !== -1) return []
     let partitionCount = 0
@@ -124,7 +124,7 @@ export class LeaderQueue implements Parkable {
     return this.#ready.splice(0, end).filter(({ open }) => !open.isOver)
   }
 
-  /** Takes the parts that have partitions with another leader now. */
+  /** Removes and returns the entries in which a partition has moved to another leader. */
   takeMoved(isMoved: (part: MarkerPart) => boolean): readonly MarkerPart[] {
     const moved = this.#ready.filter(isMoved)
     if (moved.length > 0) this.#ready = this.#ready.filter(part => !isMoved(part))

@@ -1,8 +1,8 @@
-/** The decision about a transaction, to be written to its partitions as a marker. */
+/** An instruction to write the commit or abort marker of a transaction to all its partitions. */
 export interface MarkerOrder {
   readonly transactionalId: string
   readonly producerId: number
-  /** The epoch of the markers. With transaction version 2 it is one above that of the transaction (KIP-890). */
+  /** The producer epoch in the markers. With transaction version 2, it is the transaction's epoch plus 1 (KIP-890). */
   readonly producerEpoch: number
   readonly isCommit: boolean
   /** The partition of `__transaction_state` that stores the decision, and its leader epoch. */
@@ -21,11 +21,11 @@ export interface TopicPartitions {
 /** Asks the partition leaders to write transaction markers. */
 export interface MarkerSender {
   /**
-   * Resolves with true when every partition has the marker or was deleted, however long that takes; with false if this
-   * coordinator was replaced or the orders of its partition were forgotten. Never rejects.
+   * Writes the markers of a transaction, and retries without a time limit. Resolves with true when every partition has
+   * the marker or was deleted. Resolves with false if the markers were fenced or cancelled. Never rejects.
    */
   send(order: MarkerOrder): Promise<boolean>
-  /** This broker no longer coordinates a partition of `__transaction_state`. */
+  /** Cancels the pending markers of a partition of `__transaction_state` that this broker no longer leads. */
   forget(coordinatorPartition: number): void
   close(): void
 }

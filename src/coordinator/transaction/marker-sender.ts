@@ -10,7 +10,7 @@ import { LeaderQueue, MarkerPart, type OpenOrder } from './leader-queue.js'
 import type { MarkerOrder, MarkerSender, TopicPartitions } from './marker-order.js'
 
 export interface MarkerSenderOptions {
-  /** These clients are used only for markers, because the responses wait for replication. */
+  /** Connections only for markers. Their responses wait for replication, and would delay other requests. */
   readonly clients: BrokerClients
   readonly image: () => MetadataImage
   readonly clock: Clock
@@ -22,10 +22,10 @@ const REPORTED_FAILURES = 8
 /** The time between two warnings. */
 const REPORT_MS: Millis = 60_000
 
-/** What the error code of a partition means. All other errors are retried. */
+/** The error codes after which a marker is not sent again, with their meaning. All other errors are retried. */
 const OUTCOMES: ReadonlyMap<number, 'written' | 'fenced'> = new Map([
   [ErrorCode.NONE, 'written'],
-  // A log in an old format has no transactional records.
+  // A log in an old format has no transactional records, so it needs no marker.
   [ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, 'written'],
   [ErrorCode.UNSUPPORTED_VERSION, 'written'],
   // Another coordinator, or a newer epoch of the producer, has ended the transaction.
@@ -91,7 +91,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
       const moved = this.#queues.get(nodeId)?.takeMoved(part => this.#isMoved(part)) ?? []
       for (const { open, topics } of moved) if (!open.isOver) this.#place(open, topics, null)
     }
-    // A broker that was not reachable may have returned, possibly with another address.
+    // Retry at once if a broker's registration has changed, because the broker may be reachable again.
     for (const nodeId of delta.brokers.keys()) this.#queues.get(nodeId)?.endPause()
   }
 
@@ -103,8 +103,8 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
   }
 
   /**
-   * Queues markers for the leaders of these partitions. Deleted partitions need none. `refused` is the part that a
-   * leader has just refused: if it still leads, it gets the markers again after a pause.
+   * Queues markers for the current leaders of these partitions, and skips deleted partitions. On a retry, `refused` has
+   * the markers that a broker has just refused. Markers for that same broker are sent only after a pause.
    */
   #place(open: OpenOrder, topics: readonly TopicPartitions[], refused: MarkerPart | null): void {
     const image = this.#options.image()
@@ -144,7 +144,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
     return queue
   }
 
-  /** Sends requests as soon as the current code has ended, so that orders that arrive together share them. */
+  /** Sends the queued markers in a microtask, so that transactions that end together share requests. */
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
@@ -196,7 +196,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
     this.#place(open, refused, part)
   }
 
-  /** Gives up an order because a partition has refused its marker as outdated. */
+  /** Stops sending the markers of a transaction, because a partition has refused its marker as outdated. */
   #dismiss(open: OpenOrder, partition: string, code: ErrorCode): void {
     const { transactionalId, producerId, producerEpoch, coordinatorEpoch } = open.order
     const fields = { transactionalId, producerId, producerEpoch, coordinatorEpoch, partition, error: errorName(code) }
@@ -204,7 +204,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
     this.#finish(open, false)
   }
 
-  /** The broker did not respond. It gets the markers again after a pause, unless it loses the leadership before. */
+  /** Handles a request without a response: pauses the broker's queue, and queues the markers again. */
   #onFailure(queue: LeaderQueue, parts: readonly MarkerPart[], error: Error): void {
     if (this.#isClosed) return
     queue.isBusy = false
@@ -231,7 +231,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
   }
 }
 
-/** The brokers that led a partition that has another leader now, or was deleted. */
+/** Returns the previous leaders of all partitions that this metadata change deletes or gives a new leader. */
 function formerLeaders({ topics }: MetadataDelta): ReadonlySet<number> {
   const leaders = new Set<number>()
   for (const { before, after, partitions } of topics.values()) {

@@ -1,4 +1,4 @@
-/** What a record of a transactional id contains after each kind of change. */
+/** Pure functions that compute the next metadata of a transactional id, one for each kind of change. */
 import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -8,7 +8,7 @@ import type { InitializeCommand } from './transaction-commands.js'
 import { isActive, type TransactionState, transition } from './transitions.js'
 
 const EPOCH_MAX = 32767
-/** The last epoch of a producer. The one after it is left for the coordinator, which must be able to fence it. */
+/** The highest epoch that a producer gets. One more is reserved, so that the coordinator can fence the producer. */
 export const CLIENT_EPOCH_MAX = EPOCH_MAX - 1
 
 /** The transaction version from which the epoch increases with each transaction. */
@@ -18,7 +18,7 @@ export function hasEpochPerTransaction(transactionVersion: number): boolean {
   return transactionVersion >= EPOCH_PER_TRANSACTION_VERSION
 }
 
-/** A transactional id that is not in the log. */
+/** The initial metadata of a transactional id that is not in the log yet. */
 export function unknownMetadata(producerId: number): TransactionMetadata {
   return {
     state: 'Empty',
@@ -57,7 +57,7 @@ export function initialized(
     const last = expected === null ? -1 : producerEpoch
     return { ...next, producerEpoch: producerEpoch + 1, lastProducerEpoch: last }
   }
-  // The producer repeats a request whose response it has missed. A new producer would have cleared the last epoch.
+  // A request with the previous epoch is a retry after a lost response, so accept it. Any other epoch is fenced.
   return expected.producerEpoch === lastProducerEpoch ? next : ErrorCode.PRODUCER_FENCED
 }
 
@@ -80,8 +80,8 @@ export function ongoing(
 }
 
 /**
- * The metadata after the decision to commit or abort. Markers have the epoch of this record. Returns null if a new
- * producer id is needed, because transaction version 2 has no epoch left for the next transaction.
+ * The metadata after the decision to commit or abort. The markers will carry its producer epoch. Returns null if the
+ * epochs are exhausted (transaction version 2) and the caller must supply `newProducerId`.
  */
 export function decided(
   before: TransactionMetadata,
@@ -96,7 +96,7 @@ export function decided(
     state,
     previousProducerId: producerId,
     nextProducerId: -1,
-    // Version 2 can abort a transaction that has not begun.
+    // Transaction version 2 can abort a transaction that has not begun. Its start time is then the current time.
     startMs: isActive(before.state) ? before.startMs : wallTimeMs,
     lastUpdateMs: wallTimeMs,
     clientTransactionVersion: 0,

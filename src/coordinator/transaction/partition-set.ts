@@ -6,9 +6,8 @@ interface TopicEntry extends TopicPartitions {
 }
 
 /**
- * The partitions of a transaction. Immutable, without duplicates, and always in the order in which Kafka writes them:
- * it keeps them in a HashSet and groups them by topic in a HashMap. Because a set is sorted, extending it takes no
- * longer than writing it, and finding a partition is a binary search.
+ * The partitions of a transaction, as an immutable set. They are sorted by Java hash slot, because Kafka writes them in
+ * that order: it keeps them in a HashSet and groups them by topic in a HashMap. The sorting also allows binary search.
  */
 export interface PartitionSet {
   readonly count: number
@@ -21,7 +20,7 @@ export function partitionSet(topics: readonly TopicPartitions[]): PartitionSet {
   return withPartitions(NO_PARTITIONS, topics)
 }
 
-/** The set extended by these partitions; the same set if it contains them all. */
+/** Returns the set with the partitions added. Returns `set` itself if it contains them all. */
 export function withPartitions(set: PartitionSet, added: readonly TopicPartitions[]): PartitionSet {
   const missing = missingFrom(set, added)
   if (missing.size === 0) return set
@@ -46,7 +45,7 @@ export function hasPartition(set: PartitionSet, name: string, partition: number)
   return topic !== undefined && contains(topic, partition, hashMapCapacity(set.count))
 }
 
-/** The topics in the order in which the HashSet mentions them first, which is that of DescribeTransactions. */
+/** Returns the topics in the order of Kafka's DescribeTransactions: by their first partition in a Java HashSet. */
 export function inSetOrder(set: PartitionSet): readonly TopicPartitions[] {
   const capacity = hashMapCapacity(set.count)
   return set.topics.toSorted((a, b) => firstSlot(a, capacity) - firstSlot(b, capacity))
@@ -97,7 +96,7 @@ function contains({ hash, partitions }: TopicEntry, partition: number, capacity:
   return false
 }
 
-/** The first index whose slot is at least `slot`. Slots never decrease. */
+/** Finds the first index whose hash slot is at least `slot`, by binary search. The slots must be sorted. */
 function firstAt(length: number, slotAt: (index: number) => number, slot: number): number {
   let low = 0
   let high = length

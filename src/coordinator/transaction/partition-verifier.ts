@@ -11,7 +11,7 @@ export interface VerifiedPartition {
   readonly partition: number
 }
 
-/** Asks the coordinator of a transaction on behalf of the leaders of its partitions (KIP-890). */
+/** Lets a partition leader ask the transaction coordinator whether a partition is part of a transaction (KIP-890). */
 export interface PartitionVerifier {
   /**
    * Resolves with an error code per partition, in their order: NONE if the partition is part of the open transaction.
@@ -27,7 +27,7 @@ export interface PartitionVerifier {
   ): Promise<readonly ErrorCode[]>
 }
 
-/** Clients with Produce 0-10 or TxnOffsetCommit 0-3 do not know TRANSACTION_ABORTABLE. */
+/** Replaces TRANSACTION_ABORTABLE, which clients with Produce 0-10 or TxnOffsetCommit 0-3 do not know. */
 export function errorForOldClients(code: ErrorCode): ErrorCode {
   return code === ErrorCode.TRANSACTION_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code
 }
@@ -118,7 +118,7 @@ class Verifier implements PartitionVerifier {
     else void this.#askRemote(leader, { calls: [call] })
   }
 
-  /** Sends requests until no call waits. */
+  /** Sends the queued verifications to the coordinator on another broker, one request at a time. */
   async #askRemote(leader: number, queue: CoordinatorQueue): Promise<void> {
     this.#queues.set(leader, queue)
     for (let calls = takeCalls(queue); calls.size > 0; calls = takeCalls(queue)) await this.#ask(leader, calls)
@@ -148,7 +148,7 @@ class Verifier implements PartitionVerifier {
         settleAll(isRefused ? ErrorCode.INVALID_TXN_STATE : (response.errorCode as ErrorCode))
       }
     } catch (error) {
-      // Brokers before Kafka 3.6 cannot verify. As in Kafka, their transactions continue without it.
+      // Brokers before Kafka 3.6 cannot verify transactions. As in Kafka, the verification then counts as passed.
       const isTooOld = (error as Error).name === 'UnsupportedVersionError'
       logger.warn({ coordinator: leader, reason: (error as Error).message }, 'cannot verify transactions')
       settleAll(isTooOld ? ErrorCode.NONE : ErrorCode.NETWORK_EXCEPTION)
@@ -156,7 +156,7 @@ class Verifier implements PartitionVerifier {
   }
 }
 
-/** The calls for the next request, in the order of arrival. It exists while a request is in progress. */
+/** The verifications that wait while a request to their coordinator is in flight, in the order of arrival. */
 interface CoordinatorQueue {
   calls: Call[]
 }
@@ -185,7 +185,7 @@ function settleEach(calls: ReadonlyMap<string, Call>, { resultsByTransaction }: 
     }
     calls.get(transactionalId)?.settle(codes)
   }
-  // The response lacks a transaction. The producer tries again.
+  // Fail any call that the response did not answer, with an error that makes the producer retry.
   for (const call of calls.values()) call.settleAll(ErrorCode.NETWORK_EXCEPTION)
 }
 
@@ -196,7 +196,7 @@ interface Asked {
   readonly adds: boolean
 }
 
-/** One call of `verify`. Only its first result counts. */
+/** A pending call of `verify`. It ends with the response or the timeout, whichever comes first. */
 class Call implements Parkable {
   readonly asked: Asked
   readonly deadline: Millis
@@ -246,7 +246,7 @@ class Call implements Parkable {
   }
 }
 
-/** Producers expect INVALID_PRODUCER_EPOCH from the leader of a partition. */
+/** Replaces PRODUCER_FENCED by INVALID_PRODUCER_EPOCH, which producers expect from a partition leader. */
 function errorForLeader(code: ErrorCode): ErrorCode {
   return code === ErrorCode.PRODUCER_FENCED ? ErrorCode.INVALID_PRODUCER_EPOCH : code
 }

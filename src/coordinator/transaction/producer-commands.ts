@@ -1,4 +1,4 @@
-/** The requests of producers. The rules are those of Kafka's TransactionCoordinator. */
+/** Handles the requests of transactional producers, with the rules of Kafka's TransactionCoordinator. */
 import { ErrorCode } from '#protocol/errors.js'
 import {
   CLIENT_EPOCH_MAX,
@@ -28,7 +28,7 @@ function refused(errorCode: ErrorCode): IdentityResponse {
   return { errorCode, producerId: -1, producerEpoch: -1, decision: null }
 }
 
-/** InitProducerId. Returns null if the producer needs a new id. */
+/** Handles InitProducerId. Returns null if the command must be repeated with a new producer id. */
 export function initialize(turn: TransactionTurn, command: InitializeCommand): IdentityResponse | null {
   const { transactionalId, expected, newProducerId } = command
   const known = turn.transactions.get(transactionalId)
@@ -50,7 +50,7 @@ export function initialize(turn: TransactionTurn, command: InitializeCommand): I
   return { errorCode: ErrorCode.NONE, producerId, producerEpoch, decision: null }
 }
 
-/** Aborts the open transaction of the previous producer. The new one has to try again when that is complete. */
+/** Aborts the open transaction of the previous producer. The new producer must retry after the abort is complete. */
 function fence(
   turn: TransactionTurn,
   { transactionalId, newProducerId }: InitializeCommand,
@@ -64,18 +64,18 @@ function fence(
   return { ...refused(ErrorCode.CONCURRENT_TRANSACTIONS), decision }
 }
 
-/** Whether a producer with this identity may be the current one. Its epoch is compared later. */
+/** Whether the producer id in a request belongs to this transactional id. The caller compares the epoch. */
 function mayBeCurrent(before: TransactionMetadata, { producerId, producerEpoch }: ProducerIdentity): boolean {
   if (before.producerEpoch === -1 || producerId === before.producerId) return true
-  // The producer may have missed the response with its new id.
+  // Accept the previous id if its epochs were exhausted: the producer may have missed the response with its new id.
   return producerId === before.previousProducerId && producerEpoch >= CLIENT_EPOCH_MAX
 }
 
-/** AddPartitionsToTxn. */
+/** Handles AddPartitionsToTxn. */
 export function add(turn: TransactionTurn, command: AddCommand): TransactionResponses['add'] {
   const { transactionalId, topics, transactionVersion } = command
   const before = turn.transactions.get(transactionalId)?.metadata
-  // The producer may have the id that becomes the current one when the markers are written, so ask it to retry first.
+  // While markers are being written, ask for a retry before checking the id: the producer may have its next id already.
   if (before !== undefined && isPrepared(before.state)) return { errorCode: ErrorCode.CONCURRENT_TRANSACTIONS }
   const refusal = identityError(before, command)
   if (before === undefined || refusal !== ErrorCode.NONE) return { errorCode: refusal }
@@ -91,7 +91,7 @@ export function add(turn: TransactionTurn, command: AddCommand): TransactionResp
   return { errorCode: isAppended ? ErrorCode.NONE : ErrorCode.UNKNOWN_SERVER_ERROR }
 }
 
-/** AddPartitionsToTxn that only verifies: the leader of a partition asks before the first write of a transaction. */
+/** Checks that partitions are in the open transaction. Their leader asks before the transaction's first write. */
 export function verify(turn: TransactionTurn, command: VerifyCommand): TransactionResponses['verify'] {
   const before = turn.transactions.get(command.transactionalId)?.metadata
   let refusal = identityError(before, command)
@@ -118,13 +118,13 @@ function identityError(before: TransactionMetadata | undefined, request: Transac
   return before.producerEpoch === request.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED
 }
 
-/** EndTxn. Returns null if the producer needs a new id. */
+/** Handles EndTxn. Returns null if the command must be repeated with a new producer id. */
 export function end(turn: TransactionTurn, command: EndCommand): IdentityResponse | null {
   const { transactionalId, isCommit, transactionVersion, newProducerId } = command
   const before = turn.transactions.get(transactionalId)?.metadata
   if (before === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
   const returnsIdentity = hasEpochPerTransaction(transactionVersion)
-  // The producer already has the epoch for its next transaction, so ask it to retry before comparing epochs.
+  // While markers are being written, ask for a retry before checking the epoch: the producer may have its next one.
   if (returnsIdentity && isPrepared(before.state)) return refused(ErrorCode.CONCURRENT_TRANSACTIONS)
   const event = returnsIdentity ? secondVersionEvent(before, command) : firstVersionEvent(before, command)
   if (typeof event === 'number') return refused(event)
@@ -168,7 +168,7 @@ function secondVersionEvent(before: TransactionMetadata, command: EndCommand): T
   return isCommit ? 'commit2' : 'abort2'
 }
 
-/** Whether there is memory for this state of a transactional id. It may always shrink. */
+/** Whether the memory budget allows the transaction to have these partitions. Logs a warning if not. */
 function hasRoom(
   turn: TransactionTurn,
   transactionalId: string,

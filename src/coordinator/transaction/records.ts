@@ -11,16 +11,16 @@ import { TRANSACTION_STATES, type TransactionState } from './transitions.js'
 export interface TransactionMetadata {
   readonly state: TransactionState
   readonly producerId: number
-  /** The producer id before this record, which differs from `producerId` only after a new one was needed; or -1. */
+  /** The producer id before this record, or -1. It differs from `producerId` after the epochs were exhausted. */
   readonly previousProducerId: number
-  /** The producer id from the end of this transaction on, if its epochs are exhausted; or -1. */
+  /** The id that the producer gets after this transaction because its epochs are exhausted. Otherwise -1. */
   readonly nextProducerId: number
   readonly producerEpoch: number
-  /** The epoch that the producer had before. Not stored: -1 after loading. */
+  /** The producer's previous epoch, for recognizing retries. It is not in the log, so it is -1 after loading. */
   readonly lastProducerEpoch: number
   readonly timeoutMs: number
   readonly partitions: PartitionSet
-  /** When the transaction began; -1 if none has. */
+  /** When the transaction began, or -1 if the producer has not begun one. */
   readonly startMs: number
   readonly lastUpdateMs: number
   /** The transaction version that the client uses, as far as the coordinator knows it. */

@@ -5,7 +5,7 @@ import type { ListCommand } from './transaction-commands.js'
 import type { DescribedTransaction, ListedTransaction } from './transaction-coordinator.js'
 import type { TransactionTurn } from './transaction-turn.js'
 
-/** DescribeTransactions. */
+/** Describes one transactional id for DescribeTransactions. */
 export function describe(turn: TransactionTurn, transactionalId: string): DescribedTransaction {
   const metadata = turn.transactions.get(transactionalId)?.metadata
   if (metadata === undefined) return notDescribed(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
@@ -27,7 +27,7 @@ export function notDescribed(transactionalId: string, errorCode: ErrorCode): Des
   return { transactionalId, errorCode, producerId: 0, producerEpoch: 0, transactionState: '', ...times, topics: [] }
 }
 
-/** ListTransactions. */
+/** Lists the transactional ids of this shard that match the filters of a ListTransactions request. */
 export function list(turn: TransactionTurn, command: ListCommand): readonly ListedTransaction[] {
   const { states, producerIds, durationMs } = command
   const listed: ListedTransaction[] = []
@@ -35,7 +35,7 @@ export function list(turn: TransactionTurn, command: ListCommand): readonly List
     const { producerId, state, startMs } = metadata
     if (producerIds.size > 0 && !producerIds.has(producerId)) continue
     if (states !== null && !states.has(state)) continue
-    // Without a transaction, the start is -1, so that all durations match. Kafka does the same.
+    // An id without a transaction has `startMs` -1, so it passes the duration filter, as in Kafka.
     if (durationMs >= 0 && turn.wallTimeMs - startMs <= durationMs) continue
     listed.push({ transactionalId, producerId, transactionState: state })
   }

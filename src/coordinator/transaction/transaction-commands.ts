@@ -8,7 +8,7 @@ import type {
   TransactionRequest,
 } from './transaction-coordinator.js'
 
-/** What the coordinator asks of the shard that has the transactional id. */
+/** The commands of the transaction state machine. */
 export type TransactionCommand =
   | InitializeCommand
   | AddCommand
@@ -25,7 +25,7 @@ export interface InitializeCommand {
   readonly timeoutMs: number
   /** The producer's current id and epoch, sent when it recovers from an error. */
   readonly expected: ProducerIdentity | null
-  /** The id to assign if the producer needs a new one. If one is needed and this is null, the response is null. */
+  /** An unused producer id, or null. If the command needs an id and has none, its response is null. */
   readonly newProducerId: number | null
 }
 
@@ -48,17 +48,17 @@ export interface EndCommand extends TransactionRequest {
   readonly newProducerId: number | null
 }
 
-/** All partitions have the marker. */
+/** Marks a transaction as complete, after all its partitions have the marker. */
 export interface CompleteCommand {
   readonly type: 'complete'
   readonly transactionalId: string
   readonly decisionOffset: number
 }
 
-/** Aborts transactions that have been open for too long, and lists all decided ones. */
+/** Aborts transactions that have timed out, and lists all transactions whose markers must be written. */
 export interface SweepCommand {
   readonly type: 'sweep'
-  /** Unused ids for the producers that need a new one. */
+  /** Unused producer ids, for producers whose epochs the abort exhausts. */
   readonly newProducerIds: readonly number[]
 }
 
@@ -68,33 +68,33 @@ export interface ListCommand {
   readonly states: ReadonlySet<string> | null
   /** The producers to list. An empty set matches all producers. */
   readonly producerIds: ReadonlySet<number>
-  /** Only transactions that have been running for longer, ms; -1 for all. */
+  /** Lists only transactions that have been running for longer than this. -1 lists all. */
   readonly durationMs: number
 }
 
-/** A decided transaction, whose markers are to be written. */
+/** The decision to commit or abort a transaction whose markers must still be written. */
 export interface Decision {
-  /** The offset of the record with the decision. Identifies it, also after the shard was loaded again. */
+  /** The log offset of the decision's record. It identifies the decision, even after the shard is reloaded. */
   readonly offset: number
   readonly order: MarkerOrder
 }
 
 export interface IdentityResponse extends IdentityResult {
-  /** The transaction that the command has ended. */
+  /** The decision to commit or abort, if the command has ended a transaction. */
   readonly decision: Decision | null
 }
 
 export interface SweepResponse {
   readonly decisions: readonly Decision[]
-  /** The number of transactions that stay open until the command is repeated with a new producer id for each. */
+  /** How many timed-out transactions could not be aborted, because each needs a new producer id first. */
   readonly producerIdsNeeded: number
 }
 
 export interface TransactionResponses {
-  /** null: submit the command again with a new producer id. */
+  /** A null response means that the command must be submitted again with a new producer id. */
   readonly initialize: IdentityResponse | null
   readonly add: { readonly errorCode: ErrorCode }
-  /** Partitions outside of the transaction have TRANSACTION_ABORTABLE. */
+  /** An error code for each partition. It is TRANSACTION_ABORTABLE if the partition is not in the transaction. */
   readonly verify: readonly VerifiedTopic[]
   readonly end: IdentityResponse | null
   readonly complete: null

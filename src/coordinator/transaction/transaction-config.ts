@@ -14,5 +14,5 @@ export interface TransactionConfig {
   readonly isTwoPhaseCommitEnabled: boolean
 }
 
-/** The timeout of transactions with two-phase commit, which never time out. */
+/** The timeout value that means "never". Transactions with two-phase commit have it. */
 export const NO_TIMEOUT_MS: Millis = 2 ** 31 - 1

@@ -71,7 +71,7 @@ export interface ListedTransaction {
 export interface ListFilters {
   readonly states: readonly string[]
   readonly producerIds: readonly number[]
-  /** Only transactions that have been running for longer, ms; -1 for all. */
+  /** Lists only transactions that have been running for longer than this. -1 lists all. */
   readonly durationMs: number
   /** A regular expression in RE2 syntax; null or empty for all. */
   readonly transactionalIdPattern: string | null
@@ -87,7 +87,7 @@ export interface AddRequest extends TransactionRequest {
   readonly topics: readonly TopicPartitions[]
   /** The transaction version of the client, derived from the version of its request. */
   readonly transactionVersion: number
-  /** Other transactions share the response, so it must not wait for this one. False by default. */
+  /** Whether the request has several transactions. If so, it never waits for a previous transaction to end. */
   readonly isBatched?: boolean
 }
 
@@ -98,9 +98,9 @@ export interface AddRequest extends TransactionRequest {
 export interface TransactionCoordinator {
   /** The partition of `__transaction_state` for a transactional id. */
   partitionOf(transactionalId: string): number
-  /** Starts a producer and fences its predecessors. */
+  /** Gives a transactional producer its id and epoch, and fences earlier producers with the same transactional id. */
   initProducerId(request: InitRequest): Promise<IdentityResult>
-  /** Adds partitions. If the markers of the previous transaction are still being written, waits for them a moment. */
+  /** Adds partitions to a transaction. Waits briefly if the previous transaction's markers are still being written. */
   addPartitions(request: AddRequest): Promise<ErrorCode>
   /** The error code of each partition: NONE if it is part of the open transaction. */
   verifyPartitions(
@@ -116,7 +116,7 @@ export interface TransactionCoordinator {
 
 /** How the broker controls the coordinator. */
 export interface TransactionCoordinatorControl {
-  /** This broker has become the leader of a partition of `__transaction_state`. */
+  /** Loads and serves a partition of `__transaction_state` after this broker has become its leader. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
   /** Aborts transactions that have timed out, before the next regular check. Waits for their markers. */
@@ -152,12 +152,12 @@ const SLICE_MS: Millis = 5
  * once. Clients then pause for up to 300 ms, and kafkajs may write records twice if only some of its requests fail.
  */
 const PREVIOUS_MS_MAX: Millis = 1000
-/** States that exist only in the memory of Kafka's coordinator. Clients may ask for them. */
+/** The state names that a ListTransactions filter may use. The last two occur only in Kafka's coordinator. */
 const STATES_OF_KAFKA = new Set<string>([...TRANSACTION_STATES, 'Dead', 'PrepareEpochFence'])
 
 const NO_IDENTITY = { producerId: -1, producerEpoch: -1 } as const
 
-/** Creates the transaction coordinator. It serves no transactional ids before `lead`. */
+/** Creates the transaction coordinator. It serves no transactional ids until `lead` is called for a partition. */
 export function createTransactionCoordinator(
   options: TransactionCoordinatorOptions,
 ): TransactionCoordinator & TransactionCoordinatorControl {
@@ -167,7 +167,7 @@ export function createTransactionCoordinator(
 class LocalTransactionCoordinator implements TransactionCoordinator, TransactionCoordinatorControl {
   readonly #options: TransactionCoordinatorOptions
   readonly #runtime: ShardRuntime<TransactionCommand, TransactionResponse, TransactionRecord>
-  /** By partition. */
+  /** The finisher of each partition of `__transaction_state` that this broker leads. */
   readonly #finishers = new Map<number, TransactionFinisher>()
 
   constructor(options: TransactionCoordinatorOptions) {
@@ -258,7 +258,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
       durationMs: filters.durationMs,
     } as const
     const partitions = [...shards.keys()].sort((a, b) => a - b)
-    // Another broker now leads the partitions that fail.
+    // Skip partitions that fail. They have usually moved to another broker, which lists their transactions.
     const listed = await Promise.all(partitions.map(partition => this.#submit(partition, command, () => [])))
     return {
       errorCode: ErrorCode.NONE,
@@ -297,7 +297,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     for (const partition of [...this.#finishers.keys()]) this.resign(partition)
   }
 
-  /** Submits a command that may need a new producer id, and finishes the transaction that it ends. */
+  /** Submits InitProducerId or EndTxn, with a new producer id if needed. If a transaction ends, sends its markers. */
   async #identify(command: InitializeCommand | EndCommand): Promise<IdentityResult> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, ...NO_IDENTITY, decision: null })
     const partition = this.partitionOf(command.transactionalId)

@@ -12,7 +12,7 @@ import type {
 } from './transaction-commands.js'
 
 export interface FinisherParts {
-  /** Submits a command to the shard, when it is loaded. Rejects with ApiError. */
+  /** Submits a command to the shard, and waits first if the shard is still loading. Rejects with ApiError. */
   readonly submit: (command: CompleteCommand | SweepCommand) => Promise<TransactionResponse>
   readonly nextProducerId: () => Promise<number>
   readonly markers: MarkerSender
@@ -27,17 +27,17 @@ const BACK_OFF = doubling(100, 10_000)
 const PRODUCER_IDS_AT_ONCE_MAX = 100
 
 /**
- * Finishes the transactions of one shard. It sends the markers of decided transactions, and then records that they are
- * complete. No transaction stays open, and the last stable offset advances: a regular sweep aborts transactions that
- * have timed out, and finds decisions whose response was lost.
+ * Finishes the transactions of one shard: sends their commit or abort markers, and then records them as complete. A
+ * periodic sweep aborts transactions that have timed out, and finds those whose markers were never sent. That keeps two
+ * invariants: no transaction stays open, and the last stable offset advances.
  */
 export class TransactionFinisher {
   readonly #parts: FinisherParts
-  /** The decisions in progress, by transactional id. */
+  /** The transactions whose markers are being written, by transactional id. */
   readonly #underway = new Map<string, Decision>()
   /** Requests that wait for the end of a transaction, by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  /** For each running sweep, the offsets of decisions finished since it began. Its response may still list them. */
+  /** For each running sweep, the log offsets of decisions that were completed meanwhile. The sweep skips them. */
   readonly #finishedSince = new Set<Set<number>>()
   #isClosed = false
   /** Ends the pause before the next sweep. */
@@ -48,7 +48,7 @@ export class TransactionFinisher {
     void this.#run()
   }
 
-  /** Finishes a decided transaction. Has no effect if that is in progress. */
+  /** Starts to write the markers of a committed or aborted transaction, unless they are being written already. */
   finish(decision: Decision): void {
     const { transactionalId } = decision.order
     const underway = this.#underway.get(transactionalId)
@@ -57,7 +57,7 @@ export class TransactionFinisher {
     void this.#finish(decision)
   }
 
-  /** Waits until no decision of a transactional id is in progress. Returns false if that takes longer than `msMax`. */
+  /** Waits until the pending markers of a transactional id are written. Returns false after `msMax`. */
   async waitFor(transactionalId: string, msMax: Millis): Promise<boolean> {
     if (!this.#underway.has(transactionalId)) return true
     const { clock } = this.#parts
@@ -73,18 +73,18 @@ export class TransactionFinisher {
     return !this.#underway.has(transactionalId)
   }
 
-  /** Sweeps at once, and waits up to `msMax` until the decided transactions are complete. */
+  /** Aborts timed-out transactions now, and waits up to `msMax` until all pending markers are written. */
   async sweepNow(msMax: Millis): Promise<void> {
     await this.#sweep()
     await Promise.all([...this.#underway.keys()].map(transactionalId => this.waitFor(transactionalId, msMax)))
   }
 
-  /** Starts the next sweep early. A response was lost, and it may have contained a decision. */
+  /** Starts the next sweep early. Call it after a failed command, which may still have ended a transaction. */
   hurry(): void {
     this.#sweepSoon()
   }
 
-  /** This broker no longer leads the partition. */
+  /** Stops the sweeps and retries, when this broker no longer leads the partition. */
   close(): void {
     this.#isClosed = true
     this.#sweepSoon()
@@ -92,7 +92,7 @@ export class TransactionFinisher {
 
   async #finish(decision: Decision): Promise<void> {
     const { order, offset } = decision
-    // If the markers are not written, a later sweep lists the decision again.
+    // If writing the markers fails, a later sweep finds the transaction and tries again.
     const isWritten = order.topics.length === 0 || (await this.#parts.markers.send(order))
     if (isWritten)
       await this.#complete({ type: 'complete', transactionalId: order.transactionalId, decisionOffset: offset })
@@ -102,7 +102,7 @@ export class TransactionFinisher {
     for (const finished of this.#finishedSince) finished.add(offset)
   }
 
-  /** Repeats the command until it succeeds. That is safe: the shard ignores it when the transaction is complete. */
+  /** Records that a transaction is complete, and retries until that succeeds. The shard ignores duplicates. */
   async #complete(command: CompleteCommand): Promise<void> {
     const { clock, logger, submit } = this.#parts
     for (let retries = 0; !this.#isClosed; retries++) {
@@ -135,7 +135,7 @@ export class TransactionFinisher {
     }
   }
 
-  /** Returns false if the shard has not responded. */
+  /** Aborts timed-out transactions and starts to send all pending markers. Returns false if it must be retried. */
   async #sweep(): Promise<boolean> {
     const { submit } = this.#parts
     const finished = new Set<number>()

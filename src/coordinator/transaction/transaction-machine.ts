@@ -49,7 +49,7 @@ export class TransactionMachine implements ShardMachine<TransactionCommand, Tran
     return this.#expiryAt
   }
 
-  /** Read-only, for tests and metrics. */
+  /** The transactions by transactional id, for tests and metrics. Callers must not change them. */
   get transactions(): ReadonlyMap<string, Transaction> {
     return this.#transactions
   }
@@ -61,7 +61,7 @@ export class TransactionMachine implements ShardMachine<TransactionCommand, Tran
       return []
     }
     const { config, partition, log, transactionVersion, account } = this.#parts
-    // Spreading the parts would take several times as long as the rest of the step.
+    // List the fields one by one, because an object spread would take several times as long as the rest of the step.
     const turn: TransactionTurn = {
       config,
       partition,
@@ -103,7 +103,7 @@ export class TransactionMachine implements ShardMachine<TransactionCommand, Tran
     if (isActive(metadata.state)) this.#active.set(transactionalId, transaction)
   }
 
-  /** The log of transactions has no transactions itself. */
+  /** Does nothing, because `__transaction_state` has no transactional records. */
   replayMarker(): void {}
 
   close(): void {
@@ -132,7 +132,7 @@ function carryOut(turn: TransactionTurn, command: TransactionCommand): Transacti
   }
 }
 
-/** All partitions have the marker. Has no effect if the transaction is complete already. */
+/** Marks a transaction as complete after its markers are written. Has no effect if it is complete already. */
 function complete(turn: TransactionTurn, command: CompleteCommand): TransactionResponses['complete'] {
   const { transactionalId, decisionOffset } = command
   const transaction = turn.active.get(transactionalId)
@@ -142,7 +142,7 @@ function complete(turn: TransactionTurn, command: CompleteCommand): TransactionR
   return null
 }
 
-/** Aborts transactions that have been open for too long, and lists all that are decided. */
+/** Aborts transactions that have timed out, and lists all transactions whose markers must be written. */
 function sweep(turn: TransactionTurn, { newProducerIds }: SweepCommand): SweepResponse {
   const decisions: Decision[] = []
   let producerIdsUsed = 0
@@ -170,12 +170,12 @@ function sweep(turn: TransactionTurn, { newProducerIds }: SweepCommand): SweepRe
   return { decisions, producerIdsNeeded }
 }
 
-/** Removes transactional ids that are not in use. Returns false if there may be more of them. */
+/** Removes a batch of expired transactional ids. Returns false if more expired ids may remain. */
 function expire(turn: TransactionTurn): boolean {
   const updatedBefore = turn.wallTimeMs - turn.config.idExpirationMs
   const records: TransactionRecord[] = []
   for (const { transactionalId, metadata } of turn.transactions.values()) {
-    // A recent id does not end the search: the clock may have been set back since, or differ between coordinators.
+    // Keep searching after a recently used id. Timestamps may be out of order, because clocks differ or are set back.
     if (isActive(metadata.state) || metadata.lastUpdateMs > updatedBefore) continue
     records.push(transactionRecord(transactionalId, null, 0))
     if (records.length === EXPIRED_AT_ONCE_MAX) break

@@ -30,7 +30,7 @@ export interface Transaction {
 export interface TransactionTurn extends TransactionParts {
   /** All transactions, ordered by the age of their last record, oldest first. */
   readonly transactions: ReadonlyMap<string, Transaction>
-  /** The transactions that are open or decided. */
+  /** The transactions that are open, or whose markers are being written. */
   readonly active: ReadonlyMap<string, Transaction>
   readonly wallTimeMs: Millis
   readonly effects: TransactionEffect[]
@@ -39,8 +39,8 @@ export interface TransactionTurn extends TransactionParts {
 }
 
 /**
- * The record of a decision can be this many bytes larger than the record before it. An open transaction leaves room for
- * them, because otherwise it could not end.
+ * The record that ends a transaction can be this many bytes larger than the record before it. The record of an open
+ * transaction must stay this far below the batch size limit, or the transaction could never end.
  */
 const DECISION_BYTES_MAX = 64
 

@@ -32,7 +32,7 @@ export type TransactionEvent =
   | 'timeout'
   | 'written'
 
-/** The next state, or the error code if the state stays. */
+/** The next state, or the error code to respond with if the state does not change. */
 export type Transition = TransactionState | ErrorCode
 
 const RETRY = ErrorCode.CONCURRENT_TRANSACTIONS
@@ -40,7 +40,7 @@ const FENCED = ErrorCode.PRODUCER_FENCED
 const INVALID = ErrorCode.INVALID_TXN_STATE
 const DONE = ErrorCode.NONE
 
-/** One column per state, in their order. */
+/** The transitions, with one row per event and one column per state, in the order of `TRANSACTION_STATES`. */
 // biome-ignore format: a table
 const TABLE: Readonly<Record<TransactionEvent, readonly Transition[]>> = {
   //            Empty           Ongoing          PrepareCommit     PrepareAbort     CompleteCommit  CompleteAbort
@@ -60,7 +60,7 @@ export function transition(state: TransactionState, event: TransactionEvent): Tr
   return TABLE[event][TRANSACTION_STATES.indexOf(state)]!
 }
 
-/** Whether the transaction is open, or decided but not complete. Otherwise its transactional id can expire. */
+/** Whether the transaction is open or its markers are being written. An active transactional id never expires. */
 export function isActive(state: TransactionState): boolean {
   return state === 'Ongoing' || isPrepared(state)
 }

@@ -6,7 +6,7 @@ import { isInt } from '../../config/java-text.js'
 export interface BrokerLoggers {
   /** Level by logger, with Kafka's names: TRACE, DEBUG, INFO, WARN, ERROR, FATAL. Contains `root`. */
   levels(): ReadonlyMap<string, string>
-  /** Sets the level until the process ends. Null: the level of the root logger. */
+  /** Sets a logger's level until the process ends. With null, the logger gets the level of the root logger. */
   setLevel(logger: string, level: string | null): void
 }
 
@@ -24,7 +24,7 @@ export interface LoggerRefusal {
   readonly errorMessage: string
 }
 
-/** Kafka's error if the operations are illegal; null if they are legal. */
+/** Validates changes of logger levels. Returns Kafka's error, or null if the changes are valid. */
 export function loggerProblem(
   loggers: BrokerLoggers,
   nodeId: number,

@@ -31,8 +31,8 @@ interface Resource<Entry> {
 type Apply<Entry> = (target: AlterTarget, entries: readonly Entry[]) => Altered
 
 /**
- * Refuses broker options that cannot take effect, before `inner` gets the other resources. The controller cannot do
- * that, even in the same process, because it reads no files.
+ * Wraps a handler that alters configs. The wrapper refuses broker options that cannot take effect, and passes the
+ * remaining resources to `inner`. The controller cannot make this check, because it reads no files.
  */
 export function withCheckedOptions<Services, Entry>(
   inner: Handler<Services>,
@@ -41,13 +41,13 @@ export function withCheckedOptions<Services, Entry>(
   return {
     api: inner.api,
     handle: async (services, request: { readonly resources: readonly Resource<Entry>[] }, context) => {
-      // The broker that forwarded a request has checked it.
+      // Skip a forwarded request, because the broker that forwarded it has made the check.
       const candidates = context.isForwarded || services.checkOptions === undefined ? [] : ofBrokers(request.resources)
-      // `inner` refuses clients without permission, who must learn nothing about files.
+      // Skip the check for a client without permission, because its errors reveal files. `inner` refuses that client.
       const isAllowed = () => permissionsOf(services, inner.api, context).allows('ALTER_CONFIGS', 'CLUSTER')
       const checked = candidates.length > 0 && isAllowed() ? candidates : []
       const found = checked.map(resource => problemOf(services, resource, context.listenerKind, apply))
-      // Without a wait, the change reaches the controller before later requests of the same connection.
+      // Await only if a check is asynchronous, so that later requests of the connection do not overtake this one.
       const problems = found.some(problem => problem instanceof Promise) ? await Promise.all(found) : found
       const refused = new Map(checked.map((resource, at) => [resource, problems[at] as string | null]))
       const resources = request.resources.filter(resource => (refused.get(resource) ?? null) === null)
@@ -65,7 +65,7 @@ export function withCheckedOptions<Services, Entry>(
   }
 }
 
-/** The resources with broker options, except those that are named twice, which the controller refuses. */
+/** Selects the BROKER resources. Skips any that the request names twice, because the controller refuses those. */
 function ofBrokers<Entry>(resources: readonly Resource<Entry>[]): readonly Resource<Entry>[] {
   const brokers = resources.filter(({ resourceType }) => resourceType === ResourceType.BROKER)
   const counts = new Map<string, number>()
@@ -82,7 +82,7 @@ function problemOf<Entry>(
   const broker = config()
   const ownName = String(broker.node.nodeId)
   const isOfOtherBroker = resourceName !== '' && resourceName !== ownName
-  // Only a controller accepts the options of other nodes.
+  // Options of another node need no check on a broker listener, because only controller listeners accept them.
   if (isOfOtherBroker && listenerKind === 'broker') return null
   const current = image.configs.of(resourceType, resourceName)
   const target = {
@@ -94,7 +94,7 @@ function problemOf<Entry>(
   } as const
   const altered = apply({ ...target, resourceName: isOfOtherBroker ? ownName : resourceName }, configs)
   if (!altered.ok) return null
-  // AlterConfigs repeats all options. An unchanged option must not prevent the change of another one.
+  // Check only changed options, because AlterConfigs repeats all. A repeated store location counts: it means a reload.
   const changes = altered.changes.filter(
     ({ name, value }) => value !== current.get(name) || name.endsWith('store.location'),
   )

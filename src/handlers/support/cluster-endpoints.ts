@@ -22,8 +22,8 @@ export function reachableBrokers(cluster: ClusterImage, listenerName: string): r
 }
 
 /**
- * The broker that responses name as controller. Clients cannot reach the real controller, and every broker accepts its
- * requests. Returns this broker if it is reachable, otherwise any other; -1 if there is none.
+ * The broker that responses name as the controller. Clients cannot reach the real controller, but any broker forwards
+ * their admin requests. Returns this broker if it is reachable, otherwise another broker, or -1 if there is none.
  */
 export function controllerForClients(cluster: ClusterImage, listenerName: string, brokerId: number): number {
   if (isReachable(cluster.broker(brokerId), listenerName)) return brokerId

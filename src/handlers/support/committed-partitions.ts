@@ -11,8 +11,8 @@ interface CommittedTopic<Partition> {
 }
 
 /**
- * The topics of an OffsetCommit or TxnOffsetCommit: `known` has the partitions that exist and that the client may read,
- * with names and ids, and `results` the errors of the others. `usesIds`: the request has topic ids instead of names.
+ * Checks the partitions of an OffsetCommit or TxnOffsetCommit. Returns the partitions that exist and that the client
+ * may read as `known`, and errors for the rest as `results`. `usesIds` is true if the request names topics by id.
  */
 export function committedPartitions<Partition extends { readonly partitionIndex: number }>(
   topics: readonly CommittedTopic<Partition>[],

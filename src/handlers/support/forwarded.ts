@@ -14,9 +14,9 @@ export interface ForwardingServices {
 
 /** A request in two parts: for the controller and for this broker. */
 export interface SplitRequest {
-  /** Null if nothing is for the controller. */
+  /** The part of the request that the controller handles, or null if there is none. */
   readonly forController: object | null
-  /** Null if everything is for the controller. */
+  /** The part of the request that this broker handles, or null if there is none. */
   readonly forThisNode: object | null
   merge(fromController: object | null, fromThisNode: object | null): object
 }
@@ -36,7 +36,7 @@ export function forwarded<Services, SplitServices = unknown>(
     api: inner.api,
     handle: async (services, request, context) => {
       const { forwarder, controller } = services
-      // One deadline for both attempts: the local one may take a while before it loses the controller.
+      // The local attempt and the forwarding share one deadline, because the local controller may resign late.
       const deadline = forwarder.deadline()
       if (forwarder.isLocal) {
         const watched = new WatchedController(controller)

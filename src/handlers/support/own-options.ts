@@ -62,7 +62,7 @@ export function splitOptions<Entry>(
     forController: part(false),
     forThisNode: part(true),
     merge: (fromController, fromThisNode) => {
-      // A Kafka controller responds in another order, with denied resources first.
+      // Match results by resource, because a Kafka controller reorders them: it lists denied resources first.
       const results = new Map([fromController, fromThisNode].flatMap(responsesOf).map(each => [keyOf(each), each]))
       const responses = resources.map(resource => {
         const problem = refused.get(resource)
@@ -82,7 +82,7 @@ function keyOf({ resourceType, resourceName }: Omit<Resource<unknown>, 'configs'
   return `${resourceType}:${resourceName}`
 }
 
-/** The error if a change of this broker's or the cluster-wide options is invalid here; null if it is valid. */
+/** Validates a change of this broker's options or of the cluster-wide defaults. Returns the error, or null. */
 function ownOptionsProblem<Entry>(
   { metadata, config }: OwnOptionsServices,
   permissions: Permissions,
@@ -90,7 +90,7 @@ function ownOptionsProblem<Entry>(
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
 ): ItemError | null {
   if (resourceType !== ResourceType.BROKER) return null
-  // Validation would tell a client without permission about the options and files of this broker.
+  // Check the permission first, because validation errors reveal options and files of this broker.
   if (!permissions.allows('ALTER_CONFIGS', 'CLUSTER')) return itemError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   const { image } = metadata
   const isOfOtherBroker = resourceName !== String(config().node.nodeId)

@@ -32,7 +32,7 @@ export class PartitionResults {
     for (const partition of partitions) topic.partitions.push(partition)
   }
 
-  /** Adds the coordinator's results. If there are no others, returns them unchanged. */
+  /** Adds the coordinator's results to the errors collected so far, and returns all results. */
   merge(
     others: readonly {
       readonly name: string

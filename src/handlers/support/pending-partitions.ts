@@ -6,7 +6,7 @@ type Settled<Topic extends Pending<unknown>> = Omit<Topic, 'partitions'> & {
   readonly partitions: Awaited<Topic['partitions'][number]>[]
 }
 
-/** Builds a response from the results of partitions: at once, unless some of them wait for their disk. */
+/** Calls `respond` with the results of all partitions. It does so synchronously, unless some results are promises. */
 export function withPartitions<Topic extends Pending<unknown>, Response>(
   topics: readonly Topic[],
   respond: (topics: readonly Settled<Topic>[]) => Response,

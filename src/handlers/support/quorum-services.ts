@@ -8,7 +8,7 @@ export interface QuorumServices {
   readonly clusterId: string
   readonly quorum: {
     readonly guard: RequestSource['guard']
-    /** `onGone` receives a function that cancels the call, in case the client disconnects. */
+    /** Returns a function that calls the quorum. For each call, `onGone` receives a function that cancels the call. */
     asker(onGone?: (giveUp: () => void) => void): Ask
   }
 }
@@ -24,7 +24,7 @@ export function askerOf({ quorum }: QuorumServices): Ask {
   }
 }
 
-/** For calls that may wait: they are cancelled when the client disconnects. */
+/** Returns a function that calls the quorum, and that cancels a waiting call when the client disconnects. */
 export function patientAskerOf({ quorum }: QuorumServices, { onClose }: RequestContext): Ask {
   return async call => {
     let forget: () => void = () => {}

@@ -1,11 +1,11 @@
 /**
- * The orders in which Kafka's responses list topics: those of its Java and Scala collections. No client depends on
- * them, but they let tests compare responses.
+ * Orders topics as Kafka's responses do, by imitating its Java and Scala collections. No client depends on the order,
+ * but it lets tests compare responses with Kafka's.
  */
 import { hashMapOrder, javaHash } from '../../base/java-order.js'
 import type { MetadataImage, TopicImage } from '../../metadata/image.js'
 
-/** Names in the order of their Java hash, like a persistent hash map. */
+/** Sorts names by their Java hash code, which is the iteration order of Kafka's persistent hash maps. */
 export function inOrderOfHash(names: readonly string[]): string[] {
   const hashed = names.map(name => ({ name, hash: javaHash(name) }))
   return hashed.sort((a, b) => a.hash - b.hash).map(({ name }) => name)
@@ -13,7 +13,7 @@ export function inOrderOfHash(names: readonly string[]): string[] {
 
 const allTopics = new WeakMap<MetadataImage, { readonly changeNumber: number; readonly names: readonly string[] }>()
 
-/** All topics of an image. The order is computed once for each change of the image. */
+/** Lists all topics in the order of Kafka's Metadata response. The order is cached until the image changes. */
 export function topicsInOrder(image: MetadataImage): TopicImage[] {
   let ordered = allTopics.get(image)
   if (ordered?.changeNumber !== image.changeNumber) {
@@ -33,7 +33,7 @@ interface Hashed {
   readonly hash: number
 }
 
-/** Distinct names in the order of an immutable Scala set: a tree with five bits of the hash per level, leaves first. */
+/** Orders distinct names like an immutable Scala set: a trie with five hash bits per level, leaves first. */
 export function inOrderOfScalaSet(names: readonly string[]): readonly string[] {
   const distinct = [...new Set(names)]
   if (distinct.length <= smallSetMax) return distinct

@@ -18,9 +18,9 @@ interface StateResponse {
 }
 
 /**
- * Runs a request of the share coordinator, one operation for each partition. As in Kafka, a request without a group
- * gets an empty response, and so does one with an empty topic, unless `skipsEmptyTopics`. A partition that is named
- * twice has the result of its last operation.
+ * Runs a request to the share coordinator, as one operation per partition. As in Kafka, the response is empty if the
+ * group id is empty or if a topic has no partitions. With `skipsEmptyTopics`, such a topic is only skipped. A partition
+ * that is named twice gets the result of its last operation.
  */
 export async function runStateRequest<Partition extends { readonly partition: number }>(
   { shareCoordinator }: ShareStateServices,

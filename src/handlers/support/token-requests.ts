@@ -1,4 +1,4 @@
-/** What the handlers of delegation tokens share. */
+/** Helpers for the handlers of delegation tokens. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
 import type { Handler } from '../../request/handler.js'
@@ -15,8 +15,8 @@ export interface TokenServices {
 export const CHANGE_NOT_ALLOWED = { errorCode: ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, expiryTimestampMs: -1 }
 
 /**
- * Only a client that has identified itself, and not with a token, may manage tokens. An Envelope does not say how its
- * client is connected, so the broker checks that before it forwards a request.
+ * Whether a client may manage delegation tokens: it must be authenticated, but not with a token. A forwarded request
+ * does not include the client's security protocol, so the forwarding broker has checked that part.
  */
 export function mayManageTokens({ session: { principal, securityProtocol }, isForwarded }: RequestContext): boolean {
   if (principal.tokenAuthenticated) return false
@@ -31,7 +31,7 @@ export function forwardedTokenRequest(inner: Handler<TokenServices>): Handler<To
     api: inner.api,
     handle: (services, request, context) => {
       if (!mayManageTokens(context)) return inner.handle(services, request, context)
-      // The HMAC is a view of the receive buffer, and the request may be sent later.
+      // Copy the HMAC, because it is a view of the receive buffer, which may be reused before the request is sent.
       const lasting = 'hmac' in request ? { ...request, hmac: Buffer.from(request.hmac) } : request
       return outer.handle(services, lasting, context)
     },

@@ -5,10 +5,10 @@ import { type Permissions, splitAllowed } from '../../security/acl/authorizer.js
 import { RepeatedItems } from './repeated-items.js'
 
 export interface GroupDescriber<Group> {
-  /** Throws ApiError for a missing group. */
+  /** Describes one group. Throws ApiError if the group does not exist. */
   describe(turn: GroupTurn, groupId: string): Group
   failed(groupId: string, errorCode: ErrorCode, errorMessage: string | null): Group
-  /** The topics that the description reveals. */
+  /** Lists the topics in a group's description. The client needs DESCRIBE on all of them. */
   topicsOf(group: Group): Iterable<string>
   readonly topicDeniedMessage: string
 }

@@ -11,7 +11,7 @@ export class WatchedController implements ControllerRequests {
     this.#inner = inner
   }
 
-  /** Whether the request must go to another node. */
+  /** Whether the local controller has answered NOT_CONTROLLER, so that the request must be forwarded. */
   get wasLost(): boolean {
     return this.#wasLost
   }

@@ -4,7 +4,7 @@ import { principalText } from '../principal.js'
 import type { Session } from '../session.js'
 import { isAllowing, type Rule } from './decision.js'
 
-/** Each level has its own limit, so that lines about allowed operations do not displace those about denied ones. */
+/** The rate limit of each log level. Separate limits keep allowed operations from crowding out denied ones. */
 const LINES_PER_SECOND = { trace: 100, debug: 100, info: 100, warn: 1 } as const
 const SECOND_MS: Millis = 1000
 /** Names are cut to this length, because clients choose the names of groups, which may have up to 32,767 bytes. */
@@ -18,7 +18,7 @@ export interface CheckedRequest {
   readonly apiName: string
 }
 
-/** Kafka's `kafka.authorizer.logger` as structured lines. After omitted lines, the next one has their number. */
+/** Logs ACL decisions, like `kafka.authorizer.logger`. If the rate limit drops lines, the next line says how many. */
 export class AuthorizerLog {
   readonly #clock: Clock
   readonly #logger: Logger

@@ -3,15 +3,15 @@ import { AclOperation, type AclResourceType } from '../../metadata/acl/acl-codes
 import type { PublishedWait } from '../../metadata/publisher.js'
 import type { Session } from '../session.js'
 
-/** Decides what clients may do. A node without `authorizer.class.name` has none. */
+/** Decides what clients may do. A node has an authorizer only if `authorizer.class.name` is set. */
 export interface Authorizer {
-  /** `apiName` is for the log. */
+  /** Returns the permissions of a client for one request. `apiName` appears in the authorizer's log. */
   permissionsOf(session: Session, apiName: string): Permissions
-  /** A check that the data path makes for every request. Create it once. */
+  /** Creates a cached check for frequent requests such as Produce and Fetch. Create it once and reuse it. */
   repeatedCheck(apiName: string, operation: AclOperation, type: AclResourceType): RepeatedCheck
   /**
-   * On a listener that does not start early, a request waits until the ACLs are loaded. Returns that wait, or null if
-   * the request need not wait.
+   * Starts to wait until the ACLs are loaded. Returns null if the request need not wait, for example because its
+   * listener is in `early.start.listeners`.
    */
   beginWait(session: Session, listenerName: string): PublishedWait | null
 }
@@ -21,13 +21,13 @@ export interface AuthorizerServices {
 }
 
 /**
- * What the client of one request may do. The resource of type CLUSTER needs no name. Until the ACLs are loaded, all
- * methods throw ApiError, except for super users.
+ * The permissions of the client that sent a request. `name` can be omitted for the resource type CLUSTER. Until the
+ * ACLs are loaded, all methods throw ApiError, unless the client is a super user.
  */
 export interface Permissions {
-  /** For a resource that the client asked for. A denial is logged at level info. */
+  /** Whether the client may perform the operation on the resource. A denial is logged at level info. */
   allows(operation: AclOperation, type: AclResourceType, name?: string): boolean
-  /** For filtering a list, and for the first of two alternatives. A denial is logged at level trace. */
+  /** Like `allows`, but logs a denial at level trace. Use it where denials are normal, as when filtering a list. */
   allowsQuietly(operation: AclOperation, type: AclResourceType, name?: string): boolean
   /** Throws ApiError with the resource type's error code if the operation is denied. */
   require(operation: AclOperation, type: AclResourceType, name?: string): void
@@ -37,7 +37,7 @@ export interface Permissions {
   operations(type: AclResourceType, name?: string): number
 }
 
-/** Like `Permissions.allows` for one operation, but without creating objects if it was allowed before. */
+/** A cached form of `Permissions.allows` for one operation. Repeating a successful check allocates nothing. */
 export interface RepeatedCheck {
   allows(session: Session, name: string): boolean
 }
@@ -81,7 +81,7 @@ export const DENIALS: Readonly<Record<AclResourceType, Denial>> = {
   USER: TOKEN_DENIAL,
 }
 
-/** The permissions of every client without an authorizer, and of the node itself. */
+/** Permissions that allow everything. They apply to the node itself, and to all clients if there is no authorizer. */
 export const ALL_PERMISSIONS: Permissions = {
   allows: () => true,
   allowsQuietly: () => true,
@@ -90,7 +90,7 @@ export const ALL_PERMISSIONS: Permissions = {
   operations: type => SUPPORTED_OPERATIONS[type],
 }
 
-/** Splits the items of a request. Both parts keep their order. */
+/** Splits the items of a request into allowed and denied ones. Both lists keep the order of the request. */
 export function splitAllowed<Item>(
   items: Iterable<Item>,
   isAllowed: (item: Item) => boolean,

@@ -2,19 +2,19 @@ import type { AclLookup } from '../../metadata/acl/acl-index.js'
 import type { Session } from '../session.js'
 import type { RepeatedCheck } from './authorizer.js'
 
-/** The cache is emptied when it has taken this many names, for all sessions together. */
+/** The cache is emptied after this many resource names were added, counted over all sessions. */
 const NAMES_MAX = 50_000
-/** The longest topic name. Longer names are checked every time. */
+/** The longest name that is cached, which is the limit for topic names. */
 const NAME_LENGTH_MAX = 249
 
-/** Remembers what a check allowed until any ACL changes. Denials are checked, and logged, every time. */
+/** Caches successful permission checks until any ACL changes. Denials are checked and logged every time. */
 export class CachedCheck implements RepeatedCheck {
   readonly #index: Pick<AclLookup, 'changeNumber'>
   readonly #check: RepeatedCheck['allows']
   #allowed = new WeakMap<Session, Set<string>>()
   #names = 0
   #changeNumber = -1
-  /** What was allowed last. The requests of one socket read mostly repeat it. */
+  /** The session and name of the last successful check. Consecutive requests usually have the same ones. */
   #lastSession: Session | null = null
   #lastName = ''
 

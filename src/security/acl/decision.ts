@@ -3,20 +3,20 @@ import type { AclLookup, PatternAcls } from '../../metadata/acl/acl-index.js'
 import type { AclEntry } from '../../metadata/image.js'
 import { operationBits } from './authorizer.js'
 
-/** What decided a check: an ACL, or a rule with its name in Kafka's authorizer log. */
+/** The reason for an authorization result: an ACL, or a built-in rule, named as in Kafka's authorizer log. */
 export type Rule = AclEntry | 'SuperUser' | 'DefaultAllow' | 'DefaultDeny'
 
 export function isAllowing(rule: Rule): boolean {
   return typeof rule === 'string' ? rule !== 'DefaultDeny' : rule.permissionType === PermissionType.ALLOW
 }
 
-/** An ACL that allows one of the listed operations also allows this one. An ACL that denies implies nothing. */
+/** For each operation, the operations that imply it: allowing READ also allows DESCRIBE. Denials imply nothing. */
 const IMPLIED_BY: ReadonlyMap<number, number> = new Map([
   [AclOperation.DESCRIBE, operationBits('READ', 'WRITE', 'DELETE', 'ALTER')],
   [AclOperation.DESCRIBE_CONFIGS, operationBits('ALTER_CONFIGS')],
 ])
 
-/** An ACL that denies the operation, otherwise one that allows it, otherwise null. */
+/** Finds the ACL that decides an operation, or null if none matches. A DENY takes precedence over an ALLOW. */
 export function decidingAcl(
   patterns: readonly PatternAcls[],
   subjects: readonly string[],
@@ -36,7 +36,7 @@ export function decidingAcl(
   return allowing
 }
 
-/** An ACL that allows the operation on some resource for which no other ACL denies it; null if there is none. */
+/** Finds an ALLOW ACL for the operation that DENY ACLs do not override completely. Returns null if there is none. */
 export function usableGrant(
   index: AclLookup,
   subjects: readonly string[],
@@ -53,7 +53,7 @@ export function usableGrant(
   return null
 }
 
-/** The patterns that apply to all resources of an ACL. */
+/** Returns the resource patterns that match every resource that this ACL matches. */
 function coveringPatterns(index: AclLookup, { resourceType, patternType, resourceName }: AclEntry): PatternAcls[] {
   if (patternType === PatternType.PREFIXED) return index.patternsForPrefix(resourceType, resourceName)
   if (resourceName === WILDCARD) return index.patternsForPrefix(resourceType, '')

@@ -19,13 +19,13 @@ import { AuthorizerLog, type CheckedRequest } from './authorizer-log.js'
 import { CachedCheck } from './cached-check.js'
 import { decidingAcl, isAllowing, type Rule, usableGrant } from './decision.js'
 
-/** The publisher must wait to catch up, so that its first image has all ACLs. */
+/** The source of the ACLs. It must publish its first image only after it has caught up, so that no ACL is missing. */
 type Metadata = Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
 
-/** The name with which Kafka tests whether a client may use resources that no ACL names. */
+/** A dummy resource name, the same as Kafka's, for testing whether a client may use resources that have no ACL. */
 const PROBE_NAME = 'hardcode'
 
-/** The authorizer that the options ask for, or null. */
+/** Creates the authorizer, or returns null if `authorizer.class.name` is not set. */
 export function createAuthorizer(
   config: BrokerConfig,
   metadata: Metadata,
@@ -35,14 +35,14 @@ export function createAuthorizer(
   return new StandardAuthorizer(config, metadata, new AuthorizerLog(clock, logger.child({ component: 'authorizer' })))
 }
 
-/** The facts about a client that follow from its session and from the ACLs at one `changeNumber`. */
+/** Cached facts about a session. They are valid until the `changeNumber` of the ACL index changes. */
 interface Client {
   readonly changeNumber: number
   readonly isSuperUser: boolean
   readonly subjects: readonly string[]
 }
 
-/** Decides with the ACLs of the published metadata, like Kafka's class of this name. */
+/** Authorizes requests with the ACLs in the cluster metadata, like Kafka's StandardAuthorizer. */
 class StandardAuthorizer implements Authorizer {
   readonly index: AclLookup
   readonly log: AuthorizerLog
@@ -77,7 +77,7 @@ class StandardAuthorizer implements Authorizer {
     return this.#earlyListeners.includes(listenerName.toUpperCase()) ? null : this.#metadata.beginWait(0)
   }
 
-  /** `patterns`: those that apply to the resource. */
+  /** Returns the rule that allows or denies an operation. `patterns` has the ACLs that match the resource. */
   decide(request: CheckedRequest, operation: number, patterns: readonly PatternAcls[]): Rule {
     const { isSuperUser, subjects } = this.clientOf(request.session)
     if (isSuperUser) return 'SuperUser'

@@ -9,13 +9,13 @@ import { type Meter, Rate, type Windows } from './rate.js'
 
 export type RateName = 'producer_byte_rate' | 'consumer_byte_rate' | 'request_percentage'
 
-/** A limit, and the meter of all clients that share it. */
+/** A rate limit, and the meter that measures the usage of all clients that share the limit. */
 export interface Quota<M extends Meter = Rate> {
   readonly perSecond: number
   readonly meter: M
 }
 
-/** Who sent a request. */
+/** The sender of a request, as quotas identify it. */
 export interface QuotaClient {
   readonly session: Session
   readonly clientId: string | null
@@ -27,7 +27,7 @@ export interface QuotaServices {
 
 type Match = 'name' | 'default' | 'absent'
 
-/** The entities that can apply to a client, as user and client id. The first one that has a quota decides. */
+/** The combinations of user and client id for which a quota can be set. The first one that has a quota applies. */
 const PRECEDENCE: readonly (readonly [user: Match, clientId: Match])[] = [
   ['name', 'name'],
   ['name', 'default'],
@@ -50,7 +50,7 @@ export function quotaWindows(config: BrokerConfig): Windows {
 export class ClientQuotas implements MetadataSubscriber {
   readonly name = 'client quotas'
   readonly windows: Windows
-  /** False while the cluster has no quota, so that requests skip all of this. */
+  /** Whether the cluster has any quota. If not, requests skip all quota checks. */
   hasAny = false
   /** Changes when earlier results of `rateOf` become invalid. */
   version = 0
@@ -81,7 +81,7 @@ export class ClientQuotas implements MetadataSubscriber {
     return this.#find(name, this.#rates[name], client)
   }
 
-  /** `isStrict` is true if the version of the request supports the error THROTTLING_QUOTA_EXCEEDED. */
+  /** Returns a client's quota for partition changes. `isStrict`: the request supports THROTTLING_QUOTA_EXCEEDED. */
   mutationsOf(client: QuotaClient, isStrict: boolean): MutationQuota {
     const quota = this.#find('controller_mutation_rate', this.#buckets, client)
     return quota === null ? NO_MUTATION_QUOTA : mutationQuota(quota.meter, quota.perSecond, isStrict)
@@ -92,13 +92,13 @@ export class ClientQuotas implements MetadataSubscriber {
     const user = client.session.principal.name
     const clientId = client.clientId ?? ''
     for (const [byUser, byId] of PRECEDENCE) {
-      // As in Kafka, the default client id does not stand for a missing one.
+      // As in Kafka, a client without a client id matches no client-id quota, not even the default one.
       if (byId !== 'absent' && clientId === '') continue
       const entity = [...partOf('user', byUser, user), ...partOf('client-id', byId, clientId)]
       const perSecond = this.#image?.of(entity)?.quotas.get(name)
       if (perSecond === undefined) continue
       if (!Number.isFinite(perSecond)) return null
-      // A default gives each user or client id a quota of its own.
+      // Key the meter by the actual names, so that a default quota applies to each user or client id separately.
       const meteredId = byId === 'absent' ? null : clientId.slice(0, METERED_ID_LENGTH_MAX)
       const key = JSON.stringify([byUser === 'absent' ? null : user, meteredId])
       return { perSecond, meter: meters.of(key, JSON.stringify(entity), this.#clock.now()) }

@@ -61,7 +61,7 @@ export class ConnectionRates implements MetadataSubscriber {
     })
   }
 
-  /** Counts a connection and returns 0, or returns how long to keep it unread before it is closed. */
+  /** Applies an address's rate limit. Returns 0 to admit the connection, or how long to wait before closing it. */
   takeForAddress(address: string): Millis {
     const perSecond = this.#limits.get(address) ?? this.#limits.get(null)
     if (perSecond === undefined) return 0
@@ -70,8 +70,8 @@ export class ConnectionRates implements MetadataSubscriber {
   }
 
   /**
-   * Counts a connection and returns 0, or returns how long it must wait before the next attempt. `pool` names the
-   * listeners that share the limit of the node; it is null for the listener between brokers.
+   * Applies the rate limits of a listener and of the node. Returns 0 to admit the connection, or how long it must wait.
+   * Listeners with the same `pool` share the node's limit. The inter-broker listener is exempt, and passes null.
    */
   takeForListener(listener: string, pool: string | null): Millis {
     const config = this.#parts.config()

@@ -19,7 +19,7 @@ export class Meters<M extends Meter> {
     this.#onDropped = onDropped
   }
 
-  /** While the table is full, new clients share the meter named `fallback`. */
+  /** Returns a client's meter, and creates it if needed. If the table is full, new clients share `fallback`'s meter. */
   of(client: string, fallback: string, now: Millis): M {
     const known = this.#byClient.get(client)
     if (known !== undefined) return known

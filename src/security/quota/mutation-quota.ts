@@ -2,9 +2,9 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
 import { type Meter, THROTTLE_MS_MAX, type Windows } from './rate.js'
 
-/** `controller_mutation_rate`, as one request sees it. */
+/** Applies the quota `controller_mutation_rate` to one request. */
 export interface MutationQuota {
-  /** Counts created or deleted partitions. Throws THROTTLING_QUOTA_EXCEEDED if they must wait. */
+  /** Counts created or deleted partitions. Throws THROTTLING_QUOTA_EXCEEDED if a strict quota is used up. */
   take(partitions: number, now: Millis): void
   /** The throttle time for the response. */
   readonly throttleMs: Millis
@@ -12,11 +12,11 @@ export interface MutationQuota {
 
 export const NO_MUTATION_QUOTA: MutationQuota = { take: () => {}, throttleMs: 0 }
 
-/** A bucket that fills at the rate of its quota and holds the tokens of all windows. It can be overdrawn. */
+/** A token bucket that refills at the quota's rate. Its capacity is the quota of all windows. It can be overdrawn. */
 export class TokenBucket implements Meter {
   readonly #capacityMs: Millis
   #perSecond = 1
-  /** Tokens that were missing at `#at`. */
+  /** How many tokens the bucket was below its capacity at the time `#at`. */
   #missing = 0
   #at: Millis = 0
 

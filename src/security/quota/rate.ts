@@ -6,9 +6,9 @@ export interface Windows {
   readonly lengthMs: Millis
 }
 
-/** What a quota remembers of one client. */
+/** Measures how much of a quota a client has used recently. */
 export interface Meter {
-  /** Whether a new meter would behave the same, so that this one can be dropped. */
+  /** Whether the meter has no recent usage, so that it can be dropped. */
   isIdle(now: Millis): boolean
 }
 
@@ -24,7 +24,7 @@ export const THROTTLE_MS_MAX: Millis = 2 ** 31 - 1
 /** Measures an amount per second over the last windows, with the same results as Kafka's rates. */
 export class Rate implements Meter {
   readonly #windows: Windows
-  /** Oldest first. A sample begins with its first amount. */
+  /** The recorded amounts, one sample per window, oldest first. A window starts when its first amount is recorded. */
   readonly #samples: Sample[] = []
   #total = 0
 
@@ -49,13 +49,13 @@ export class Rate implements Meter {
     return (perSecond * (this.#windows.count - 1) * this.#windows.lengthMs) / 1000
   }
 
-  /** The pause that brings the rate down to `perSecond`, if `more` were recorded too. */
+  /** How long the client must pause to bring its rate down to `perSecond`. `more` is added to the recorded amount. */
   throttleMs(perSecond: number, now: Millis, more = 0): Millis {
     if (this.#total + more <= this.burst(perSecond)) return 0
     this.#expire(now)
     const { count, lengthMs } = this.#windows
     const age = now - (this.#samples[0]?.startedAt ?? now)
-    // All windows but the current one count in full, even before the first amount.
+    // Measure over at least `count - 1` full windows, even if the client started more recently.
     const measuredMs = Math.max(age, (count - 1) * lengthMs + (age % lengthMs), 1)
     const neededMs = ((this.#total + more) * 1000) / perSecond
     return neededMs > measuredMs ? Math.min(THROTTLE_MS_MAX, Math.round(neededMs - measuredMs)) : 0

@@ -1,12 +1,12 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { ClientQuotas, Quota, QuotaClient } from './client-quotas.js'
 
-/** A connection that can stop starting requests for a while. */
+/** A connection that can be muted, so that it processes no new requests for a while. */
 export interface ThrottledConnection {
   mute(durationMs: Millis): void
 }
 
-/** One millisecond of work in a second is 0.1 in `request_percentage`. */
+/** Converts milliseconds of work per second into `request_percentage`: 1 ms is 0.1%. */
 const PERCENT_PER_MS = 0.1
 
 /**
@@ -39,7 +39,7 @@ export class Throttle {
     this.fetchBytesMax = this.#fetch === null ? Infinity : Math.floor(this.#fetch.meter.burst(this.#fetch.perSecond))
   }
 
-  /** Whether this object is still right for a request whose client id is `buffer[at, at + bytes)`. */
+  /** Whether this throttle can be reused: the quotas are unchanged, and `buffer[at, at + bytes)` is its client id. */
   appliesTo(buffer: Buffer, at: number, bytes: number): boolean {
     const clientId = this.#clientId
     if (this.#version !== this.#quotas.version || clientId.length !== Math.max(bytes, 0)) return false
@@ -73,13 +73,13 @@ export class Throttle {
     return this.#mute(Math.max(workMs, meter.throttleMs(perSecond, now)))
   }
 
-  /** If this returns a throttle time, the response must be empty, and its bytes were not counted. */
+  /** Counts fetched bytes and returns 0, or returns a throttle time. A throttled response must be sent empty. */
   onFetch(bytes: number): Millis {
     const now = this.#clock.now()
     const workMs = this.#workThrottleMs(now)
     if (this.#fetch === null) return this.#mute(workMs)
     const { meter, perSecond } = this.#fetch
-    // An idle client gets a batch even if it is larger than the quota of all windows. Kafka never sends such a batch.
+    // Unlike in Kafka, an idle client is exempt from the byte rate, so that it can fetch a batch larger than its quota.
     const throttleMs = Math.max(workMs, meter.isIdle(now) ? 0 : meter.throttleMs(perSecond, now, bytes))
     if (throttleMs === 0 && bytes > 0) meter.record(bytes, now)
     return this.#mute(throttleMs)

@@ -5,13 +5,12 @@ import { MECHANISM_CLASSES } from './classes.js'
 import { parseJaasEntry } from './jaas.js'
 
 const JAAS = 'sasl.jaas.config'
-/** GSSAPI is accepted here, because it is Kafka's default. Only a listener that would use it refuses it. */
+/** The valid mechanism names. GSSAPI is included as Kafka's default, although no listener can use it. */
 const MECHANISMS = [...MECHANISM_CLASSES.keys(), 'GSSAPI']
 
 /**
- * The error for a changed SASL option that cannot take effect on any node, whatever its other options are; or null.
- *
- * `listenerNames`: the listeners that use SASL; null if the options belong to another node.
+ * Validates one changed SASL option in isolation. Returns the error message, or null if the option is valid.
+ * `listenerNames` has the listeners that use SASL, or is null if the option belongs to another node.
  */
 export function saslOptionProblem({ name, value }: NamedValue, listenerNames: readonly string[] | null): string | null {
   if (value === null) return null
@@ -25,7 +24,7 @@ export function saslOptionProblem({ name, value }: NamedValue, listenerNames: re
   return base.endsWith(JAAS) ? jaasProblem(name, value, listenerNames) : null
 }
 
-/** A login module under a wrong name would leave the previous users and passwords in effect. */
+/** Validates the name and syntax of a JAAS option. A misnamed option would leave the old passwords in effect. */
 function jaasProblem(name: string, value: string, listenerNames: readonly string[] | null): string | null {
   const listeners = listenerNames?.map(listener => listener.toLowerCase())
   const [, listener = '', mechanism] = /^listener\.name\.([^.A-Z]+)\.([^.]+)\.sasl\.jaas\.config$/.exec(name) ?? []

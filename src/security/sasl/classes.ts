@@ -1,4 +1,4 @@
-/** Kafka selects behaviour by Java classes. This broker loads none, but knows what Kafka's own classes do. */
+/** Kafka's SASL options name Java classes. Ottla cannot load classes, but recognizes and imitates Kafka's own. */
 const SECURITY = 'org.apache.kafka.common.security'
 const OAUTH = `${SECURITY}.oauthbearer`
 
@@ -16,7 +16,7 @@ export const OAuthClass = {
   clientJwtValidator: `${OAUTH}.ClientJwtValidator`,
 } as const
 
-/** The options that name the classes with which a node or a client logs in at others. */
+/** The options that name Java classes for the client side of a login. */
 export const CLIENT_CLASS_OPTIONS = [
   'sasl.client.callback.handler.class',
   'sasl.login.callback.handler.class',
@@ -38,7 +38,7 @@ const withPassword = (module: string, serverHandler: string): MechanismClasses =
 })
 const scram = withPassword('scram.ScramLoginModule', 'scram.internals.ScramServerCallbackHandler')
 
-/** Whether a name is in Kafka's package, but is none of its classes for SASL. Kafka does not start with such a name. */
+/** Whether a class name is in Kafka's package but is not a known SASL class. Kafka would not start with it. */
 export function isMisspelled(name: string, option: ClassOption): boolean {
   const forKerberos = name.startsWith(`${SECURITY}.kerberos.`) || name.endsWith('.SaslServerCallbackHandler')
   const isKnown = forKerberos || [...MECHANISM_CLASSES.values()].some(classes => classes[option].includes(name))

@@ -12,7 +12,7 @@ import { SaslSettings } from './settings.js'
 
 const LOGIN_HANDLER = 'sasl.login.callback.handler.class'
 
-/** The login that the properties of a Java client describe. Rejects with SaslConfigError. */
+/** Creates the client side of a SASL login from the properties of a Java client. Rejects with SaslConfigError. */
 export async function clientMechanismOf(options: ConfigMap, ports: SaslPorts): Promise<ClientMechanism> {
   const mechanismOption = 'sasl.mechanism'
   const mechanism = options.get(mechanismOption)?.trim() ?? 'GSSAPI'
@@ -23,7 +23,10 @@ export async function clientMechanismOf(options: ConfigMap, ports: SaslPorts): P
   return client
 }
 
-/** Null if the settings contain no credentials. `signal` ends requests for tokens. Rejects with SaslConfigError. */
+/**
+ * Creates the client side of a mechanism, or returns null if the settings have no credentials. `signal` aborts requests
+ * for OAuth tokens. Rejects with SaslConfigError.
+ */
 export async function openClientMechanism(
   settings: SaslSettings,
   ports: SaslPorts,

@@ -9,12 +9,12 @@ import { fileExists, pathOfUrl, readSmallFile } from './small-file.js'
 
 export const JAAS_FILE = 'java.security.auth.login.config'
 
-/** Matches `${name}`. It also matches `${{text}}` and a reference without its end, which both stay as they are. */
+/** Matches a property reference, `${name}`. Also matches `${{text}}` and an unclosed `${`, which are not expanded. */
 const REFERENCE = /\$\{\{.*?(?:\}\}|$)|\$\{([^}]*)(\})?/gs
 
 type FilePorts = Pick<SaslPorts, 'disk' | 'systemProperties'>
 
-/** The login modules of the first section in `names` that has any; none without a file. Throws SaslConfigError. */
+/** Reads the login modules of the first non-empty section in `names`, if there is a file. Throws SaslConfigError. */
 export function readJaasFile(names: readonly string[], ports: FilePorts): readonly JaasEntry[] {
   const path = jaasPath(ports)
   if (path === null) return []
@@ -29,7 +29,7 @@ function jaasPath({ disk, systemProperties }: FilePorts): string | null {
     const path = expand(`\${user.home}\${/}.java.login.config`, systemProperties)
     return path !== null && exists(path) ? path : null
   }
-  // A second '=' tells Java to read no other file.
+  // Drop a leading '='. In Java, `-Dproperty==path` means that only this file is read.
   const name = expand(given.replace(/^=/, ''), systemProperties)
   if (name === null) throw new SaslConfigError(`${JAAS_FILE}: a system property in ${given} is not set with -D`)
   if (/^(https?|ftp|jar):/i.test(name)) throw new SaslConfigError(`${JAAS_FILE}: expected a path or a file: URL`)
@@ -40,7 +40,7 @@ function jaasPath({ disk, systemProperties }: FilePorts): string | null {
   return /[%#?]/.test(literal) && exists(literal) ? literal : pathOfUrl(JAAS_FILE, name)
 }
 
-/** Returns null if a property is not set. */
+/** Replaces each `${name}` by that system property. Returns null if a property is not set. */
 function expand(value: string, properties: SystemProperties): string | null {
   let isComplete = true
   const expanded = value.replace(REFERENCE, (whole, name: string, end: string | undefined) => {
@@ -53,8 +53,8 @@ function expand(value: string, properties: SystemProperties): string | null {
 }
 
 /**
- * Java reads the file as UTF-8, so a comment in another encoding does not change the passwords. Here too, only the
- * invalid bytes themselves are read as Latin-1.
+ * Decodes a JAAS file as UTF-8, like Java. Only invalid byte sequences are read as Latin-1, so that a comment in
+ * another encoding does not change how the passwords are decoded.
  */
 function decodeJaas(bytes: Buffer): string {
   const latin1 = bytes.toString('latin1')

@@ -34,8 +34,8 @@ export function parseJaasEntry(text: string, source: string): JaasEntry {
 }
 
 /**
- * The login modules of the first section in `names` that has any. One file often serves several programs, so the other
- * sections are skipped without a look at their content. Throws SaslConfigError.
+ * Parses a JAAS file, and returns the login modules of the first non-empty section in `names`. Other sections are not
+ * validated, because one file often serves several programs. Throws SaslConfigError.
  */
 export function parseJaasSection(
   text: string,
@@ -121,7 +121,7 @@ class Scanner {
     return text
   }
 
-  /** Skips to the end of the current section. An opening brace means that this end is missing. */
+  /** Skips past the closing brace of the current section. Throws if an opening brace or the end comes first. */
   skipSection(): void {
     while (!this.take('}')) {
       const first = this.#peek()

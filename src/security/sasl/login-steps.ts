@@ -9,8 +9,8 @@ export function failure(reason: string, message: string | null = null): LoginSte
 }
 
 /**
- * Refuses a first message of SCRAM or OAUTHBEARER that cannot be parsed. Like Kafka, Ottla accepts only the flag `n`
- * at its start. RFC 5802 also has `y`, for a client that could use channel binding, and `p`, for one that demands it.
+ * Refuses a first message of SCRAM or OAUTHBEARER that cannot be parsed. The log gets a hint if the cause is channel
+ * binding (the flags `y` and `p` of RFC 5802). Like Kafka, Ottla accepts only the flag `n`.
  */
 export function malformedFirstMessage(message: Buffer): LoginStep {
   const flag = /^(?:y(?=,)|p(?==))/.exec(message.toString('latin1', 0, 2))?.[0]
@@ -21,7 +21,7 @@ export function malformedFirstMessage(message: Buffer): LoginStep {
   )
 }
 
-/** A client may not act as another user. */
+/** Refuses a login whose authorization id differs from its user name, because a client may not act as another user. */
 export function otherAuthorizationId(user: string): LoginStep {
   return failure(
     `user ${quoted(user)} asked for the authorization id of another user`,

@@ -7,7 +7,7 @@ export type LoginStep =
   | {
       readonly kind: 'challenge'
       readonly bytes: Buffer
-      /** Set if the challenge reports an error: the reason for the log. Many clients hang up instead of answering. */
+      /** The reason to log if this challenge reports an error. Many clients disconnect without answering it. */
       readonly refusal?: string
     }
   | {
@@ -19,9 +19,9 @@ export type LoginStep =
     }
   | {
       readonly kind: 'failure'
-      /** For the client, in Kafka's words; null for Kafka's general message about invalid credentials. */
+      /** The error message for the client, or null to send Kafka's general message about invalid credentials. */
       readonly message: string | null
-      /** For the log. It may name the user, but no secret. */
+      /** The reason that is logged. It may name the user, but must not contain a secret. */
       readonly reason: string
     }
 
@@ -34,7 +34,7 @@ export interface ServerLogin {
 export interface ListenerMechanisms {
   /** `sasl.enabled.mechanisms`. */
   readonly names: readonly string[]
-  /** `mechanism` is one of `names`. */
+  /** Starts a login with a mechanism, which must be one of `names`. */
   begin(mechanism: string): ServerLogin
   /** `connections.max.reauth.ms` of this mechanism; 0 if sessions do not expire. */
   sessionMsMax(mechanism: string): Millis
@@ -49,11 +49,11 @@ export interface ClientLogin {
   step(challenge: Buffer | null): Promise<Buffer | null>
 }
 
-/** How this node logs in at others. */
+/** The client side of a SASL mechanism, with its credentials. */
 export interface ClientMechanism {
   readonly name: string
-  /** What to check after a failed login, if that is not a user and a password. */
+  /** A hint for the error message of a failed login. It replaces the advice to check the user and password. */
   readonly loginAdvice?: string
-  /** `host` is the name of the server, as the client has dialled it. */
+  /** Starts a login. `host` is the server name that the client has connected to. */
   begin(host?: string): ClientLogin
 }

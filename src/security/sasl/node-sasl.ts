@@ -25,7 +25,7 @@ export interface NodeSaslParts {
   readonly ports: SaslPorts
   /** The published metadata. Not called before the first login. */
   readonly image: () => MetadataImage
-  /** Called at most once, for a SCRAM login before any metadata is published. */
+  /** Returns the metadata on disk. It is called at most once, for a SCRAM login before any metadata is published. */
   readonly stored: () => StoredMetadata
 }
 
@@ -36,31 +36,31 @@ const MECHANISM_OPTIONS = {
 } as const
 type Peer = keyof typeof MECHANISM_OPTIONS
 
-/** The options that a mechanism may read, after the prefixes of its listener and itself. */
+/** Matches the names of the options that configure a mechanism, without their listener and mechanism prefixes. */
 const SETTING = /^(sasl\.(?!enabled\.mechanisms$|mechanism\.|kerberos\.)|connections\.max\.reauth\.ms$)/
 const REAUTH = 'connections.max.reauth.ms'
 const KEYS_RETRY_MS_MAX = 'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms'
 
-/** The server's side of a mechanism, or the login of this node at others. */
+/** A mechanism that is ready for use: its server side for a listener, or its client side for outgoing connections. */
 type Opened = (() => ServerLogin) | ClientMechanism
 
-/** What one state of the options asks for. */
+/** The mechanisms that a given configuration requires. */
 interface Plan {
-  /** The enabled mechanisms that exist, by listener name. */
+  /** The enabled mechanisms that Ottla supports, by listener name. */
   readonly enabled: ReadonlyMap<string, readonly string[]>
-  /** By `serverKey`, or by peer. */
+  /** How to open each mechanism. The key is a `serverKey` for a listener, or a `Peer` for outgoing connections. */
   readonly recipes: ReadonlyMap<string, Recipe<Opened>>
   /** Mistakes in the choice of mechanisms. They do not affect the mechanisms that are chosen correctly. */
   readonly problems: readonly string[]
 }
 
 /**
- * The SASL mechanisms of a node, for its listeners and for its connections to other nodes. Dynamic options replace
- * them, so ask again for each login.
+ * The SASL mechanisms of a node, for its listeners and for its connections to other nodes. Dynamic options replace the
+ * mechanisms, so callers must look them up for each login.
  *
- * Each mechanism of each listener follows its own options. When they change, the previous users and keys stop working
- * at once. If the new options cannot be applied, that mechanism refuses all logins, because the previous or the static
- * options may contain a password that was replaced. Only the logins of this node at others keep their previous options.
+ * When the options of a listener's mechanism change, its previous users and keys stop working at once. If the new
+ * options cannot be applied, that mechanism refuses all logins: falling back could accept a revoked password. Outgoing
+ * connections do fall back to their previous options.
  */
 export class NodeSasl {
   readonly #parts: NodeSaslParts
@@ -90,24 +90,24 @@ export class NodeSasl {
     return sasl
   }
 
-  /** Null if the listener does not use SASL. The result is another object after each change of the SASL options. */
+  /** Returns a listener's mechanisms, or null if it has no SASL. Each change of SASL options gives a new object. */
   listener(name: string): ListenerMechanisms | null {
     return this.#listeners.get(name) ?? null
   }
 
-  /** The login at other brokers; null if their listener does not use SASL, or if this node is no broker. */
+  /** The mechanism for connecting to other brokers. Null if they do not use SASL, or if this node is not a broker. */
   get interBroker(): ClientMechanism | null {
     return this.#client('interBroker')
   }
 
-  /** The login at controllers; null if their listener does not use SASL. */
+  /** The mechanism for connecting to controllers, or null if their listener does not use SASL. */
   get controller(): ClientMechanism | null {
     return this.#client('controller')
   }
 
   /**
-   * The error for the client that proposes these options, or null. It opens the mechanisms whose options would change.
-   * A problem that the current options already have is no reason to refuse a change of something else.
+   * Tests a proposed configuration by opening the mechanisms whose options would change. Returns the error message, or
+   * null. Problems that the current configuration already has are ignored.
    */
   async checkChange(next: BrokerConfig): Promise<string | null> {
     const { recipes, problems } = this.#plan(next, 'trial')
@@ -221,7 +221,7 @@ export class NodeSasl {
     const open = async (signal: AbortSignal): Promise<Opened> => {
       expectNoVariables(config, own)
       const options = new Map(config.effective)
-      // A client waits for the result of a trial, so an OAuth provider is asked only once.
+      // In a trial, turn off retries of requests to the OAuth provider, because an admin client waits for the result.
       if (purpose === 'trial') options.set(prefixesOf(listenerName, mechanism)[0]! + KEYS_RETRY_MS_MAX, '0')
       const ports = purpose === 'trial' ? { ...this.#parts.ports, logger: silentLogger } : this.#parts.ports
       const source = { options, staticOptions: config.staticConfig, listenerName, mechanism, mechanismOption }
@@ -247,7 +247,7 @@ export class NodeSasl {
   }
 }
 
-/** A trial only finds out whether options would work, and logs nothing. */
+/** Why a mechanism is opened: for real use, or as a trial that tests proposed options and logs nothing. */
 type Purpose = 'use' | 'trial'
 type Opener = (settings: SaslSettings, ports: SaslPorts, signal: AbortSignal) => Promise<Opened>
 
@@ -263,12 +263,12 @@ function serverKey(listenerName: string, mechanism: string): string {
   return `${mechanism} on listener ${listenerName}`
 }
 
-/** A login that arrives while its mechanism is being opened waits for that. */
+/** Starts a login. If the mechanism is still being opened, the login's first step waits until it is ready. */
 function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
   const begin = (): ServerLogin | undefined => (mechanism.value as (() => ServerLogin) | null)?.()
   let login = begin()
   const step: ServerLogin['step'] = async message => {
-    // The message is a slice of the receive buffer, which is reused during the wait.
+    // Copy the message, because it is a slice of the receive buffer, which is reused during the wait.
     const kept = Buffer.from(message)
     await mechanism.settled()
     login ??= begin()
@@ -278,8 +278,8 @@ function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
 }
 
 /**
- * Kafka may have stored a dynamic option with a variable of a config provider. Refuse it, so that the text of the
- * variable does not become a password.
+ * Throws if a dynamic option contains a config provider's variable, such as `${file:...}`, which Kafka may have stored.
+ * Otherwise the literal text of the variable could become a password.
  */
 function expectNoVariables(config: BrokerConfig, options: ConfigMap): void {
   const dynamic = new Map([...options].filter(([name]) => config.brokerConfig.has(name)))
@@ -287,7 +287,7 @@ function expectNoVariables(config: BrokerConfig, options: ConfigMap): void {
   if (unresolved !== null) throw new SaslConfigError(unresolved)
 }
 
-/** The login at brokers of a node that is only a controller. Rejects with SaslConfigError. */
+/** Opens the mechanism with which a controller-only node connects to brokers. Rejects with SaslConfigError. */
 export async function openLoginAtBrokers(
   config: BrokerConfig,
   listenerName: string,
@@ -309,7 +309,7 @@ export async function openLoginAtBrokers(
 
 async function openClient(settings: SaslSettings, ports: SaslPorts, signal: AbortSignal): Promise<ClientMechanism> {
   const client = await openClientMechanism(settings, ports, signal)
-  // A single node never connects to another, so missing credentials are an error only at a login, as in Kafka.
+  // As in Kafka, missing credentials fail the login and not the start, because a single node never needs them.
   return (
     client ?? { name: settings.mechanism, begin: () => ({ step: () => Promise.reject(missingCredentials(settings)) }) }
   )

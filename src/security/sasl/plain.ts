@@ -4,15 +4,12 @@ import { userPrincipal } from '../principal.js'
 import { failure, NO_BYTES, otherAuthorizationId, quoted } from './login-steps.js'
 import type { ClientMechanism, LoginStep, ServerLogin } from './mechanism.js'
 
-/**
- * Passwords are compared by their hashes. These all have the same length, so the comparison does not reveal the length
- * of a password.
- */
+/** Hashes a password for comparison. All hashes are equally long, so timing does not reveal a password's length. */
 function digest(password: string): Buffer {
   return createHash('sha256').update(password).digest()
 }
 
-/** `passwords` has the password of each user. The result keeps no state, so all logins can share it. */
+/** Creates the server side of PLAIN from the passwords by user. It is stateless, so all logins can share it. */
 export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin {
   const digests = new Map([...passwords].map(([user, password]) => [user, digest(password)]))
   const decoy = randomBytes(32)

@@ -2,7 +2,7 @@ import type { Disk } from '#storage/disk.js'
 import type { SystemProperties } from '../../config/system-properties.js'
 import type { Clock, Logger, Random, Web } from '../../runtime/ports.js'
 
-/** What logins use of the outside world. Nonces come from node:crypto, because `Random` may be seeded. */
+/** The I/O that SASL logins depend on. Nonces come from node:crypto instead of `random`, which may be seeded. */
 export interface SaslPorts {
   readonly clock: Clock
   readonly random: Random

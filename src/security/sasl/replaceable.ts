@@ -7,11 +7,11 @@ import type { Clock, Timer } from '../../runtime/ports.js'
  */
 const BACK_OFF = doubling(1000, 60_000)
 
-/** How to make one mechanism from one state of the options. */
+/** Describes how to open a SASL mechanism with a given set of options. */
 export interface Recipe<T> {
   /** The options that the mechanism depends on. It is opened again only when this text changes. */
   readonly optionsText: string
-  /** `signal` ends the background work of the mechanism. */
+  /** Opens the mechanism. Aborting `signal` stops its background work. */
   open(signal: AbortSignal): Promise<T>
 }
 
@@ -19,18 +19,18 @@ export interface ReplaceableParts {
   readonly clock: Clock
   /** Whether the mechanism of earlier options stays in use until the new one is open. */
   readonly keepsPrevious: boolean
-  /** Called with each new problem of a replacement, and with null when it has succeeded. */
+  /** Reports the result of applying new options: null for success, or an error message that differs from the last. */
   readonly onOutcome: (problem: string | null) => void
 }
 
-/** One SASL mechanism that follows its options. Its failures do not affect any other mechanism. */
+/** Holds one SASL mechanism, and reopens it when its options change. A failure affects no other mechanism. */
 export class Replaceable<T> {
   readonly #parts: ReplaceableParts
   #optionsText: string | null = null
   #value: T | null = null
   #problem: string | null = null
   #attempt: Promise<void> = Promise.resolve()
-  /** These end the background work of the current mechanism, and of the one that is being opened. */
+  /** `#running` stops the background work of the current mechanism, and `#opening` that of its replacement. */
   #running: AbortController | null = null
   #opening: AbortController | null = null
   #retry: Timer | null = null
@@ -39,12 +39,12 @@ export class Replaceable<T> {
     this.#parts = parts
   }
 
-  /** Null while the mechanism is being opened, and if it cannot be opened. */
+  /** The mechanism in use, or null if none is open. */
   get value(): T | null {
     return this.#value
   }
 
-  /** Why the newest options are not in effect; null if they are, or if the first attempt is still running. */
+  /** The error that keeps the newest options from taking effect, or null if no attempt with them is failing. */
   get problem(): string | null {
     return this.#problem
   }

@@ -52,7 +52,7 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
     const { signedValidator } = await import('./oauth/signed.js')
     return signedValidator(settings, ports, signal)
   }
-  // With these options, Kafka would ignore the provider's keys and let everyone in, so refuse them.
+  // Refuse a JWKS URL without the validator that uses it. Kafka would ignore the URL and accept unsigned tokens.
   if (handler !== OAuthClass.unsecuredValidator && settings.text('sasl.oauthbearer.jwks.endpoint.url') !== null) {
     throw settings.error(
       HANDLER,
@@ -60,7 +60,7 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
         `To accept tokens without a signature instead, set it to ${OAuthClass.unsecuredValidator}`,
     )
   }
-  // This throws for a validator class that is not Kafka's, because a user who sets one does not want unsecured tokens.
+  // Reading this option throws if it names a custom validator class, which must not fall back to unsigned tokens.
   if (handler !== OAuthClass.unsecuredValidator) settings.get('sasl.oauthbearer.jwt.validator.class')
   settings.requireJaas()
   ports.logger.warn(

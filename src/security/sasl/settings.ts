@@ -12,9 +12,9 @@ const DISALLOWED_MODULES = 'org.apache.kafka.disallowed.login.modules'
 
 export interface SettingsSource {
   readonly options: ConfigMap
-  /** The options without dynamic ones. */
+  /** The options that the node was started with, without dynamic changes. */
   readonly staticOptions: ConfigMap
-  /** Null for the properties of a client. */
+  /** The name of the listener, or null if the options are the properties of a client. */
   readonly listenerName: string | null
   readonly mechanism: string
   /** The option that names the mechanism. */
@@ -54,13 +54,13 @@ export class SaslSettings {
     this.jaas = new Map(entries.toReversed().flatMap(entry => [...entry.options]))
   }
 
-  /** The name under which an option is set, or else the name under which to set it. */
+  /** Returns an option's name with the prefix under which it is set. An unset option gets the most specific prefix. */
   nameOf(name: string): string {
     const names = this.#prefixes.map(prefix => prefix + name)
     return names.find(full => this.#source.options.has(full)) ?? this.#fullName(name)
   }
 
-  /** The text of an option without its default; null if it is not set or empty. */
+  /** Returns the configured text of an option, or null if it is not set or empty. Defaults do not apply. */
   text(name: string): string | null {
     return this.#source.options.get(this.nameOf(name))?.trim() || null
   }
@@ -75,8 +75,9 @@ export class SaslSettings {
   }
 
   /**
-   * Checks an option that names a class. A class that Ottla does not know is an error if `isUsed` is true and Kafka
-   * would use the option too, or if the name is misspelled. Otherwise it is ignored with a warning.
+   * Checks an option that names a Java class. An unknown class is an error if it would take effect in Kafka, or if it
+   * looks like a misspelled Kafka class. Otherwise it causes a warning. `isUsed` says whether this side of the login
+   * uses the option.
    */
   checkClass(name: ClassOption, isUsed: boolean): void {
     const given = this.text(name)
@@ -84,7 +85,7 @@ export class SaslSettings {
     // An option without the mechanism in its name may be meant for another mechanism.
     const candidates = hasFullName ? [this.#classes] : [...MECHANISM_CLASSES.values()]
     if (given === null || candidates.some(classes => classes[name].includes(given))) return
-    // Kafka reads this one option without the mechanism's prefix.
+    // Kafka reads class options only with the full prefix, except for the client callback handler.
     const isRead = hasFullName || name === 'sasl.client.callback.handler.class'
     if ((isUsed && isRead) || isMisspelled(given, name)) this.oneOf(name, this.#classes[name])
     const why = isRead
@@ -93,7 +94,7 @@ export class SaslSettings {
     this.#ports.logger.warn({}, `option ${this.nameOf(name)} ${why}`)
   }
 
-  /** The class that an option names; null if it is not set. */
+  /** Returns the class that an option names, or null if it is not set. Throws if the class is not in `classes`. */
   oneOf(name: BrokerOptionName, classes: readonly string[]): string | null {
     const given = this.text(name)
     if (given === null || classes.includes(given)) return given
@@ -101,8 +102,9 @@ export class SaslSettings {
   }
 
   /**
-   * The URL or path in a required option. Kafka requires it to be listed in a system property, so that a client that
-   * may alter options cannot make the broker read from any place. Without that property, static values are allowed.
+   * Returns the URL or path in a required option. As in Kafka, a system property must list the value, so that a client
+   * that alters options cannot make the broker read arbitrary places. If the property is not set, only the value from
+   * the static configuration is allowed.
    */
   location(name: BrokerOptionName, kind: 'urls' | 'files'): string {
     const value = this.text(name)
@@ -117,7 +119,7 @@ export class SaslSettings {
     return value
   }
 
-  /** The options of the login module that have a prefix, without it. */
+  /** Returns the login module's options that begin with `prefix`, with the prefix removed from their names. */
   jaasWithPrefix(prefix: string): ReadonlyMap<string, string> {
     const options = [...this.jaas].filter(([key]) => key.startsWith(prefix))
     return new Map(options.map(([key, value]) => [key.slice(prefix.length), value]))

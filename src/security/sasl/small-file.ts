@@ -5,7 +5,7 @@ import { SaslConfigError } from './config-error.js'
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024
 
-/** The text of the file that `option` names. Throws SaslConfigError. */
+/** Reads a text file of limited size. Throws a SaslConfigError that names `option` if that fails. */
 export function readSmallFile(
   disk: Disk,
   option: string,
@@ -29,7 +29,7 @@ export function pathOfUrl(option: string, url: string | URL): string {
   }
 }
 
-/** As in Java, a file in a directory that may not be entered does not exist. */
+/** Whether a file exists. As in Java, a file in an inaccessible directory counts as missing. */
 export function fileExists(disk: Pick<Disk, 'fileSize'>, path: string): boolean {
   try {
     return disk.fileSize(path) >= 0

@@ -18,25 +18,25 @@ const TRUE = encode(TAG.boolean, Buffer.of(0xff))
 const SIGNS_DATA = encode(TAG.bits, Buffer.of(7, 0x80))
 const SIGNS_CERTIFICATES = encode(TAG.bits, Buffer.of(1, 0x06))
 
-/** Certificates are valid this long before they were made, for peers whose clock is behind. */
+/** Certificates are backdated by this much, so that peers whose clock is behind accept them. */
 const BACKDATE_MS = DAY_MS
 const NAME_LENGTH_MAX = 64
 const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/
 
 export interface Lifetime {
-  /** The wall time. */
+  /** The current wall-clock time, from which the lifetime counts. */
   readonly now: Millis
   readonly days: number
 }
 
 export interface CertificateRequest extends Lifetime {
-  /** The principal is `User:CN=<name>`. */
+  /** The certificate's common name. Its holder has the principal `User:CN=<name>`. */
   readonly name: string
-  /** Names and addresses of a node, whose certificate is valid for servers and clients. None for a client. */
+  /** The host names and addresses of a node. Without any, the certificate is valid only for client authentication. */
   readonly hosts?: readonly string[]
 }
 
-/** PEM texts. */
+/** A private key and its certificate, as PEM text. */
 export interface IssuedCertificate {
   readonly key: string
   readonly certificate: string
@@ -53,7 +53,7 @@ interface Issuer {
 
 /** Issues certificates with P-256 keys, which take a millisecond to make and which all Kafka clients support. */
 export class CertificateAuthority {
-  /** PEM text for trust stores. */
+  /** The authority's own certificate as PEM text, for trust stores. */
   readonly certificate: string
   readonly #issuer: Issuer
 
@@ -75,7 +75,7 @@ export class CertificateAuthority {
     return new CertificateAuthority(certificate, issuer)
   }
 
-  /** An existing authority with an EC or RSA key. Throws if the texts are not those of one authority. */
+  /** Loads an authority from its certificate and its EC or RSA key. Throws if they do not match or are not a CA's. */
   static fromPem(certificatePem: string, keyPem: string): CertificateAuthority {
     const key = readPemKey(keyPem, null)
     const certificate = readPemCertificates(certificatePem).find(candidate => candidate.checkPrivateKey(key))
@@ -95,7 +95,7 @@ export class CertificateAuthority {
     return keyText(this.#issuer.key)
   }
 
-  /** A new key and its certificate, which ends no later than the authority. Throws if a name is invalid. */
+  /** Issues a new key and a certificate that expires no later than the authority. Throws if a name is invalid. */
   issue(request: CertificateRequest): IssuedCertificate {
     const { name, hosts = [] } = request
     const issuer = this.#issuer

@@ -1,4 +1,4 @@
-/** Java's ASCII classes, as the inside of a character class. */
+/** Java's POSIX classes, such as `\p{Lower}`, each with the characters to put between square brackets. */
 const POSIX_CLASSES = new Map([
   ['Lower', 'a-z'],
   ['Upper', 'A-Z'],
@@ -18,12 +18,13 @@ const ANCHORS = new Map([
   ['\\Z', '$'],
 ])
 
-/** A quotation, a named class, an escape, a count, or one character. */
+/** Matches one token of a Java pattern: `\Q...\E`, `\p{Name}`, an escape, `{n,m}`, `&&`, or a single character. */
 const TOKEN = /\\Q.*?(?:\\E|$)|\\[pP]\{\w+\}|\\.|\{\d+,?\d*\}|&&|./gsu
 
 /**
- * Translates a regular expression of Java. Throws for syntax that JavaScript lacks, such as possessive quantifiers: the
- * flag `u` makes it an error instead of something else. RE2 is no alternative, because rules use lookahead.
+ * Translates a Java regular expression to JavaScript. Throws for syntax that JavaScript lacks, such as possessive
+ * quantifiers; the flag `u` keeps such syntax from being misread. RE2 would not do, because mapping rules use
+ * lookahead.
  */
 export function javaPattern(pattern: string): RegExp {
   const [prefix = '', flags = ''] = /^\^?\(\?([is]+)\)/.exec(pattern) ?? []

@@ -16,7 +16,7 @@ const TRUSTED_ENTRY = 2
 const DIGEST_BYTES = 20
 const CHECKSUM_SALT = Buffer.from('Mighty Aphrodite')
 
-/** Without a password the checksum is not verified, as in Java. */
+/** Reads a JKS store. As in Java, its checksum is verified only if a password is given. */
 export function readJks(bytes: Buffer, password: string | null): Store {
   let at = JKS_MAGIC.length / 2
   const take = (length: number): Buffer => {
@@ -56,7 +56,7 @@ function digest(password: string, ...parts: readonly Buffer[]): Buffer {
   return createHash('sha1').update(Buffer.from(password, 'utf16le').swap16()).update(Buffer.concat(parts)).digest()
 }
 
-/** A protected key is a salt, the key masked with repeated digests of the salt, and a digest of the key. */
+/** Decrypts a JKS key. The input has a salt, the key XORed with a chain of digests, and a checksum of the key. */
 function unlock(protectedKey: Buffer, password: string): KeyObject {
   const bytes = octetsOf(childOf(readElement(protectedKey), 1))
   const key = Buffer.from(bytes.subarray(DIGEST_BYTES, -DIGEST_BYTES))

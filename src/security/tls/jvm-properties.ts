@@ -17,8 +17,8 @@ const WITHOUT_EFFECT = [
 ]
 
 /**
- * The options for the trust store of the JVM, which applies where `ssl.truststore.*` names none. As in Java, a file
- * that does not exist leaves the public authorities in place.
+ * Converts `-Djavax.net.ssl.trustStore` to `ssl.truststore.*` options, which serve as defaults. As in Java, the
+ * property is ignored if its file does not exist.
  */
 export function jvmTrustStore(properties: SystemProperties, disk: StoreDisk): Partial<SslValues> {
   const path = properties.get(TRUST_STORE)
@@ -35,7 +35,7 @@ export function withDefaultTrustStore(values: SslValues, store: Partial<SslValue
   return names.every(name => values[name] === null) ? { ...values, ...store } : values
 }
 
-/** Throws if Kafka would refuse revoked certificates, because this node would accept them. */
+/** Throws if revocation checks are turned on. Ottla has none, and must not silently accept revoked certificates. */
 export function checkRevocationIsOff(properties: SystemProperties): void {
   if (properties.get(CHECKS_REVOCATION)?.toLowerCase() !== 'true') return
   throw new Error(`-D${CHECKS_REVOCATION}=true is not supported: Ottla checks neither revocation lists nor OCSP`)

@@ -11,27 +11,24 @@ import { expiryWarnings, identityWarnings, isTrustedBy, replacementProblem } fro
 import { readStoreFiles, type StoreDisk, type StoreFiles } from './store-files.js'
 import { matchesKey, openStores, type Stores } from './stores.js'
 
-/** Refused files are tried again this often, because a certificate may have become valid. */
+/** The pause before refused store files are tried again, because a certificate may have become valid meanwhile. */
 const RETRY_MS: Millis = 60_000
 
 const KEY_STORE_OPTION = /^ssl\.key(store)?\./
-/** The options that decide which clients get in, and as which principal. */
+/** Matches the options that decide which client certificates are accepted, and which principal they get. */
 const ADMISSION_OPTION = /^ssl\.(client\.auth|truststore\.|principal\.)/
 
-/**
- * The `version` of the stores while the listener refuses all clients. No files have this version, so the next files
- * that work are loaded.
- */
+/** A placeholder `version` while the listener refuses all clients. It matches no files, so polls keep reloading. */
 const REFUSING = 'refusing'
 
-/** How a node uses a listener name. */
+/** Describes whether a node accepts connections on a listener, and whether it connects to other nodes through it. */
 export interface ListenerUse {
   readonly name: string
   readonly protocol: SecurityProtocol
-  /** False for the controller listener of a node that is only a broker. */
+  /** Whether this node accepts connections on the listener. A broker-only node does not on the controller listener. */
   readonly listens: boolean
   readonly isInterBroker: boolean
-  /** Whether the node connects to other nodes with the options of this listener, if there are any. */
+  /** Whether the node uses this listener's TLS options to connect to other nodes. */
   readonly connects: boolean
   readonly advertisedHost: string | null
 }
@@ -55,15 +52,16 @@ interface Loaded {
 }
 
 /**
- * The stores of one listener name. A reload affects only new connections. Changed files that cannot be loaded change
- * nothing, but options that cannot be loaded never leave earlier rules for client certificates in effect.
+ * Loads and reloads the key store and trust store of one listener. A reload affects only new connections. If changed
+ * files cannot be loaded, the previous stores stay in use. If changed options for client certificates cannot be
+ * applied, the listener refuses all clients instead of keeping the old rules.
  */
 export class ListenerTls {
   readonly #use: ListenerUse
   readonly #ports: ListenerTlsPorts
   readonly #jvmTrustStore: Partial<SslValues>
   #loaded: Loaded
-  /** The newest options. They differ from the loaded ones while their stores cannot be loaded. */
+  /** The most recently configured options. They differ from `#loaded.values` if loading them has failed. */
   #values: SslValues
   #polledVersion = ''
   #refused = { version: '', retryAt: 0 }
@@ -94,11 +92,11 @@ export class ListenerTls {
     return this.#loaded.client
   }
 
-  /** The same object until the next reload. */
+  /** Returns the TLS settings for one side of a connection. The result is cached until the next reload. */
   settings(side: 'server' | 'client'): TlsSettings {
     const { settings, values, stores } = this.#loaded
-    // Only the console asks for the client's side, to reach its own node. Options that are wrong for other nodes do
-    // not matter there.
+    // Replace invalid options for outgoing connections by their defaults. Only the console uses the client settings,
+    // and it connects only to its own node.
     const usable = outgoingProblem(values) === null ? values : { ...values, ...OUTGOING_DEFAULTS }
     settings[side] ??= settingsOf(usable, stores, side, this.#ports.engine.cipherSuites)
     return settings[side]
@@ -108,13 +106,13 @@ export class ListenerTls {
     return this.#loaded.rules
   }
 
-  /** Throws if the options must not take effect. */
+  /** Validates a proposed configuration, and throws if this listener could not or must not apply it. */
   checkChange(next: BrokerConfig): void {
     const { name, connects } = this.#use
     const values = this.#valuesOf(next)
     const problem = connects && outgoingProblem(this.#values) === null ? outgoingProblem(values) : null
     if (problem !== null) throw new Error(problem)
-    // Setting a location again is Kafka's way to reload a file.
+    // Check dynamically configured stores even if no option changes: in Kafka, setting a location again reloads it.
     const namesFile = ['key', 'trust'].some(kind =>
       next.brokerConfig.has(`${listenerPrefix(name)}ssl.${kind}store.location`),
     )
@@ -146,8 +144,8 @@ export class ListenerTls {
     if (files.version === this.#loaded.version || (wasRefused && clock.now() < this.#refused.retryAt)) return
     try {
       const next = this.#load(this.#values, files)
-      // A change of options skips this check, because it was checked when it was made. After a restart, the options may
-      // be many changes ahead of the static ones.
+      // Compare old and new stores if only the files have changed, or if a key does not match. Changed options were
+      // validated when they were set, and after a restart they may rightly differ a lot from the static options.
       if (isSame(next.values, this.#loaded.values) || !next.stores.identities.every(matchesKey))
         this.#checkReplacement(next)
       this.#loaded = next
@@ -164,8 +162,8 @@ export class ListenerTls {
   }
 
   /**
-   * Applies the new options with the current key store, because a bad key store must not hold back the other options.
-   * If those are bad too, the listener may have to refuse all clients.
+   * Applies the new options but keeps the current key store, so that a bad key store does not block other changes. If
+   * that fails too and the rules for client certificates have changed, the listener refuses all clients.
    */
   #reloadWithCurrentKeyStore(): void {
     const current = this.#loaded.values
@@ -185,7 +183,7 @@ export class ListenerTls {
     }
   }
 
-  /** Demands a client certificate and trusts none, until the options can be loaded. */
+  /** Refuses all clients until the options can be loaded, by requiring a certificate and trusting no authority. */
   #refuseAll(cause: Error): void {
     if (this.#loaded.version === REFUSING) return
     const server: TlsSettings = { ...this.settings('server'), clientAuth: 'required', trusted: [] }
@@ -203,18 +201,18 @@ export class ListenerTls {
     return withDefaultTrustStore(listenerSslValues(config, this.#use.name, this.#use.protocol), this.#jvmTrustStore)
   }
 
-  /** Options that this listener does not use are not fatal, because they work with Kafka. */
+  /** Opens the stores and builds the TLS context. As in Kafka, errors in options that go unused are tolerated. */
   #load(values: SslValues, files: StoreFiles): Loaded {
     const { listens, connects, protocol } = this.#use
     const verifiesClients = listens && values['ssl.client.auth'] !== 'none'
     if (verifiesClients || connects) checkRevocationIsOff(this.#ports.systemProperties)
     const stores = openStores(values, files.read, verifiesClients || connects)
-    // A node that is only a broker cannot work without its connections to the controllers.
+    // A broker only connects to the controller listener. Build the client context then, so that bad options fail now.
     const server = this.#contextOf(values, stores, listens ? 'server' : 'client')
     if (this.#use.listens && stores.identities.length === 0) {
       throw new Error('TLS needs a key store; set ssl.keystore.location (`ottla certificates` creates one)')
     }
-    // If a date cannot be read, this call throws now instead of in a later poll.
+    // The result is not needed. The call makes an unreadable certificate date throw now instead of in a later poll.
     expiryWarnings(stores, this.#ports.clock.wallTime())
     const text = values['ssl.principal.mapping.rules']
     const usesRules = verifiesClients && protocol === 'SSL'
@@ -231,8 +229,8 @@ export class ListenerTls {
     const current = this.#loaded.stores
     const problem = replacementProblem(current, stores, values, this.#ports.clock.wallTime())
     if (problem !== null) throw new Error(problem)
-    // Other brokers probably have the current stores, so the new ones must work with them. If the current stores do not
-    // trust themselves, any stores may replace them.
+    // On the inter-broker listener, old and new stores must trust each other, because other brokers probably still use
+    // the old ones. Skip this check if the old trust store does not even accept the old certificate.
     if (!this.#use.isInterBroker || !isTrustedBy(current, current)) return
     if (!isTrustedBy(stores, current)) {
       throw new Error(

@@ -67,7 +67,7 @@ function tlsUsesOf(config: BrokerConfig): ListenerUse[] {
   })
 }
 
-/** The TLS of one node. Ask for a context for each new connection, because a reload replaces it. */
+/** The TLS contexts of all listeners of a node. Look a context up for each connection, because reloads replace it. */
 export class NodeTls {
   readonly #listeners: ReadonlyMap<string, ListenerTls>
   readonly #clock: Clock
@@ -83,12 +83,12 @@ export class NodeTls {
     return this.#listener(listenerName).server
   }
 
-  /** For connections to the listener of this name on other nodes. */
+  /** Returns the TLS context for connecting to the listener of this name on other nodes. */
   client(listenerName: string): TlsContext {
     return this.#listener(listenerName).client
   }
 
-  /** For the registry and the console, which use the stores of a listener. */
+  /** Returns a listener's TLS settings, so that the schema registry and the console can use the same stores. */
   settings(listenerName: string, side: 'server' | 'client'): TlsSettings {
     return this.#listener(listenerName).settings(side)
   }
@@ -103,8 +103,8 @@ export class NodeTls {
   }
 
   /**
-   * The error for the client that proposes these options, or null. With `changed`, the names of the changed options,
-   * only the listeners that read them are checked.
+   * Validates a proposed configuration. Returns the error message, or null. If `changed` lists the names of the changed
+   * options, only the listeners that use those options are checked.
    */
   checkChange(next: BrokerConfig, changed?: readonly string[]): string | null {
     try {

@@ -23,7 +23,7 @@ const ITERATIONS_MAX = 1_000_000
 
 const PBES2 = '1.2.840.113549.1.5.13'
 const PBKDF2 = '1.2.840.113549.1.5.12'
-/** By the identifiers of the digests and of their HMACs. */
+/** The names of hash functions, by the OID of the hash or of its HMAC. */
 const DIGESTS = new Map([
   ['1.3.14.3.2.26', 'sha1'],
   ['2.16.840.1.101.3.4.2.4', 'sha224'],
@@ -63,7 +63,7 @@ const PURPOSE = { key: 1, iv: 2, mac: 3 }
 export const WRONG_KEY_PASSWORD = 'cannot decrypt the private key: ssl.key.password is wrong'
 const WRONG_PASSWORD = 'the password is wrong, or the file is damaged'
 
-/** The password may be right, but the file has to be converted. The caller knows the command for its format. */
+/** A file is encrypted with an unsupported algorithm. Callers add the command that converts the file. */
 export class UnsupportedAlgorithm extends Error {}
 
 function unsupported(oid: string): never {
@@ -83,7 +83,7 @@ function iterationsOf(element: Element | undefined): number {
   return count
 }
 
-/** `parameters`: salt and iterations. `length` defaults to that of the digest. */
+/** Derives a key as PKCS #12 does. `parameters` has the salt and iterations. `length` defaults to the hash size. */
 function derive(password: string, parameters: Element[], hash: string, purpose: number, length?: number): Buffer {
   let input = ''
   const digestLength = createHash(hash).digest().length
@@ -150,7 +150,7 @@ function decryptPbes1(algorithm: Element, encrypted: Buffer, password: string): 
 
 function decipherOld(cipher: string, key: Buffer, iv: Buffer, encrypted: Buffer): Buffer {
   if (cipher === 'rc4') return rc4(key, encrypted)
-  // 3DES with the same key three times is DES, and 3DES with two keys uses the first one again.
+  // Repeat the key to 24 bytes, so that three-key 3DES also decrypts single DES and two-key 3DES.
   if (cipher === 'des') return decipher('des-ede3-cbc', Buffer.alloc(3 * BLOCK_BYTES, key), iv, encrypted)
   const decryption = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8)
   decryption.start(iv.toString('latin1'))

@@ -3,7 +3,7 @@ import { parseCertificate } from '../../runtime/x509/certificate.js'
 import { readElement } from '../../runtime/x509/der.js'
 import { decryptKey, UnsupportedAlgorithm, WRONG_KEY_PASSWORD } from './password-ciphers.js'
 
-/* PEM text. A value of a properties file has spaces or nothing where a file has line breaks. */
+/** Reads and writes PEM. Line breaks are optional, because values in a properties file lose them. */
 
 interface Block {
   readonly label: string
@@ -18,7 +18,7 @@ function blocksOf(text: string): Block[] {
     if (begin[1] !== 'BEGIN' || end?.[1] !== 'END' || end[2] !== begin[2]) {
       throw new Error(`the PEM block ${begin[2]} is incomplete`)
     }
-    // Environment variables often hold line breaks as a backslash and a letter.
+    // Turn a literal `\n` or `\r` into a line break, because environment variables often contain them.
     const body = text.slice(begin.index + begin[0].length, end.index).replace(/\\[rn]/g, '\n')
     blocks.push({ label: begin[2]!, body })
   }
@@ -34,7 +34,7 @@ export function keyText(key: KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }) as string
 }
 
-/** At least one certificate. Other blocks and text between blocks are ignored. */
+/** Reads all certificates in PEM text, and ignores everything else. Throws if there is no certificate. */
 export function readPemCertificates(text: string): X509Certificate[] {
   const blocks = blocksOf(text).filter(({ label }) => label.endsWith('CERTIFICATE'))
   if (blocks.length === 0) throw new Error('there is no PEM block CERTIFICATE')
@@ -47,7 +47,7 @@ const ENCRYPTION = /^\s*Proc-Type: 4,ENCRYPTED\s*(DEK-Info: (?:AES[\w-]+,[\dA-Fa
 const CONVERT_KEY =
   'convert the key with: openssl pkcs8 -topk8 -v2 aes-256-cbc -provider default -provider legacy -in OLD.key -out NEW.key'
 
-/** The only private key, in PKCS #8, PKCS #1 or SEC 1. */
+/** Reads a private key in PKCS #8, PKCS #1 or SEC 1 from PEM text. Throws unless there is exactly one key. */
 export function readPemKey(text: string, password: string | null): KeyObject {
   const blocks = blocksOf(text).filter(({ label }) => label.endsWith('PRIVATE KEY'))
   if (blocks.length !== 1) throw new Error(`expected one PEM block PRIVATE KEY, but found ${blocks.length}`)
@@ -68,7 +68,7 @@ export function readPemKey(text: string, password: string | null): KeyObject {
   }
 }
 
-/** Opens a key in PKCS #8 that OpenSSL has refused, because it may have one of the old ciphers. */
+/** Decrypts a PKCS #8 key with the legacy ciphers that OpenSSL 3 has turned off. */
 function openOldKey(der: Buffer, password: string): KeyObject {
   try {
     return decryptKey(readElement(der), password)

@@ -18,19 +18,19 @@ const OID = {
   trustedByJava: '2.16.840.1.113894.746875.1.1',
 }
 
-/** Java opens such a trust store, and finds no certificate in it. */
+/** A store's certificates are encrypted, and no password is set. Java treats such a trust store as empty. */
 export class LockedCertificates extends Error {}
 
 interface Bag {
   readonly type: string
   readonly value: Element
   readonly alias: string | null
-  /** Connects a key with its certificate. */
+  /** An id that a key and its certificate have in common. */
   readonly keyId: string | null
   readonly isTrusted: boolean
 }
 
-/** Without a password the MAC is not verified, as in Java. */
+/** Reads a PKCS #12 store. As in Java, its MAC is verified only if a password is given. */
 export function readPkcs12(bytes: Buffer, password: string | null): Store {
   const [, outer, macData] = childrenOf(readElement(bytes))
   const content = octetsOf(contentOf(outer))
@@ -50,11 +50,11 @@ export function readPkcs12(bytes: Buffer, password: string | null): Store {
       return { alias: bag.alias ?? '1', chain: buildChain(own.certificate, all), unlock: secret => unlock(bag, secret) }
     })
   const marked = certificates.filter(({ isTrusted }) => isTrusted).map(({ certificate }) => certificate)
-  // `openssl pkcs12 -nokeys` does not mark certificates, but such a file can only be meant as a trust store.
+  // If a file has no keys and marks no certificate as trusted, trust all. `openssl pkcs12 -nokeys` writes such files.
   return { keys, trusted: keys.length + marked.length === 0 ? all : marked }
 }
 
-/** The value in a pair of type and value. */
+/** Returns the value of an ASN.1 sequence that consists of a type OID and a tagged value. */
 function contentOf(pair: Element | undefined): Element {
   return childOf(childOf(pair, 1), 0)
 }

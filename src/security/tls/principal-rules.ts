@@ -29,19 +29,19 @@ function ruleOf(pattern: string, replacement: string, letterCase: string): Princ
   const template = templateOf(replacement, new RegExp(`|${source}`, flags).exec('')!)
   return name => {
     if (!whole.test(name)) return null
-    // Kafka searches again and replaces every match, which matters for patterns without ^ and $.
+    // Replace every match, as Kafka does. That makes a difference for patterns without ^ and $.
     const user = name.replace(each, template)
     return letterCase === 'L' ? user.toLowerCase() : letterCase === 'U' ? user.toUpperCase() : user
   }
 }
 
-/** Translates a replacement of Java. `sample` is any match of the pattern, and shows which groups exist. */
+/** Translates a Java replacement string to JavaScript. `sample` is any match, and shows which named groups exist. */
 function templateOf(replacement: string, sample: RegExpExecArray): string {
   return replacement.replace(
     /\\(.)|\$(?:(\d)|\{(\w+)\})?/g,
     (found, escaped?: string, digit?: string, name?: string) => {
       if (escaped !== undefined) return escaped === '$' ? '$$' : escaped
-      // The number of a group that does not exist stays as text, as in Kafka.
+      // As in Kafka, `$n` stays literal text if the pattern has no group n.
       if (digit !== undefined) return digit === '0' ? '$&' : found
       if (name !== undefined && name in (sample.groups ?? {})) return `$<${name}>`
       throw new Error(`'${found}' in the replacement names no group`)

@@ -7,10 +7,10 @@ import type { SslValues } from './ssl-values.js'
 import { type Identity, matchesKey, type Stores } from './stores.js'
 
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3']
-/** Many configurations still list these versions. Java has disabled them too. */
+/** Obsolete protocol versions. Many configurations still list them, so they are tolerated but never enabled. */
 const OLD_VERSIONS = ['TLSv1.1', 'TLSv1', 'SSLv3', 'SSLv2Hello']
 
-/** Options that select Java code, with the values that mean what OpenSSL does. */
+/** Options that select a Java implementation, each with the values that are accepted because OpenSSL acts the same. */
 const STANDARD_VALUES = {
   'ssl.engine.factory.class': ['org.apache.kafka.common.security.ssl.DefaultSslEngineFactory'],
   'ssl.provider': ['SunJSSE'],
@@ -24,8 +24,8 @@ const HOST_CHECK = 'ssl.endpoint.identification.algorithm'
 export const OUTGOING_DEFAULTS = { [HOST_CHECK]: 'https', 'ssl.protocol': 'TLSv1.3' }
 
 /**
- * Translates Kafka's options. Throws for a value that cannot take effect. Cipher suites that are not `available` are
- * left out.
+ * Converts Kafka's `ssl.*` options to TLS settings, and leaves out cipher suites that are not `available`. Throws for a
+ * value that cannot take effect.
  */
 export function settingsOf(
   values: SslValues,
@@ -58,7 +58,7 @@ export function settingsOf(
   }
 }
 
-/** Why no outgoing connection can be made with these options, or null. In Java, each such handshake fails. */
+/** Returns why these options make outgoing connections impossible, or null if they are usable. */
 export function outgoingProblem(values: SslValues): string | null {
   const { [HOST_CHECK]: value, 'ssl.protocol': protocol } = values
   if (OLD_VERSIONS.some(name => name.toLowerCase() === protocol.toLowerCase())) {
@@ -76,14 +76,14 @@ function sentChain({ chain }: Identity, { trusted }: Stores): readonly X509Certi
   for (const { raw, publicKey } of chain) {
     const certificate = readCertificate(raw)
     checkKeyStrength(certificate, publicKey)
-    // Nobody verifies the signature of a root.
+    // Skip the signature of a root certificate, because peers do not verify it.
     if (!isSelfIssued(certificate)) checkSignatureStrength(certificate)
   }
-  // OpenSSL would complete a single certificate from the trust store by name, and might pick the wrong authority.
+  // Build the chain of a lone certificate here. OpenSSL would find its issuer by name, and might pick the wrong one.
   return chain.length === 1 ? buildChain(chain[0]!, trusted ?? []) : chain
 }
 
-/** The first working key of each algorithm. */
+/** Selects one key per algorithm from the key store: the first that matches its certificate. */
 export function usedIdentities({ identities }: Stores): Identity[] {
   const working = identities.filter(matchesKey)
   const algorithms = working.map(({ key }) => key.asymmetricKeyType)
@@ -108,7 +108,7 @@ function versionsOf(values: SslValues, side: 'server' | 'client'): TlsVersion[] 
   return side === 'client' && values['ssl.protocol'].toLowerCase() === 'tlsv1.2' ? versions.slice(0, 1) : versions
 }
 
-/** OpenSSL's name for the standard name of a cipher suite, which Java uses. They are equal in TLS 1.3. */
+/** Converts Java's name of a cipher suite to OpenSSL's. The suites of TLS 1.3 have the same name in both. */
 export function openSslName(name: string): string {
   if (!/^(TLS|SSL)_\w+$/.test(name)) {
     throw new Error(`ssl.cipher.suites: '${name}' is not a standard name such as TLS_AES_256_GCM_SHA384`)

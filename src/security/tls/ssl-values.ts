@@ -7,7 +7,7 @@ import { parseValue } from '../../config/values.js'
 /** The ssl.* options of one listener or client. */
 export type SslValues = Pick<BrokerValues, keyof typeof sslOptions>
 
-/** Throws for an invalid value: the default in its place could switch a protection off. */
+/** Parses the `ssl.*` options. Throws for an invalid value, because using the default could weaken security. */
 export function sslValuesOf(textOf: (name: string) => string | undefined): SslValues {
   const defaults = brokerValuesOf(new Map())
   const entries = Object.entries(sslOptions).map(([name, option]) => {

@@ -15,7 +15,7 @@ import { usedIdentities } from './settings.js'
 import type { SslValues } from './ssl-values.js'
 import { type Identity, matchesKey, type Stores } from './stores.js'
 
-/** A certificate expires soon if less than this, and less than a quarter of its lifetime, is left. */
+/** Warnings begin this long before a certificate expires, but not before the last quarter of its lifetime. */
 const SOON_MS = 30 * DAY_MS
 
 function invalidity(certificate: X509Certificate, now: Millis): string | null {
@@ -28,7 +28,7 @@ function mismatch(identity: Identity): string | null {
   return matchesKey(identity) ? null : `the certificate ${nameOf(identity.chain[0]!)} does not match its private key`
 }
 
-/** Warnings about the dates of the own certificates and their issuers. */
+/** Returns warnings for this node's certificates and their issuers if they are not valid now or expire soon. */
 export function expiryWarnings(stores: Stores, now: Millis): string[] {
   return usedIdentities(stores)
     .flatMap(({ chain }) => buildChain(chain[0]!, [...(stores.trusted ?? []), ...chain]))
@@ -52,7 +52,7 @@ export function identityWarnings({ identities }: Stores, advertisedHost: string 
   })
 }
 
-/** Predicts whether a peer with the trust store of `peer` accepts the keys of `own`. Handshakes do not rely on it. */
+/** Predicts whether the second argument's trust store accepts the certificates of `own`. Not used in handshakes. */
 export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
   if (trusted === null) return true
   return usedIdentities(own).every(({ chain }) =>
@@ -62,7 +62,7 @@ export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
   )
 }
 
-/** Why `next` must not replace `current` on a running node, or null. The messages in capitals are Kafka's. */
+/** Returns why the `next` stores must not replace the `current` stores on a running node, or null if they may. */
 export function replacementProblem(current: Stores, next: Stores, values: SslValues, now: Millis): string | null {
   if (current.identities.length === 0 && next.identities.length > 0) {
     return 'Cannot add SSL keystore to an existing listener for which no keystore was configured.'

@@ -10,7 +10,7 @@ export type StoreDisk = Pick<Disk, 'fileSize' | 'readFile'>
 
 /** The files of a key store and a trust store at one moment. */
 export interface StoreFiles {
-  /** Changes with the options and the content. Modification times miss swapped links and copies that keep the time. */
+  /** A hash of the options and file contents. It detects changes that modification times miss, as of swapped links. */
   readonly version: string
   readonly read: ReadFile
 }
@@ -38,7 +38,7 @@ function contentOf(path: string, disk: StoreDisk): Buffer | Error {
   try {
     const size = disk.fileSize(path)
     if (size < 0) return new Error('the file does not exist')
-    // Devices and pipes have size 0, and reading them might never end.
+    // Do not read a file of size 0. It may be a device or a pipe, and reading it might never end.
     if (size === 0) return new Error('the file is empty')
     return size > FILE_BYTES_MAX ? new Error(`the file is larger than ${FILE_BYTES_MAX} bytes`) : disk.readFile(path)
   } catch (error) {

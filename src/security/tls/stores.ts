@@ -9,7 +9,7 @@ import type { SslValues } from './ssl-values.js'
 
 export interface KeyEntry {
   readonly alias: string
-  /** Starts with the certificate of the key. */
+  /** The certificate chain, which starts with the key's own certificate. */
   readonly chain: readonly X509Certificate[]
   unlock(password: string | null): KeyObject
 }
@@ -27,9 +27,9 @@ export interface Identity {
 }
 
 export interface Stores {
-  /** Empty without a key store. */
+  /** The keys and certificate chains in the key store. Empty if there is no key store. */
   readonly identities: readonly Identity[]
-  /** Null without a trust store. */
+  /** The certificates in the trust store, or null if there is no trust store. */
   readonly trusted: readonly X509Certificate[] | null
 }
 
@@ -39,8 +39,8 @@ const CONVERT_STORE =
   'convert the store with: keytool -importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12'
 
 /**
- * Reads the key store and the trust store. Errors name the option, and contain no secret. If the stores verify no peer,
- * the trust store may lack its password, as in Kafka. It is then empty.
+ * Reads the key store and the trust store. Errors name the option, and contain no secret. If `verifiesPeers` is false,
+ * an encrypted trust store without a password counts as empty, as in Kafka.
  */
 export function openStores(values: SslValues, readFile: ReadFile, verifiesPeers = true): Stores {
   const identities = openKeyStore(values, readFile)
@@ -65,7 +65,7 @@ function loading<T>(what: string, load: () => T): T {
   }
 }
 
-/** The common options of both stores. Refuses the combinations that Kafka refuses. */
+/** Reads the type, path and password of a key store or trust store. Throws for combinations that Kafka refuses. */
 function sourceOf(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', inline: keyof SslValues) {
   const type = values[`${store}.type`].toUpperCase()
   const path = values[`${store}.location`]

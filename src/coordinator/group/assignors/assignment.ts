@@ -3,14 +3,14 @@ import type { Assignment } from './types.js'
 
 export const NO_ASSIGNMENT: Assignment = new Map()
 
-/** The number of partitions and topics, which decides the work of copying or comparing an assignment. */
+/** Estimates the work of copying or comparing an assignment: one step for each topic and partition. */
 export function stepsOf(assignment: Assignment): number {
   let steps = 1
   for (const { size } of assignment.values()) steps += 1 + size
   return steps
 }
 
-/** Compares the content in any order. As in Kafka, a topic without partitions differs from a missing topic. */
+/** Compares two assignments, ignoring order. As in Kafka, a topic without partitions differs from a missing topic. */
 export function sameAssignment(a: Assignment, b: Assignment): boolean {
   if (a === b) return true
   if (a.size !== b.size) return false

@@ -1,4 +1,4 @@
-/** The target of one member while an assignor changes it. The earlier target is copied at the first change. */
+/** The target assignment of one member while an assignor edits it. The first edit copies the previous target. */
 import { sameAssignment, stepsOf } from './assignment.js'
 import { storedPartitions, storedTopicIds } from './input-order.js'
 import { copiedSet, HashTable, INTEGERS, tableOf, UUIDS } from './java/hash-table.js'
@@ -18,7 +18,7 @@ export class Draft {
     this.member = member
   }
 
-  /** Returns whether the partition is new. For a new topic, `capacity` is the initial capacity of Kafka's hash set. */
+  /** Adds a partition and returns whether it is new. `capacity` sizes the hash set if the topic is new too. */
   add(topicId: string, partition: number, capacity?: number): boolean {
     const copy = this.#edit()
     copy.topicIds.addFirst(topicId)
@@ -30,7 +30,7 @@ export class Draft {
     return partitions.add(partition)
   }
 
-  /** Removes a partition, and with the last partition the topic. */
+  /** Removes a partition. Also removes its topic if no other partition of the topic is left. */
   remove(topicId: string, partition: number): void {
     this.removeKeepingTopic(topicId, partition)
     if (this.#edit().partitions.get(topicId)!.size === 0) this.removeTopic(topicId)

@@ -14,16 +14,19 @@ const MEMBERS: KeyType<{ readonly memberId: string }> = {
   compare: (a, b) => STRINGS.compare(a.memberId, b.memberId),
 }
 
-/** The order of a HashMap by member id to which the members were added one by one. */
+/** Returns the members in the iteration order of a Java HashMap that is keyed by member id. */
 export function hashedByMemberId<M extends { readonly memberId: string }>(members: readonly M[]): M[] {
   return tableOf<M>(MEMBERS, members).keys()
 }
 
-/** Kafka copies the stored members from a TimelineHashMap into a HashMap, and then adds the joining member. */
+/**
+ * Orders the members as Kafka does. Kafka copies the stored members from a TimelineHashMap into a HashMap, and then
+ * adds the joining member.
+ */
 export function* orderedMembers<M extends { readonly memberId: string }>(group: Membership<M>): Work<M[]> {
   const joining = group.members.find(member => member.memberId === group.joiningMemberId)
   const stored = group.members.filter(member => member !== joining)
-  // Each member is written at least twice, and a TimelineHashMap makes room for one more even if it replaces an entry.
+  // Add 1, because Kafka's map reserves room for a new entry even when it only updates a member, which always happens.
   const sizeMax = Math.max(stored.length, group.memberCountMax ?? 0) + 1
   const members = timelineMapOrder(stored, member => javaHash(member.memberId), sizeMax)
   if (joining !== undefined) members.push(joining)
@@ -36,7 +39,7 @@ export function* orderedMembers<M extends { readonly memberId: string }>(group: 
   return table.keys()
 }
 
-/** The names of a subscription. The larger of its two sets comes first. */
+/** Lists a member's topics in Kafka's order. Of the named topics and the regex matches, the larger set is first. */
 export function orderedNames({ topicNames, regexTopicNames }: AssignorMember): string[] {
   const ordered = (names: ReadonlySet<string>) => copiedSet(STRINGS, names, names.size).keys()
   if (regexTopicNames === undefined) return ordered(topicNames)

@@ -12,15 +12,16 @@ export interface OwnedTopic extends SubscribedTopic {
 
 export interface Ownership {
   readonly drafts: readonly Draft[]
-  /** By id. */
+  /** The subscribed topics, by topic id. */
   readonly topics: ReadonlyMap<string, OwnedTopic>
   /** The number of partitions of each member. */
   readonly loads: Int32Array
 }
 
 /**
- * Reads the earlier targets and removes topics to which their member does not subscribe. Also removes partitions that
- * do not exist or already have an owner: after a migration, the targets are whatever the classic leader assigned.
+ * Computes which partitions each member keeps from its previous target. A member loses the topics that it does not
+ * subscribe to. It also loses partitions that do not exist or already have an owner: a group that migrated from the
+ * classic protocol has targets that a client computed, and those may be invalid.
  */
 export function* keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable<SubscribedTopic>): Work<Ownership> {
   const topics = new Map<string, OwnedTopic>()

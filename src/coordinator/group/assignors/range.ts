@@ -40,7 +40,7 @@ export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
   return result
 }
 
-/** A static member keeps its position, and so its partitions, when it returns with a new member id. */
+/** Sorts static members first, by instance id, so that they keep their partitions when their member id changes. */
 function staticFirst(a: AssignorMember, b: AssignorMember): number {
   return (
     Number(typeof b.instanceId === 'string') - Number(typeof a.instanceId === 'string') ||

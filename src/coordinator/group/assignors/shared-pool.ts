@@ -1,4 +1,4 @@
-/** Partitions and the members of a share group that share them evenly. Members are known by their index. */
+/** Spreads a set of partitions evenly over members of a share group. Members are identified by their index. */
 import type { Draft } from './draft.js'
 import { storedPartitions } from './input-order.js'
 import { capacityFor, HashTable, INTEGERS, type KeyType, STRINGS, tableOf } from './java/hash-table.js'
@@ -8,7 +8,7 @@ export interface PoolTopic {
   readonly id: string
   /** The partitions that can be assigned, in ascending order. */
   readonly partitions: readonly number[]
-  /** The hash of partition 0 in Kafka's tables. */
+  /** The hash code that Kafka gives partition 0 of this topic. Partition n has `baseHash + n`. */
   readonly baseHash: number
 }
 
@@ -41,14 +41,14 @@ export class SharedPool {
     this.#partitions = new HashTable(PARTITIONS, capacityFor(partitionCount + 1))
     this.#holders = new HashTable(INTEGERS, capacityFor(subscribers.length + 1))
     for (const topic of topics) this.#topics.set(topic, new Map())
-    // Kafka's quotas contain the rounding errors of exactly this calculation.
+    // Do not simplify this calculation: the quotas must have the same rounding errors as Kafka's.
     const average = (this.#membersPerPartition * partitionCount) / subscribers.length
     subscribers.forEach((member, position) => {
       this.#missing.set(member, Math.ceil(average * (position + 1)) - Math.ceil(average * position))
     })
   }
 
-  /** Notes the partitions of a topic in the earlier target of a member. */
+  /** Registers the partitions of `topic` that the member has in its previous target. */
   *keep(member: number, topic: PoolTopic): Work<void> {
     const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
     const held = this.#held.get(member) ?? []
@@ -90,7 +90,7 @@ export class SharedPool {
     yield* this.#deal()
   }
 
-  /** Deals partitions in rounds to the members below their quota. Ends after a round in which no member took one. */
+  /** Assigns partitions round-robin to the members below their quota, until a whole round assigns nothing. */
   *#deal(): Work<void> {
     let round = [...this.#missing.keys()].filter(member => this.#missing.get(member)! > 0)
     let position = 0
@@ -106,7 +106,7 @@ export class SharedPool {
         }
         const member = round[position++]!
         if (holders?.has(member)) continue
-        // As in Kafka, a member that is dealt the same partition again fills another vacancy.
+        // As in Kafka, the vacancy counts as filled even if the member already got this partition in an earlier round.
         if (this.#drafts[member]!.add(topic.id, index)) this.#addMissing(member, -1)
         vacancies--
         dealt = true

@@ -47,7 +47,10 @@ function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): W
   yield* pool.balance()
 }
 
-/** As in Kafka, a topic without subscribers stays in the targets. Reconciliation filters by subscription. */
+/**
+ * Balances each topic separately. As in Kafka, a topic that has lost all its subscribers stays in the targets; it is
+ * filtered out when a member receives its assignment.
+ */
 function* shareEachTopic(
   group: ShareAssignorGroup,
   drafts: readonly Draft[],

@@ -11,7 +11,7 @@ import type { Work } from './work.js'
 
 type Role = 'active' | 'standby'
 
-/** A process of the application. Its members are its threads. */
+/** One process of a Kafka Streams application. Each of its threads is a member of the group. */
 interface Instance {
   readonly threads: Thread[]
   taskCount: number
@@ -24,7 +24,7 @@ interface Thread extends Record<Role, Task[]> {
   readonly memberId: string
   readonly member: TaskMember
   readonly instance: Instance
-  /** The number of its tasks. */
+  /** The number of tasks that are assigned to this thread. */
   load: number
 }
 
@@ -48,7 +48,10 @@ interface Task {
   readonly instances: Instance[]
 }
 
-/** The even share of the remaining tasks, rounded up. A member that reaches it leaves the calculation. */
+/**
+ * The most tasks that one member should get: tasks divided by members, rounded up. When a member reaches the limit, the
+ * limit is computed again for the remaining members and tasks.
+ */
 class Quota {
   #tasks: number
   #members: number
@@ -136,7 +139,7 @@ function* tasksOf(group: TaskGroup, threads: readonly Thread[]): Work<Task[]> {
   return tasks
 }
 
-/** Ignores tasks that the topology does not have. */
+/** Records in each task whether this thread ran it or has its state. Skips tasks that are not in the topology. */
 function* noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>): Work<void> {
   const { assigned, taskOffsets } = thread.member
   for (const [id, partitions] of assigned.active) {
@@ -213,7 +216,10 @@ function* assignStandbys(
   }
 }
 
-/** A holder of worse state wins only if both it and its process have less load. */
+/**
+ * Picks the thread with the best state of a task, unless another thread with state has both fewer tasks and a less
+ * loaded process. Skips processes that already have a copy of the task.
+ */
 function bestStateHolder(task: Task): Thread | undefined {
   let best: Thread | undefined
   for (const { thread } of task.stateHolders) {
@@ -223,7 +229,7 @@ function bestStateHolder(task: Task): Thread | undefined {
   return best
 }
 
-/** Returns whether the thread took the task. */
+/** Assigns the task if the thread is below its quota and its process has no copy. Returns whether it did. */
 function offer(task: Task, role: Role, thread: Thread | undefined, quotas: Quotas): boolean {
   if (thread === undefined || thread.load >= quotas[role].limit || task.instances.includes(thread.instance))
     return false
@@ -232,7 +238,7 @@ function offer(task: Task, role: Role, thread: Thread | undefined, quotas: Quota
   return true
 }
 
-/** Returns false if every process already has a copy of the task. */
+/** Assigns the task to the least loaded process that has no copy of it. Returns false if there is no such process. */
 function giveToLeastLoaded(task: Task, role: Role, queue: LoadQueue<Instance>, quotas: Quotas): boolean {
   const skipped: Instance[] = []
   let instance = queue.take()

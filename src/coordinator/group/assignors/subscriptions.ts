@@ -1,4 +1,4 @@
-/** Who subscribes to which topic. Members are known by their index. */
+/** Finds the subscribers of each topic. Members are identified by their index. */
 import type { AssignorGroup, AssignorMember, AssignorTopic } from './types.js'
 import type { Work } from './work.js'
 
@@ -12,7 +12,7 @@ export function subscribes(member: AssignorMember, name: string): boolean {
   return member.topicNames.has(name) || member.regexTopicNames?.has(name) === true
 }
 
-/** The existing topics with subscribers, by name. In a homogeneous group, only the first member is read. */
+/** Collects the subscribers of each existing topic, by topic name. */
 export function* subscribedTopics(
   group: AssignorGroup,
   members: readonly AssignorMember[],

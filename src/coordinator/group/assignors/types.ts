@@ -1,6 +1,6 @@
 /** Input and output of the assignors. An assignor is a pure function and never changes its input. */
 
-/** Partitions by topic id, or tasks by subtopology id. Keys and numbers are in the order of the record. */
+/** Partitions by topic id, or tasks by subtopology id. They are written to the log in their iteration order. */
 export type Assignment = ReadonlyMap<string, ReadonlySet<number>>
 
 export interface AssignorTopic {
@@ -21,7 +21,7 @@ export interface AssignorMember {
 
 /** The members of a group, and the facts that determine their order in Kafka's hash tables. */
 export interface Membership<Member> {
-  /** In the order in which they joined. Includes the member whose heartbeat causes the assignment. */
+  /** The members in the order in which they joined, including the member whose heartbeat causes the assignment. */
   readonly members: readonly Member[]
   /** The id of the member whose heartbeat causes the assignment, if the group does not store that member yet. */
   readonly joiningMemberId?: string | undefined
@@ -41,8 +41,8 @@ export interface ShareAssignorGroup extends AssignorGroup {
 }
 
 /**
- * The new target of every member by member id, in the order in which Kafka writes the records. A target with the same
- * content as the member's `assignment` is the same object.
+ * The new target assignment of each member, by member id, in the order in which Kafka writes the records. If a target
+ * has not changed, the assignor returns the member's `assignment` object itself.
  */
 export type GroupAssignment = ReadonlyMap<string, Assignment>
 
@@ -55,18 +55,18 @@ export interface Tasks {
 export interface TaskMember {
   readonly memberId: string
   readonly processId: string
-  /** The tasks that the member has now. The sticky assignor tries to keep these, not those of the target. */
+  /** The tasks that the member runs now. The sticky assignor tries to keep them with this member. */
   readonly assigned: Pick<Tasks, 'active' | 'standby'>
   /** The reported sums of changelog offsets, by subtopology id and partition. */
   readonly taskOffsets?: ReadonlyMap<string, ReadonlyMap<number, number>> | undefined
-  /** The target so far. It is returned as the same object if the new target has the same content. */
+  /** The member's previous target assignment. The assignor returns this very object if the target does not change. */
   readonly target?: Tasks | undefined
 }
 
 export interface AssignorSubtopology {
   readonly id: string
   readonly taskCount: number
-  /** Whether it has changelog topics. */
+  /** Whether the subtopology has changelog topics. */
   readonly stateful: boolean
 }
 

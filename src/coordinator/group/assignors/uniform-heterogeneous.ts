@@ -10,7 +10,7 @@ import type { Work } from './work.js'
 const ROUNDS_MAX = 16
 
 export function* balanceByTopic(ownership: Ownership): Work<void> {
-  // Topics that load their subscribers most come first, so that the later topics can even out the loads.
+  // Topics with the most partitions per subscriber come first, so that the later topics can even out the loads.
   const topics = [...ownership.topics.values()].sort(
     (a, b) =>
       b.partitionCount / b.subscribers.length - a.partitionCount / a.subscribers.length ||
@@ -34,7 +34,7 @@ export function* balanceByTopic(ownership: Ownership): Work<void> {
   }
 }
 
-/** A bucket sort, because many members have the same load. Equal members keep their order. */
+/** Sorts members by ascending load. It is a stable bucket sort, because many members have the same load. */
 function sortedByLoad(members: readonly number[], loads: Int32Array): number[] {
   const buckets = new Map<number, number[]>()
   for (const member of members) append(buckets, loads[member]!, member)
@@ -62,7 +62,7 @@ function move({ drafts, loads }: Ownership, topic: OwnedTopic, partition: number
   topic.owners[partition] = receiver
 }
 
-/** Returns whether a partition moved. */
+/** Moves partitions of a topic from its most loaded subscribers to the least loaded. Returns whether any moved. */
 function* balance(ownership: Ownership, topic: OwnedTopic): Work<boolean> {
   yield (topic.owners.length + topic.subscribers.length) / 8
   const { loads } = ownership
@@ -146,7 +146,7 @@ class Donors {
     return this.#sorted[--this.#position]
   }
 
-  /** Leaves the latest donor out of later passes: it has no more partitions of the topic. */
+  /** Excludes the member that `next` returned last from later passes, because it has no partition left to give. */
   dropLatest(): void {
     const dropped = this.#sorted[this.#position]!
     this.#sorted[this.#position] = this.#sorted[--this.#end]!

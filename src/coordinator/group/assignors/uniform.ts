@@ -1,4 +1,4 @@
-/** The `uniform` assignor: members get equally many partitions and keep as many of theirs as possible. */
+/** The `uniform` assignor gives all members about the same number of partitions, and moves as few as possible. */
 import { Draft, finishAll } from './draft.js'
 import {
   existingTopics,
@@ -43,13 +43,13 @@ function* unownedPartitions(group: AssignorGroup, { drafts, topics }: Ownership)
   return unowned
 }
 
-/** Any member can take any partition, so the number for each member is known in advance. */
+/** Balances a group whose members all have the same subscription, by giving each an equal quota of partitions. */
 function* balanceByQuota(ownership: Ownership, free: Partition[]): Work<void> {
   const { drafts, loads } = ownership
   const total = loads.reduce((sum, load) => sum + load, free.length)
   const least = Math.floor(total / drafts.length)
   let remainder = total % drafts.length
-  // The remainder goes to members that already own more, and otherwise to the last members.
+  // If the partitions do not divide evenly, members above `least` get one extra, and then the last members do.
   const quotas = loads.map((load, member) => {
     if (remainder === 0 || (load <= least && drafts.length - member > remainder)) return least
     remainder--

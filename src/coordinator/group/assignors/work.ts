@@ -4,7 +4,7 @@
  */
 export type Work<T> = Generator<number, T, void>
 
-/** Does the rest of the work at once. */
+/** Runs a computation to its end without pausing, and returns its result. */
 export function completed<T>(work: Work<T>): T {
   for (;;) {
     const step = work.next()

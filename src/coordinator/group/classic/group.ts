@@ -19,7 +19,7 @@ const PREVIOUS_STATES: Record<GroupState, readonly GroupState[]> = {
 
 /** Deadlines of classic groups. */
 export type ClassicDue =
-  /** The session of a member, or of an id that has not joined, expires. */
+  /** The session of a member expires, or a client that was given a member id has not joined in time. */
   | { readonly type: 'session'; readonly groupId: string; readonly memberId: string }
   /** The join phase times out. */
   | { readonly type: 'join'; readonly groupId: string }
@@ -34,20 +34,20 @@ export interface GroupProtocol {
 
 export interface ClassicMember {
   readonly memberId: string
-  /** Set for static members (KIP-345). */
+  /** The instance id of a static member (KIP-345), or null for a dynamic member. */
   readonly groupInstanceId: string | null
   readonly clientId: string
   readonly clientHost: string
   rebalanceTimeoutMs: Millis
   sessionTimeoutMs: Millis
-  /** In order of preference, without duplicates. */
+  /** The protocols that the member supports, in order of preference and without duplicates. */
   protocols: readonly GroupProtocol[]
   assignment: Uint8Array
-  /** The parked JoinGroup; see `setJoinTicket`. */
+  /** The member's JoinGroup request that waits for its response, or null. Change it only with `setJoinTicket`. */
   readonly joinTicket: Ticket | null
-  /** The parked SyncGroup. */
+  /** The member's SyncGroup request that waits for its response, or null. */
   syncTicket: Ticket | null
-  /** The client has not received its member id yet and may have left, so its session can expire while it waits. */
+  /** True until the member's first JoinGroup is answered. A new member's session can expire even while it waits. */
   isNew: boolean
   readonly session: Alarm<ClassicDue>
 }
@@ -55,8 +55,8 @@ export interface ClassicMember {
 export const NO_BYTES: Uint8Array = Buffer.alloc(0)
 
 /**
- * The state of a classic group. This class keeps it consistent; the rules of the group protocol are in join.ts, sync.ts
- * and rebalance.ts. Only `metadata` is replicated. The rest belongs to this coordinator.
+ * The state of a classic group. This class keeps the state consistent; the rules of the group protocol are in join.ts,
+ * sync.ts and rebalance.ts. Only the result of `metadata()` is replicated. The rest exists only in memory.
  */
 export class ClassicGroup {
   readonly type = 'classic'
@@ -70,11 +70,11 @@ export class ClassicGroup {
   readonly pendingJoin = new Map<string, Alarm<ClassicDue>>()
   /** Members of this generation that have not sent SyncGroup yet. */
   readonly pendingSync = new Set<string>()
-  /** The topics that the members subscribe to. Null if unknown: another protocol, or an unreadable subscription. */
+  /** The topics that the members subscribe to. Null if the members are not consumers or a subscription is unknown. */
   subscribedTopics: ReadonlySet<string> | null = null
   /** Whether a member has joined during the initial rebalance delay. If so, the delay is extended. */
   newMemberAdded = false
-  /** The running initial delay, and by how much it may still be extended (ms). */
+  /** During the initial rebalance delay: its current length, and by how much it may still be extended. */
   initialDelay: { readonly delayMs: Millis; readonly remainingMs: Millis } | null = null
   readonly joinAlarm: Alarm<ClassicDue>
   readonly syncAlarm: Alarm<ClassicDue>
@@ -146,7 +146,7 @@ export class ClassicGroup {
     return PREVIOUS_STATES.PreparingRebalance.includes(this.#state)
   }
 
-  /** A group without members or protocol type. It exists only for its offsets. */
+  /** Whether the group only stores offsets, and has neither members nor a protocol type. */
   get isSimple(): boolean {
     return this.protocolType === null && this.#state === 'Empty' && this.pendingJoin.size === 0
   }
@@ -155,7 +155,7 @@ export class ClassicGroup {
     return this.protocolType === 'consumer'
   }
 
-  /** The current group metadata record, with the members' assignments or those of `assignmentOf`. */
+  /** Builds the group's metadata record. Pass `assignmentOf` to store other assignments than the current ones. */
   metadata(assignmentOf: (member: ClassicMember) => Uint8Array = member => member.assignment): GroupMetadata {
     return {
       protocolType: this.protocolType ?? '',
@@ -197,7 +197,7 @@ export class ClassicGroup {
     return timeoutMs
   }
 
-  /** The number of members with a parked JoinGroup. */
+  /** The number of members whose JoinGroup waits for its response. */
   get awaitingJoinCount(): number {
     return this.#awaitingJoin
   }
@@ -226,7 +226,7 @@ export class ClassicGroup {
     this.#count(member, 1)
   }
 
-  /** Removes a member or an id that has not joined. If it was the leader, the oldest member becomes the leader. */
+  /** Removes a member or a pending member id. If the leader is removed, the oldest member becomes the leader. */
   remove(memberId: string): void {
     const member = this.members.get(memberId)
     if (member !== undefined) {
@@ -240,7 +240,7 @@ export class ClassicGroup {
     this.pendingSync.delete(memberId)
   }
 
-  /** Replaces the member id of a static member. Everything else stays. */
+  /** Gives a static member a new member id. The member keeps its protocols, its assignment and its role as leader. */
   replaceStatic(old: ClassicMember, memberId: string): ClassicMember {
     const { groupId } = this
     const member = newMember(groupId, { ...old, memberId })
@@ -265,7 +265,7 @@ export class ClassicGroup {
     this.#count(member, 1)
   }
 
-  /** Makes sure that the leader has joined this rebalance. Returns false if no member has. */
+  /** Elects a new leader if the current leader has not rejoined. Returns false if no member has rejoined. */
   electJoinedLeader(): boolean {
     if (this.leaderId !== null && this.members.get(this.leaderId)?.joinTicket != null) return true
     for (const member of this.members.values()) {
@@ -317,7 +317,7 @@ export class ClassicGroup {
       this.subscribedTopics = subscribedTopicsOf([...this.members.values()].map(member => this.subscriptionOf(member)))
   }
 
-  /** Whether members may subscribe to the topic. True for consumers whose subscriptions are unknown. */
+  /** Whether a member subscribes to the topic. If the subscriptions of consumers are unknown, assumes that one does. */
   isSubscribedTo(topic: string): boolean {
     return this.subscribedTopics === null ? this.usesConsumerProtocol : this.subscribedTopics.has(topic)
   }

@@ -62,8 +62,8 @@ function joinGroup(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command
 }
 
 /**
- * Whether the group has room for the member. While a rebalance is being prepared, only members that have joined count,
- * so a group that is too large loses those that join last.
+ * Whether the group has room for the member. While a rebalance is being prepared, only the members that have rejoined
+ * count. So a group that exceeds its limit shrinks by refusing the members that rejoin last.
  */
 function hasRoom(turn: GroupTurn, group: ClassicGroup, memberId: string): boolean {
   const { membersMax } = turn.config
@@ -219,7 +219,7 @@ function replaceStaticMember(
   }
 }
 
-/** A static member of a stable group rejoins: the generation stays, and only the new member id is written. */
+/** Lets a static member rejoin a stable group without a rebalance. Only its new member id is written to the log. */
 function keepGeneration(
   turn: GroupTurn,
   group: ClassicGroup,

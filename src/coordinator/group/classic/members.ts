@@ -70,15 +70,13 @@ export function respondToSync(turn: GroupTurn, member: ClassicMember, body: Sync
   return true
 }
 
-/**
- * Parks a JoinGroup. If one is parked already, its client has timed out and sent another: the old one is told to retry.
- */
+/** Keeps a JoinGroup waiting. An earlier JoinGroup of the member that still waits gets REBALANCE_IN_PROGRESS. */
 export function parkJoin(turn: GroupTurn, group: ClassicGroup, member: ClassicMember, ticket: Ticket): void {
   respondToJoin(turn, group, member, joinError(member.memberId, ErrorCode.REBALANCE_IN_PROGRESS))
   group.setJoinTicket(member, ticket)
 }
 
-/** Parks a SyncGroup in the same way. */
+/** Keeps a SyncGroup waiting. An earlier SyncGroup of the member that still waits gets REBALANCE_IN_PROGRESS. */
 export function parkSync(turn: GroupTurn, member: ClassicMember, ticket: Ticket): void {
   respondToSync(turn, member, syncError(ErrorCode.REBALANCE_IN_PROGRESS))
   member.syncTicket = ticket
@@ -102,7 +100,7 @@ export function setAssignment(turn: GroupTurn, member: ClassicMember, assignment
   turn.account.take(assignment.length)
 }
 
-/** Removes a member, or an id that has not joined. Parked requests of the member fail with UNKNOWN_MEMBER_ID. */
+/** Removes a member or a pending member id. Waiting requests of the member fail with UNKNOWN_MEMBER_ID. */
 export function removeMember(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
   const member = group.members.get(memberId)
   if (member !== undefined) {
@@ -119,7 +117,7 @@ export function removeMember(turn: GroupTurn, group: ClassicGroup, memberId: str
   group.remove(memberId)
 }
 
-/** Checks a member id: it may be unknown, or fenced by another member with the same instance id. */
+/** Returns an error if the member is unknown, or if another member has taken its instance id. Otherwise NONE. */
 export function memberError(group: ClassicGroup, memberId: string, groupInstanceId: string | null): ErrorCode {
   if (groupInstanceId !== null) {
     const current = group.staticMemberId(groupInstanceId)

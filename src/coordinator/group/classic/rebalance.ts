@@ -21,7 +21,7 @@ import {
   watchSession,
 } from './members.js'
 
-/** The shortest time between two attempts of a rebalance that no member joins. */
+/** If no member joins a rebalance, the coordinator waits at least this long before it checks again. */
 const JOIN_RETRY_MS_MIN: Millis = 1000
 
 /** Starts a rebalance, or completes one that is being prepared if all members have joined. */
@@ -30,7 +30,7 @@ export function rebalance(turn: GroupTurn, group: ClassicGroup, reason: string):
   else maybeCompleteJoin(turn, group)
 }
 
-/** Waits for all members to join. An empty group waits `group.initial.rebalance.delay.ms` for further members. */
+/** Starts the join phase of a rebalance. An empty group waits `group.initial.rebalance.delay.ms` for more members. */
 export function prepareRebalance(turn: GroupTurn, group: ClassicGroup, reason: string): void {
   if (group.isIn('CompletingRebalance')) resetAssignment(turn, group, ErrorCode.REBALANCE_IN_PROGRESS)
   group.pendingSync.clear()
@@ -55,13 +55,13 @@ function setInitialDelay(turn: GroupTurn, group: ClassicGroup, delayMs: Millis, 
   turn.deadlines.set(group.joinAlarm, turn.now + delayMs)
 }
 
-/** Ends the join phase if all members have joined. The initial delay always runs to its end. */
+/** Ends the join phase early if all members have joined, except during the initial rebalance delay. */
 export function maybeCompleteJoin(turn: GroupTurn, group: ClassicGroup): void {
   if (!group.isIn('PreparingRebalance') || group.previousState === 'Empty') return
   if (group.hasAllMembersJoined) completeJoin(turn, group)
 }
 
-/** The join phase has timed out. */
+/** Ends the join phase at its timeout, or extends the initial delay if a new member has joined during it. */
 export function onJoinDue(turn: GroupTurn, group: ClassicGroup): void {
   const initial = group.initialDelay
   if (initial !== null && group.newMemberAdded && initial.remainingMs !== 0) {
@@ -143,7 +143,7 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
   }
 }
 
-/** Removes a member, or an id that has not joined, because its client is gone. See member-connections.ts. */
+/** Removes a member or a pending member id before its session expires, and rebalances the group. */
 export function evictMember(turn: GroupTurn, group: ClassicGroup, memberId: string, reason: string): void {
   const { groupId } = group
   const wasMember = group.members.has(memberId)
@@ -154,7 +154,7 @@ export function evictMember(turn: GroupTurn, group: ClassicGroup, memberId: stri
   else maybeCompleteJoin(turn, group)
 }
 
-/** The session of a member, or of an id that has not joined, has expired. */
+/** Removes a member or a pending member id whose session has expired. */
 export function onSessionDue(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
   const fields = { group: group.groupId, member: memberId }
   const member = group.members.get(memberId)
@@ -168,7 +168,8 @@ export function onSessionDue(turn: GroupTurn, group: ClassicGroup, memberId: str
     )
     removeMember(turn, group, memberId)
   } else {
-    // A member with a parked request is alive. A new one may not be: its client may have left before it got its id.
+    // A member that waits for a response cannot send heartbeats, so keep it. But remove a new member: its client may
+    // have given up before it learned its member id.
     if (!member.isNew && (member.joinTicket !== null || member.syncTicket !== null)) return
     log(turn, 'info', fields, `removing member ${memberId} from group ${group.groupId}: its session has expired`)
     removeMember(turn, group, memberId)

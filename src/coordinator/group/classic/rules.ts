@@ -34,7 +34,7 @@ export const classicRules: GroupRules<ClassicGroup> = {
     return error
   },
 
-  /** For an empty group, the retention begins when it became empty (KIP-211). */
+  /** The retention of an offset begins at its commit or, in an empty group, when the last member left (KIP-211). */
   retentionStartMs(group, { commitTimestampMs }) {
     if (group.protocolType === null) return commitTimestampMs
     if (group.isIn('Empty')) return group.stateTimestampMs === -1 ? commitTimestampMs : group.stateTimestampMs
@@ -72,7 +72,7 @@ function commitError(group: ClassicGroup, command: CommitCommand | CommitTransac
   const { memberId, groupInstanceId, generationId } = command
   const isTransactional = command.type === 'commitTransactional'
   if (generationId < 0 && group.isIn('Empty')) return ErrorCode.NONE
-  // Producers before Kafka 2.5 do not send the member that has read the records.
+  // Transactional commits may name no member, because producers before Kafka 2.5 do not send the consumer's id.
   const isAnonymous = generationId < 0 && memberId === '' && groupInstanceId === null
   if (isAnonymous) return isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
   const error = memberError(group, memberId, groupInstanceId)

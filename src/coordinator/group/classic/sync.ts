@@ -19,7 +19,7 @@ import {
 } from './members.js'
 import { maybeCompleteJoin, rebalance, resetAssignment } from './rebalance.js'
 
-/** Handles a SyncGroup: members ask for their assignment, and the leader sends the assignments of all. */
+/** Handles a SyncGroup. Each member asks for its assignment, and the leader's request contains all assignments. */
 export function sync(turn: GroupTurn, ticket: Ticket, command: SyncCommand): void {
   const group = classicGroupOf(turn, command.groupId)
   const error = group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : syncErrorOf(group, command)
@@ -86,7 +86,7 @@ function assign(turn: GroupTurn, group: ClassicGroup, command: SyncCommand): voi
   append(turn, [record], true)
   for (const member of group.members.values()) {
     setAssignment(turn, member, assignmentOf(member))
-    // Restart the session: while a member waits for the leader, its session may expire without effect.
+    // Restart the session timer, because it may have run out while the member was waiting for the leader.
     if (respondToSync(turn, member, syncResponse(group, member))) watchSession(turn, member)
   }
   group.transitionTo('Stable', turn.wallTimeMs)

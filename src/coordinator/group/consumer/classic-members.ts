@@ -1,6 +1,7 @@
 /**
- * Serves members of the classic protocol in a consumer group. The generation is the member epoch, and no member is the
- * leader. Heartbeat asks a member to join when it can take a step, JoinGroup takes the step, and SyncGroup returns it.
+ * Serves members that use the classic protocol in a consumer group (KIP-848). Their generation id is the member epoch,
+ * and no member is the leader. When a member's assignment can change, Heartbeat tells the member to rejoin, JoinGroup
+ * computes the next assignment, and SyncGroup returns it.
  */
 
 import { ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
@@ -113,7 +114,7 @@ function sync(turn: GroupTurn, group: ConsumerGroup, command: SyncCommand): Sync
     return syncError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
   const { epoch, state, assigned } = member.current
-  // A member that has to revoke partitions stays in its old epoch, and learns here which ones it keeps.
+  // A member with an old epoch must rejoin, unless it is revoking partitions: then it needs its reduced assignment.
   if (epoch < group.assignmentEpoch && state !== MemberState.UNREVOKED) return syncError(askToJoin(turn, group, member))
   stopTimeout(turn, member, 'sync')
   startTimeout(turn, group, member, 'session')
@@ -124,8 +125,8 @@ function sync(turn: GroupTurn, group: ConsumerGroup, command: SyncCommand): Sync
 function heartbeat(turn: GroupTurn, group: ConsumerGroup, command: HeartbeatCommand): ErrorCode {
   const member = requireClassicMember(group, command)
   startTimeout(turn, group, member, 'session')
-  // If the migration policy forbids a downgrade, the group may have only classic members. Then no
-  // ConsumerGroupHeartbeat arrives to cause the next assignment.
+  // Normally a ConsumerGroupHeartbeat updates the target assignment. A group with only classic members gets none, so
+  // update it here. Such a group exists if the migration policy forbids a downgrade.
   if (group.classicMemberCount === group.members.size) {
     updateEpoch(turn, group, null)
     updateTarget(turn, group)

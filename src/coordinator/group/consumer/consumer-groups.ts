@@ -17,7 +17,7 @@ export function hasConsumerProtocol(cluster: ClusterView): boolean {
   return cluster.levelOf('consumer') > 0 && cluster.broker['group.coordinator.rebalance.protocols'].includes('consumer')
 }
 
-/** The part of a ConsumerGroupHeartbeat that happens outside of the shard. */
+/** Validates ConsumerGroupHeartbeat requests, passes them to the group's shard, and resolves regular expressions. */
 export class ConsumerGroups {
   readonly #groups: GroupCoordinator
   readonly #ports: { readonly clock: Clock; readonly random: Random }

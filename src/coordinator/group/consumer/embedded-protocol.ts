@@ -1,4 +1,4 @@
-/** Translates the subscriptions and assignments inside JoinGroup and SyncGroup, which name topics instead of ids. */
+/** Reads and writes the subscriptions and assignments inside JoinGroup and SyncGroup. They use topic names, not ids. */
 import { messageCodec } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { ProtocolError } from '#protocol/errors.js'
@@ -8,7 +8,7 @@ import { prefixedBytes, readerOf } from '../../record-codec.js'
 import type { TopicView } from '../topic-view.js'
 import { type AnyPartitions, listOf, type TopicPartitions } from './member.js'
 
-/** Returns null if the bytes are malformed. Later versions only add fields at the end. */
+/** Decodes a subscription or assignment, or returns null if it is malformed. Fields of newer versions are ignored. */
 export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> | null {
   try {
     const reader = readerOf(bytes)
@@ -20,7 +20,7 @@ export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8
   }
 }
 
-/** Leaves out topics that do not exist. */
+/** Replaces topic names by topic ids, and leaves out topics that do not exist. */
 export function withTopicIds(
   named: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
   topics: TopicView,
@@ -31,7 +31,7 @@ export function withTopicIds(
   })
 }
 
-/** Leaves out topics that do not exist. */
+/** Lists an assignment with the name of each topic, and leaves out topics that do not exist. */
 export function withTopicNames(assignment: AnyPartitions, topics: TopicView) {
   return listOf(assignment).flatMap(({ topicId, partitions }) => {
     const topicName = topics.byId(topicId)?.name

@@ -38,7 +38,7 @@ function sessionTimeoutMs(turn: GroupTurn, { groupId }: ConsumerGroup, { metadat
   return metadata.classic?.sessionTimeoutMs ?? turn.cluster.optionsOf(groupId)['consumer.session.timeout.ms']
 }
 
-/** Frees the partitions of distinct members. If only classic members remain, the group may become a classic group. */
+/** Removes members, each listed once. If only classic members remain, the group may become a classic group. */
 export function removeMembers(
   turn: GroupTurn,
   group: ConsumerGroup,
@@ -63,6 +63,6 @@ export function removeMembers(
   for (const { memberId } of members) write(turn, memberTombstones(groupId, memberId))
   for (const regex of new Set(members.map(({ metadata }) => metadata.regex))) dropUnusedRegex(turn, group, regex)
   updateEpoch(turn, group, reason)
-  // Without a timestamp, the next member does not wait for the assignment interval.
+  // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
   if (group.members.size === 0) write(turn, [targetEpochRecord(groupId, group.epoch, 0)])
 }

@@ -41,9 +41,9 @@ export class ConsumerGroup implements GroupBase {
   readonly members = new Map<string, ConsumerMember>()
   readonly targets = new Map<string, Assignment>()
   readonly resolved = new Map<string, ResolvedRegex>()
-  /** The version of the topic view for which `metadataHash` is right, or -1. Not replicated. */
+  /** The `TopicView.version` at which `metadataHash` was last checked, or -1 to force a check. Not replicated. */
   topicsVersion = -1
-  /** No assignment is tried before this time, because the last one did not fit into memory. Not replicated. */
+  /** When to try again after an assignment was postponed for lack of memory. Not replicated. */
   memoryRetryAt: Millis = -Infinity
 
   bytes: number
@@ -75,7 +75,7 @@ export class ConsumerGroup implements GroupBase {
     return instanceId === null ? undefined : this.#instances.get(instanceId)
   }
 
-  /** The members in the order in which Kafka lists them. Kafka's hash table also grows when a member is replaced. */
+  /** Returns the members in the iteration order of Kafka's hash table, which is the order of Kafka's responses. */
   orderedMembers(): ConsumerMember[] {
     return timelineMapOrder([...this.members.values()], ({ memberId }) => javaHash(memberId), this.memberCountMax + 1)
   }

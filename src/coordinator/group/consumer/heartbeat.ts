@@ -1,4 +1,4 @@
-/** ConsumerGroupHeartbeat in the shard. All checks come before the first write. */
+/** Handles ConsumerGroupHeartbeat. All checks come before the first write, so a refused request changes nothing. */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
@@ -51,7 +51,7 @@ export interface HeartbeatResult {
   readonly heartbeatIntervalMs: Millis
   /** The member's assignment, or null if it has not changed. */
   readonly assignment: { readonly topicPartitions: ReturnType<typeof listOf> } | null
-  /** Not part of the response: regular expressions to resolve with the permissions of this client. */
+  /** Regular expressions that the caller must resolve with this client's permissions. Not sent to the client. */
   readonly staleRegexes: readonly string[] | null
 }
 
@@ -67,7 +67,7 @@ export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null
   }
 }
 
-/** Throws ApiError unless a consumer group has this id. */
+/** Returns the consumer group with this id. Throws ApiError if it does not exist or has another type. */
 export function requireGroup(turn: GroupTurn, groupId: string, noun = 'Group'): ConsumerGroup {
   const group = turn.groups.get(groupId)
   if (group instanceof ConsumerGroup) return group
@@ -125,13 +125,13 @@ export function startSessions(turn: GroupTurn, group: ConsumerGroup): void {
   }
 }
 
-/** A client sends all fields when it joins, and after an error in which it may have missed an assignment. */
+/** Whether the request has all fields. Clients send all when they join or may have missed an assignment. */
 function isFull(request: ConsumerGroupHeartbeatRequest): boolean {
   const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null
   return hasSubscription && request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null
 }
 
-/** Returns the group that a member joins. A new or upgraded group is not stored yet; it serves only for the checks. */
+/** Returns the group that a member wants to join. A new or upgraded group is a temporary object for validation. */
 function groupToJoin(turn: GroupTurn, groupId: string): ConsumerGroup {
   const group = turn.groups.get(groupId)
   if (group === undefined) return new ConsumerGroup(groupId)
@@ -144,7 +144,7 @@ function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): Mem
   requireCapacity(turn, group, memberId, instanceId)
   const isJoining = request.memberEpoch === JOIN_EPOCH
   const replaced = isJoining ? group.staticMember(instanceId) : undefined
-  // A static member of the classic protocol never announces that it leaves, so it can be replaced at any time.
+  // A static member can be replaced only after it has left. Classic members are exempt: they never announce leaving.
   if (replaced?.metadata.classic === null && replaced.current.epoch !== STATIC_LEAVE_EPOCH) {
     throw unreleasedInstance(memberId, instanceId!, replaced.memberId)
   }
@@ -185,7 +185,7 @@ function fenced(problem: string): ApiError {
   return new ApiError(ErrorCode.FENCED_MEMBER_EPOCH, message)
 }
 
-/** A heartbeat leaves out the fields that have not changed. */
+/** Merges a heartbeat into the member's metadata. Fields that the heartbeat omits keep their old values. */
 function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Heartbeat): MemberMetadata {
   const { instanceId, rackId, subscribedTopicNames, subscribedTopicRegex, serverAssignor } = request
   const hasFields =
@@ -193,8 +193,8 @@ function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Hear
     request.rebalanceTimeoutMs !== -1
   const isSameClient =
     (instanceId ?? old.instanceId) === old.instanceId && clientId === old.clientId && clientHost === old.clientHost
-  // Reuse the old object if nothing has changed. V8 learns that these objects live long, and would allocate one in the
-  // old generation for each heartbeat.
+  // Reuse the old object if nothing has changed. V8 allocates these objects directly in its old generation, so a new
+  // one for each heartbeat would make garbage collection expensive.
   if (!hasFields && isSameClient && old.classic === null) return old
   return {
     instanceId: instanceId ?? old.instanceId,
@@ -214,7 +214,7 @@ function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): Heartbe
   const group = requireGroup(turn, groupId)
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === STATIC_LEAVE_EPOCH) {
-    // The member that replaces this one starts in epoch 0, and must be able to commit offsets for these partitions.
+    // Mark the partitions as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
     const assigned = withEpoch(listOf(member.current.assigned), JOIN_EPOCH)
     const current = { ...member.current, epoch: memberEpoch, assigned, revoking: NO_PARTITIONS }
     write(turn, [currentRecord(groupId, memberId, current)])

@@ -1,4 +1,4 @@
-/** A member of a consumer group. Each of its two records is one immutable value here. */
+/** A member of a consumer group. Its metadata and its current assignment are immutable, and each has a log record. */
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import type { GroupProtocol } from '../classic/group.js'
@@ -7,19 +7,19 @@ import type { GroupDue } from '../group-turn.js'
 /** Member epochs with a special meaning in a heartbeat. */
 export const JOIN_EPOCH = 0
 export const LEAVE_EPOCH = -1
-/** A static member leaves and keeps its partitions for its successor. */
+/** The epoch with which a static member leaves temporarily. Its partitions stay reserved for its instance id. */
 export const STATIC_LEAVE_EPOCH = -2
 
 /** The states of a member, with the codes that its record stores. See reconcile.ts. */
 export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2 } as const
 
-/** By topic id and partition: the epoch in which the member got the partition. */
+/** The epoch in which a member got each of its partitions, by topic id and partition. */
 export type PartitionEpochs = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 /** Partitions as requests and responses list them. */
 export type TopicPartitions = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
 
-/** What the client has said about itself. */
+/** The identity, subscription and settings that a member has sent. */
 export interface MemberMetadata {
   readonly instanceId: string | null
   readonly rackId: string | null
@@ -30,21 +30,21 @@ export interface MemberMetadata {
   readonly regex: string
   readonly rebalanceTimeoutMs: Millis
   readonly serverAssignor: string | null
-  /** Set if the member uses the classic protocol. */
+  /** The settings of a member that uses the classic protocol, or null for any other member. */
   readonly classic: { readonly sessionTimeoutMs: Millis; readonly protocols: readonly GroupProtocol[] } | null
 }
 
 export interface CurrentAssignment {
   readonly epoch: number
   readonly previousEpoch: number
-  /** A `MemberState`, or the code of a later version of Kafka. */
+  /** A `MemberState`, or an unknown code if a later version of Kafka wrote the record. */
   readonly state: number
   readonly assigned: PartitionEpochs
-  /** The member owns these until it confirms that it has revoked them. */
+  /** The partitions that the member must give up. It owns them until it confirms the revocation. */
   readonly revoking: PartitionEpochs
 }
 
-/** What a member has to do in time: send a heartbeat, revoke partitions, or send JoinGroup or SyncGroup. */
+/** The timeouts of a member: for the next heartbeat, for revoking partitions, for JoinGroup and for SyncGroup. */
 export type Timeout = 'session' | 'revoke' | 'join' | 'sync'
 
 export interface ConsumerMember {

@@ -46,7 +46,7 @@ export function changesMember({ before, isReplacement, metadata }: MemberUpdate)
   return before === undefined || isReplacement || !sameMetadata(before.metadata, metadata)
 }
 
-/** Throws ApiError if the member or its topics do not fit. This is the last check before the first write. */
+/** Throws ApiError if the member's record is too large, or if the member and its topics exceed the memory budget. */
 export function requireRoomFor(
   turn: GroupTurn,
   group: ConsumerGroup,
@@ -78,14 +78,14 @@ export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpd
   dropUnusedRegex(turn, group, old.regex)
   const hasNewNames = !sameNames(old.topicNames, metadata.topicNames)
   const hasNewRegex = old.regex !== metadata.regex
-  // An unknown expression raises the epoch later, when it is resolved.
+  // A regular expression that is not resolved yet does not raise the group epoch here. Its resolution will.
   const hasNewTopics = hasNewNames || (hasNewRegex && (metadata.regex === '' || group.resolved.has(metadata.regex)))
   const reason = `member ${memberId} has ${before === undefined ? 'joined' : 'changed its subscription or assignor'}`
   updateEpoch(turn, group, hasNewTopics || assignor !== assignorOf(turn.cluster, group) ? reason : null)
   return hasNewNames || hasNewRegex
 }
 
-/** The successor of a static member takes over its partitions and its target, without a new group epoch. */
+/** Moves the partitions and the target of a static member to its new member id, without a rebalance. */
 function replaceStatic(turn: GroupTurn, group: ConsumerGroup, old: ConsumerMember, memberId: string): void {
   const { groupId } = group
   const overwritten = memberId === old.memberId ? undefined : group.members.get(memberId)?.metadata
@@ -96,12 +96,12 @@ function replaceStatic(turn: GroupTurn, group: ConsumerGroup, old: ConsumerMembe
     currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),
   ])
   if (overwritten === undefined) return
-  // The successor was a member already, and its own partitions need a new owner.
+  // The new id belonged to another member, which is now overwritten. Rebalance to reassign that member's partitions.
   dropUnusedRegex(turn, group, overwritten.regex)
   updateEpoch(turn, group, `member ${memberId} has replaced member ${old.memberId}`)
 }
 
-/** Stores the member's next step towards its target. */
+/** Moves the member's current assignment one step towards its target assignment, and writes the result. */
 export function reconcile(
   turn: GroupTurn,
   group: ConsumerGroup,

@@ -59,7 +59,7 @@ function planMember(turn: GroupTurn, classic: ClassicGroup, member: ClassicMembe
   const subscription = readEmbedded(ConsumerProtocolSubscription, protocol.metadata)
   if (assignment === null || subscription === null) throw noUpgrade(classic, MALFORMED)
   const assigned = withTopicIds(assignment?.assignedPartitions ?? [], turn.cluster.topics)
-  // Only a custom assignor gives a partition to two members, or invents one.
+  // Refuse a partition that does not exist or has two owners. Only a custom assignor produces such an assignment.
   for (const { topicId, partitions } of assigned) {
     const { partitionCount } = turn.cluster.topics.byId(topicId)!
     const isInvalid = (index: number) => index < 0 || index >= partitionCount || group.isOwned(topicId, index)
@@ -84,7 +84,7 @@ function noUpgrade({ groupId }: ClassicGroup, reason: string): ApiError {
   return new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
 
-/** Deletes the classic group and stores the result of `planUpgrade`, if that has members. */
+/** Replaces a classic group by the consumer group from `planUpgrade`. An empty classic group is only deleted. */
 export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: ConsumerGroup): void {
   const { groupId, epoch } = planned
   for (const member of classic.members.values()) {
@@ -114,7 +114,7 @@ export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: Consume
   )
 }
 
-/** Whether the members that remain can form a classic group. */
+/** Whether the group may become a classic group once the `leaving` members are gone. */
 export function mayDowngrade(turn: GroupTurn, group: ConsumerGroup, leaving: readonly ConsumerMember[]): boolean {
   const count = group.members.size - leaving.length
   const classicCount = group.classicMemberCount - leaving.filter(({ metadata }) => metadata.classic !== null).length
@@ -122,7 +122,7 @@ export function mayDowngrade(turn: GroupTurn, group: ConsumerGroup, leaving: rea
   return allowsMigration(turn, 'downgrade') && [...group.protocolCounts.values()].includes(group.classicMemberCount)
 }
 
-/** Replaces the group with a classic one, which rebalances if there is a `reason`. */
+/** Replaces a consumer group by a classic group. If `reason` is not null, the classic group rebalances at once. */
 export function downgrade(
   turn: GroupTurn,
   group: ConsumerGroup,
@@ -133,7 +133,7 @@ export function downgrade(
   const classic = classicGroupFor(turn, group, new Set(leaving))
   write(turn, groupTombstones(group))
   putGroup(turn, classic)
-  // A record without a leader tells the next coordinator to rebalance, so that freed partitions get an owner.
+  // If a rebalance is needed, store no leader. A coordinator that loads this record then starts the rebalance too.
   write(turn, [groupRecord(groupId, { ...classic.metadata(), leader: reason === null ? classic.leaderId : null })])
   for (const member of classic.members.values()) watchSession(turn, member)
   const fields = { group: groupId, members: classic.members.size }
@@ -141,7 +141,7 @@ export function downgrade(
   if (reason !== null) prepareRebalance(turn, classic, reason)
 }
 
-/** A stable classic group whose members have their targets. */
+/** Builds a stable classic group in which each member's assignment is its target from the consumer group. */
 function classicGroupFor(turn: GroupTurn, group: ConsumerGroup, leaving: ReadonlySet<ConsumerMember>): ClassicGroup {
   const { groupId } = group
   const classic = new ClassicGroup(groupId, turn.wallTimeMs)

@@ -21,7 +21,7 @@ import {
 
 type Partitions = Map<string, Map<number, number>>
 
-/** `owned` lists the partitions that the member reports as its own. It is null if they have not changed. */
+/** Computes a member's next assignment. `owned` has the partitions that it reports, or is null if unchanged. */
 export function nextAssignment(
   group: ConsumerGroup,
   member: ConsumerMember,
@@ -42,7 +42,7 @@ function towardsTarget(
   owned: TopicPartitions | null,
 ): CurrentAssignment {
   const { current } = member
-  // The target can be older than the subscription.
+  // Drop topics that the member no longer subscribes to, because the target may be older than the subscription.
   const target = new Map(group.targets.get(member.memberId))
   for (const topicId of target.keys()) if (!group.subscribes(member, topics.byId(topicId))) target.delete(topicId)
   const { kept, lost } = split(current.assigned, (topicId, index) => target.get(topicId)?.has(index) === true)
@@ -59,7 +59,7 @@ function towardsTarget(
   return { epoch, previousEpoch: current.epoch, state, assigned: kept, revoking: NO_PARTITIONS }
 }
 
-/** A member loses the topics that it no longer subscribes to at once, without a new target. */
+/** Takes away the topics that a member no longer subscribes to, without waiting for a new target assignment. */
 function withoutUnsubscribed(
   group: ConsumerGroup,
   member: ConsumerMember,

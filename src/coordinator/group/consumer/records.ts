@@ -76,7 +76,7 @@ export function regexRecord(groupId: string, regularExpression: string, resolved
   return consumerRecords.record('regex', { groupId, regularExpression }, value)
 }
 
-/** Kafka refuses to load tombstones in another order. */
+/** The tombstones that delete a member, in the only order that Kafka can load. */
 export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
   return (['current', 'target', 'member'] as const).map(kind =>
     consumerRecords.record(kind, { groupId, memberId }, null),

@@ -10,7 +10,7 @@ const SLICE_MS: Millis = 2
 const MATCH_MS_MAX: Millis = 10_000
 /** The most matches that all expressions of one group may have together. */
 const MATCHES_MAX = 2_000_000
-/** Many members send the same expression, so the results of the latest checks are kept. */
+/** How many validation results are cached. The cache helps because many members send the same expression. */
 const CHECKED_MAX = 100
 
 interface Allowance {
@@ -18,7 +18,7 @@ interface Allowance {
   matches: number
 }
 
-/** Matches regular expressions against all topics outside of the shard: one group at a time, and in slices. */
+/** Matches the regular expressions of groups against all topics. Serves one group at a time, in short time slices. */
 export class RegexResolver {
   readonly #groups: GroupCoordinator
   readonly #clock: Clock
@@ -32,7 +32,7 @@ export class RegexResolver {
     this.#clock = clock
   }
 
-  /** Why the expression is invalid, or null. */
+  /** Validates a regular expression. Resolves with the reason why it is invalid, or with null. */
   problemOf(regex: string): Promise<string | null> {
     const known = this.#problems.get(regex)
     if (known !== undefined) return known
@@ -96,7 +96,7 @@ export class RegexResolver {
     return resolution
   }
 
-  /** Returns null if the allowance is used up. */
+  /** Collects the names that match. Returns null if that exceeds the time or the number of matches that are `left`. */
   *#filter(names: readonly string[], matches: TopicPattern, left: Allowance): Generator<void, Set<string> | null> {
     const found = new Set<string>()
     for (const name of names) {

@@ -1,4 +1,4 @@
-/** When the regular expressions of a group are resolved, and what the result changes. See regex-resolver.ts. */
+/** Decides when to resolve the regular expressions of a group, and stores the result. See regex-resolver.ts. */
 import type { Millis } from '../../../runtime/ports.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
 import { ConsumerGroup, type ResolvedRegex } from './group.js'
@@ -7,11 +7,11 @@ import { regexRecord } from './records.js'
 import { namesBytes, newTopicsBytes } from './state-bytes.js'
 import { updateEpoch } from './target.js'
 
-/** The shortest time between two resolutions for one group. A constant in Kafka too. */
+/** A group's regular expressions are resolved at most once in this time. Kafka has no option for it either. */
 const REFRESH_MS_MIN: Millis = 10_000
 
 export interface Resolution extends Pick<ResolvedRegex, 'version'> {
-  /** The topics of each expression; null if it exceeds a limit. */
+  /** The matching topics of each expression, or null for an expression that is too expensive to resolve. */
   readonly matches: ReadonlyMap<string, ReadonlySet<string> | null>
 }
 
@@ -33,7 +33,7 @@ export function dropUnusedRegex(turn: GroupTurn, group: ConsumerGroup, regex: st
   if (regex !== '' && !group.regexCounts.has(regex)) write(turn, [regexRecord(group.groupId, regex, null)])
 }
 
-/** Stores a resolution. The group may have changed or gone since it began. */
+/** Stores the topics that matched a group's expressions. The group may have changed or been deleted meanwhile. */
 export function storeResolution(turn: GroupTurn, groupId: string, { matches, version }: Resolution): void {
   const group = turn.groups.get(groupId)
   if (!(group instanceof ConsumerGroup)) return

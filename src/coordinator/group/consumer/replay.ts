@@ -1,4 +1,4 @@
-/** Applies records to a consumer group. After compaction, any record of a group or member can be its first. */
+/** Applies log records to a consumer group. No record relies on an earlier one, which compaction may have removed. */
 import { keptBytes } from '../../kept-bytes.js'
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
@@ -82,7 +82,7 @@ function metadataOf(value: ValueOf<'member'>): MemberMetadata {
 
 function classicOf(value: ValueOf<'member'>['classicMemberMetadata']): MemberMetadata['classic'] {
   if (value === null || value.supportedProtocols.length === 0) return null
-  // Kafka stores a protocol twice if the client has named it twice.
+  // Remove duplicates, because Kafka stores a protocol twice if the client has named it twice.
   const byName = new Map<string, Uint8Array>()
   for (const { name, metadata } of value.supportedProtocols) if (!byName.has(name)) byName.set(name, metadata)
   const protocols = Array.from(byName, ([name, metadata]) => ({ name, metadata: keptBytes(metadata) }))
@@ -99,7 +99,7 @@ function currentOf(value: ValueOf<'current'>): CurrentAssignment {
   }
 }
 
-/** Records of older versions of Kafka have no assignment epochs. The member epoch stands in for them. */
+/** Reads the epoch in which each partition was assigned. Older records lack it, so the member epoch is the default. */
 function epochsOf(topics: ValueOf<'current'>['assignedPartitions'], memberEpoch: number): PartitionEpochs {
   if (topics.length === 0) return NO_PARTITIONS
   return new Map(

@@ -4,7 +4,7 @@ import type { ConsumerGroup } from './group.js'
 import type { AnyPartitions, MemberMetadata } from './member.js'
 
 export const GROUP_BYTES = 2600
-/** A partition is in a target, in a current assignment and in the table of owners. The first two count half each. */
+/** Half of the memory of an assigned partition. It is charged twice: for the target and for the current assignment. */
 const PARTITION_BYTES = 60
 const TOPIC_BYTES = 400
 
@@ -27,7 +27,7 @@ export function partitionsBytes(topics: AnyPartitions | undefined): number {
   return bytes
 }
 
-/** What the topics that are new to the group will take once they are assigned. */
+/** Estimates the memory needed to assign the topics in `names` that the group does not subscribe to yet. */
 export function newTopicsBytes(group: ConsumerGroup, names: Iterable<string>, topics: TopicView): number {
   let bytes = 0
   for (const name of names) {
@@ -37,7 +37,7 @@ export function newTopicsBytes(group: ConsumerGroup, names: Iterable<string>, to
   return bytes
 }
 
-/** What the subscribed partitions that are in no target will take. Topics may have appeared or grown since a join. */
+/** Estimates the memory needed to assign the subscribed partitions that are not in any member's target yet. */
 export function unassignedBytes(group: ConsumerGroup, topics: TopicView): number {
   let count = 0
   for (const name of group.topicCounts.keys()) count += topics.byName(name)?.partitionCount ?? 0

@@ -1,4 +1,4 @@
-/** The group epoch and the target assignment. */
+/** Raises the epoch of a consumer group and computes its target assignment. */
 
 import { NO_ASSIGNMENT } from '../assignors/assignment.js'
 import { assignRange } from '../assignors/range.js'
@@ -30,7 +30,7 @@ export function assignorOf(cluster: ClusterView, group: ConsumerGroup | undefine
   return range >= uniform ? 'range' : 'uniform'
 }
 
-/** Raises the group epoch if there is a reason, or if the subscribed topics have changed. */
+/** Raises the group epoch if the caller gives a `reason`, or if the metadata of the subscribed topics has changed. */
 export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: string | null): void {
   const { topics } = turn.cluster
   const isHashCurrent = group.topicsVersion === topics.version
@@ -45,7 +45,7 @@ export function updateEpoch(turn: GroupTurn, group: ConsumerGroup, reason: strin
   if (group.hasPartitionMetadata) write(turn, [consumerRecords.record('partitions', { groupId }, null)])
 }
 
-/** Computes the target for the group epoch, unless it exists or the assignment interval has not passed. */
+/** Computes a new target assignment if the group epoch has risen and the assignment interval has passed. */
 export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMemberId?: string): void {
   const { groupId, epoch } = group
   if (group.assignmentEpoch >= epoch || group.isAssigning) return

@@ -1,14 +1,14 @@
 /** Regular expressions for topic names in RE2 syntax. Matching takes linear time. The engine is loaded on first use. */
 
-/** Whether the whole name matches. */
+/** Tests whether a regular expression matches the whole topic name. */
 export type TopicPattern = (name: string) => boolean
 
-/** The size limit of a compiled expression. It allows a list of topic names that is as long as a request can hold. */
+/** The size limit of a compiled expression. It is enough for the longest `a|b|c` list that fits into a request. */
 const PROGRAM_SIZE_MAX = 40_000
 const COST_MAX = 200_000
-/** A Unicode class or range expands to many characters. Topic names are ASCII. */
+/** The cost of a Unicode class or range. These are expensive to compile, and ASCII topic names never need them. */
 const UNICODE_COST = 10_000
-/** RE2 refuses a larger repetition count. The limit also applies to the product of nested counts. */
+/** The largest `{n}` count that RE2 accepts. The limit also applies to the product of nested counts. */
 const REPEAT_MAX = 1000
 const TOO_LARGE = 'expression too large'
 

@@ -12,7 +12,7 @@ export function describeShareGroup(turn: GroupTurn, groupId: string): DescribedS
   const members = timelineMapOrder(
     [...group.members.values()],
     ({ memberId }) => javaHash(memberId),
-    // Kafka's table also grows when a member is replaced.
+    // Add 1, because Kafka's hash table reserves room for a new entry even when it only updates a member.
     group.memberCountMax + 1,
   )
   return {

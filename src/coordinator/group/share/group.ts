@@ -34,7 +34,7 @@ export class ShareGroup implements GroupBase {
   readonly type = 'share'
   readonly groupId: string
 
-  // Replicated: only `replay` changes these.
+  // The following fields are rebuilt from the log by `replay`, except `isAssigning`.
   epoch = 1
   metadataHash = 0n
   assignmentEpoch = 1
@@ -42,7 +42,7 @@ export class ShareGroup implements GroupBase {
   assignmentTimestampMs: Millis = 0
   readonly members = new Map<string, ShareMember>()
   readonly targets = new Map<string, Assignment>()
-  /** Null before the first record. */
+  /** The partitions that may have share state, or null if the group has never had any. */
   partitions: StatePartitions | null = null
   /** The number of members that subscribe to each topic name. */
   readonly subscribers = new Map<string, number>()
@@ -51,9 +51,9 @@ export class ShareGroup implements GroupBase {
 
   // The following fields are not replicated.
   readonly sessions = new Map<string, Alarm<GroupDue>>()
-  /** The version of the topics at the last check; -1 if subscriptions or partitions have changed since. */
+  /** The `TopicView.version` at which the group's topics were last checked, or -1 to force a check. */
   checkedVersion = -1
-  /** When a heartbeat starts the initialization of share state; Infinity if there is nothing to do. */
+  /** From this time on, a heartbeat starts to initialize missing share state. Infinity if no state is missing. */
   initializeAt: Millis = Infinity
   /** The state epoch of an initialization that may still reach a share coordinator; -1 if there is none. */
   unsettledEpoch = -1
@@ -67,7 +67,7 @@ export class ShareGroup implements GroupBase {
     return this.members.size === 0 ? 'Empty' : 'Stable'
   }
 
-  /** Accepts records in any order, because compaction keeps only the last one of each key. */
+  /** Applies a record. Records may come in any order, because compaction keeps only the last one of each key. */
   replay(content: ShareContent): void {
     switch (content.kind) {
       case 'epoch':
@@ -170,7 +170,7 @@ export function newMember(memberId: string): ShareMember {
   }
 }
 
-/** Throws ApiError if the group has another type. */
+/** Returns the share group with this id, if it exists. Throws ApiError if the group has another type. */
 export function findShareGroup(tables: GroupTables, groupId: string): ShareGroup | undefined {
   const group = tables.groups.get(groupId)
   if (group === undefined || group instanceof ShareGroup) return group

@@ -28,11 +28,11 @@ export type ShareClient = Pick<ShareMember, 'clientId' | 'clientHost'>
 
 export interface ShareHeartbeatResult {
   readonly response: ShareGroupHeartbeatResponse
-  /** The caller must initialize share state; see partitions.ts. */
+  /** Whether the caller must initialize share state for the group. See partitions.ts. */
   readonly needsState: boolean
 }
 
-/** A member of a share group has only this state in its record. */
+/** The member state that records store. Members of share groups are always stable. */
 const STABLE = 0
 
 export function shareHeartbeat(
@@ -82,7 +82,7 @@ export function shareHeartbeat(
   return { response, needsState: group.initializeAt <= turn.now }
 }
 
-/** Returns the member, unless it is new. Throws ApiError if the heartbeat is refused. */
+/** Checks a heartbeat, and returns its member, or undefined for a new member. Throws ApiError to refuse it. */
 function admit(
   turn: GroupTurn,
   { groupId, memberId, memberEpoch }: ShareGroupHeartbeatRequest,
@@ -97,7 +97,7 @@ function admit(
   if (memberEpoch === 0) return member
   if (member === undefined) throw unknownMember(groupId, memberId)
   const isGreater = memberEpoch > member.epoch
-  // A member sends its previous epoch if it has missed a response.
+  // Accept the previous epoch too, because the member may have missed the last response.
   if (memberEpoch === member.epoch || (!isGreater && memberEpoch === member.previousEpoch)) return member
   const previous = isGreater ? '' : `, and it does not match the previous member epoch (${member.previousEpoch})`
   throw new ApiError(
@@ -107,7 +107,7 @@ function admit(
   )
 }
 
-/** Writes the member if it has changed. Returns whether its subscription has. */
+/** Writes the member's metadata if it has changed. Returns whether the subscribed topics have changed. */
 function updateMember(
   turn: GroupTurn,
   known: ShareMember | undefined,
@@ -136,7 +136,7 @@ function updateMember(
 function reasonToRebalance(turn: GroupTurn, group: ShareGroup): string | null {
   const { topics } = turn.cluster
   if (topics.metadataHash(group.subscribers.keys()) !== group.metadataHash) return 'the subscribed topics have changed'
-  // The next assignment includes all partitions anyway.
+  // An assignment is already pending, and it will include any new partitions.
   if (group.assignmentEpoch < group.epoch) return null
   const unassigned = new Map<string, Set<number>>()
   for (const name of group.subscribers.keys()) {
@@ -246,6 +246,6 @@ export function removeMember(turn: GroupTurn, group: ShareGroup, memberId: strin
   for (const kind of ['current', 'target', 'member'] as const)
     write(turn, [shareRecords.record(kind, { groupId, memberId }, null)])
   rebalance(turn, group, `member ${memberId} is removed: ${why}`)
-  // Without a timestamp, the next member does not wait for the assignment interval.
+  // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
   if (group.members.size === 0) writeTargetEpoch(turn, group, 0)
 }

@@ -31,7 +31,7 @@ export interface Initialization {
   readonly offsets: StartOffsets
 }
 
-/** The pause after an initialization that is known to have failed. */
+/** The pause before a failed initialization of share state is retried. */
 const RETRY_MS: Millis = 1000
 
 export function raiseEpoch(turn: GroupTurn, group: ShareGroup, metadataHash = group.metadataHash): void {
@@ -45,7 +45,7 @@ export function markSubscribedPartitions(turn: GroupTurn, group: ShareGroup): bo
   const missing = without(allPartitionsOf(topics), initialized)
   const unmarked = without(missing, initializing)
   if (unmarked.size > 0) {
-    // Each partition will also be in a target and in a current assignment.
+    // Count the memory three times: each partition will also be in a target and in a current assignment.
     if (!turn.account.hasRoomFor(3 * assignmentBytes(unmarked))) {
       log(turn, 'warn', { group: group.groupId }, `not assigning new partitions: ${turn.account.fullMessage}`)
       return false
@@ -81,7 +81,7 @@ export function beginInitialization(turn: GroupTurn, groupId: string): Initializ
   return { stateEpoch: nextStateEpoch(turn, group), offsets }
 }
 
-/** Prepares new start offsets. Creates the group if there is none. Returns null without offsets. */
+/** Begins to change the start offsets of a group, which it creates if needed. Returns null if `offsets` is empty. */
 export function beginAlteration(turn: GroupTurn, groupId: string, offsets: StartOffsets): Initialization | null {
   const known = findShareGroup(turn, groupId)
   if (known?.state === 'Stable') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
@@ -93,7 +93,7 @@ export function beginAlteration(turn: GroupTurn, groupId: string, offsets: Start
 }
 
 function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {
-  // A higher epoch fences an earlier attempt. If that arrived late, it would erase what members have acknowledged.
+  // Raise the epoch to fence an unfinished earlier initialization, which could arrive late and erase acknowledgements.
   if (group.unsettledEpoch >= group.epoch) raiseEpoch(turn, group)
   group.unsettledEpoch = group.epoch
   return group.epoch
@@ -114,7 +114,7 @@ export function finishInitialization(turn: GroupTurn, groupId: string, done: Ass
   else group.initializeAt = Math.min(group.initializeAt, turn.now + RETRY_MS)
 }
 
-/** Marks those of the topics that have state as deleting, and returns them. Null if the group never had state. */
+/** Marks the given topics as deleting if they have state, and returns them. Null if the group never had state. */
 export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly GroupTopic[]): Assignment | null {
   const group = requireShareGroup(turn, groupId)
   if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)

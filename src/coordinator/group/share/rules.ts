@@ -38,7 +38,7 @@ export const shareRules: ModernGroupRules<ShareGroup, ShareContent> = {
 
   onLoaded(turn, group) {
     for (const memberId of group.members.keys()) watchSession(turn, group, memberId)
-    // Requests of the previous coordinator may still be on their way.
+    // Initialization requests of the previous coordinator may still be in flight, so the next attempt must fence them.
     if (group.partitions?.initializing.size) group.unsettledEpoch = group.epoch
   },
 

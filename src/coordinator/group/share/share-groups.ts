@@ -55,10 +55,10 @@ export const NO_SHARE_OFFSET: ShareOffset = { errorCode: ErrorCode.NONE, startOf
 /** The most calls to share coordinators that one request may have in progress. */
 const CALLS_MAX = 1000
 
-/** The work for share groups that involves share coordinators. The methods for offsets reject with ApiError. */
+/** Runs the operations of share groups that call share coordinators. The methods for offsets reject with ApiError. */
 export class ShareGroups {
   readonly #parts: ShareGroupsParts
-  /** The last change of share state of each group that is not finished. */
+  /** For each group, the most recently queued change of its share state. The next change waits for this promise. */
   readonly #changes = new Map<string, Promise<unknown>>()
 
   constructor(parts: ShareGroupsParts) {
@@ -72,12 +72,12 @@ export class ShareGroups {
       turn => shareHeartbeat(turn, request, client),
       failedHeartbeat,
     )
-    // While another change is in progress, each heartbeat asks again.
+    // Skip the initialization while another change is in progress. A later heartbeat will start it.
     if (needsState && !this.#changes.has(groupId)) void this.#inOrder(groupId, () => this.#initializeMarked(groupId))
     return response
   }
 
-  /** Replaces the state of existing partitions. The group must be empty. */
+  /** Resets the share state of partitions to new start offsets. The group must be empty. */
   alterOffsets(groupId: string, offsets: StartOffsets): Promise<ByPartition<StateResult>> {
     return this.#inOrder(groupId, async () => {
       const work = await this.#run(groupId, turn => beginAlteration(turn, groupId, offsets))
@@ -89,7 +89,7 @@ export class ShareGroups {
     })
   }
 
-  /** Returns the result for each topic that had state, by topic id; null if the group never had any. */
+  /** Deletes the share state of topics. Returns an error code by topic id, or null if the group never had state. */
   deleteOffsets(groupId: string, topics: readonly GroupTopic[]): Promise<ReadonlyMap<string, ErrorCode> | null> {
     return this.#inOrder(groupId, async () => {
       const doomed = await this.#run(groupId, turn => beginDeletion(turn, groupId, topics))
@@ -117,7 +117,7 @@ export class ShareGroups {
     })
   }
 
-  /** As in Kafka, a partition whose state cannot be read has no offset and no error. */
+  /** Reads the start offset and lag of partitions. As in Kafka, unreadable state gives offset -1 and no error. */
   async offsetsOf(groupId: string, partitions: Assignment): Promise<ByPartition<ShareOffset>> {
     const summaries = await callEach(groupId, partitions, key => this.#parts.state.readSummary(key))
     const ends = await this.#parts.endOffsets(
@@ -145,7 +145,7 @@ export class ShareGroups {
 
   async #initializeMarked(groupId: string): Promise<void> {
     const { groups, logger } = this.#parts
-    // If the shard fails, the next coordinator finds the marked partitions in the log.
+    // A failure can be ignored: the log marks the partitions as initializing, so the next coordinator retries.
     const work = await groups.run(
       groupId,
       turn => beginInitialization(turn, groupId),
@@ -153,8 +153,8 @@ export class ShareGroups {
     )
     if (work === null) return
     const errors = topicErrors(await this.#initialize(groupId, work))
-    // A topic is done only if all its partitions are. Otherwise the remaining ones would later look like added
-    // partitions, which start at offset 0.
+    // Mark a topic as initialized only if all its partitions succeeded. Otherwise the retry would mistake the failed
+    // partitions for newly added ones, and start them at offset 0.
     const done = new Map([...partitionsIn(work.offsets)].filter(([topicId]) => errors.get(topicId) === ErrorCode.NONE))
     const failure = await groups.run(
       groupId,

@@ -19,15 +19,15 @@ import { containsTasks, ROLES, type TaskNumbers, tasksOf } from './tasks.js'
 import { plainTopology, sameTopology, type Topology, type TopologyValue, topologyOf } from './topology.js'
 
 export interface Admission {
-  /** Undefined if the heartbeat creates the group. */
+  /** The existing group, or undefined if the heartbeat creates it. */
   readonly group: StreamsGroup | undefined
   /** The stored member: the sender, or the static member that it replaces. */
   readonly known: StreamsMember | undefined
   readonly isReplacement: boolean
   readonly before: MemberMetadata
-  /** The same object as `before` if nothing changes. */
+  /** The member's metadata after the heartbeat. It is the same object as `before` if nothing changes. */
   readonly metadata: MemberMetadata
-  /** The member and the topology, if they are new or changed. */
+  /** The records to write for the member and the topology, if they are new or changed. */
   readonly records: readonly GroupRecord[]
   readonly configuration: Configuration
   readonly owned: Tasks | null
@@ -52,7 +52,7 @@ export function admit(turn: GroupTurn, request: HeartbeatRequest, client: Heartb
   const records = metadata === before ? [] : [memberRecord(groupId, memberId, metadata)]
   const fresh = newTopology(group?.topology ?? null, request.topology)
   if (fresh !== null) records.push(topologyRecord(groupId, fresh))
-  // The size of the record limits the work for the topology.
+  // Check the record size first, so that an oversized topology is refused before it is processed.
   requireRoom(turn, groupId, records, 0)
   const configuration = configure(turn, group?.topology ?? topologyOf(fresh!), group?.configuration ?? null)
   if (owned !== null) checkTasks(configuration.topology, owned)
@@ -86,7 +86,7 @@ function growth(before: object | undefined, after: object | null): number {
   return after === null || after === before ? 0 : bytesOf(after) - bytesOf(before)
 }
 
-/** An empty classic group is replaced. Its offsets stay. */
+/** Returns the streams group to join, or undefined if the id is unused or names an empty classic group. */
 function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined {
   const group = turn.groups.get(groupId)
   const isFree = group === undefined || (group.type === 'classic' && group.state === 'Empty')
@@ -111,7 +111,7 @@ function ownedTasksOf({ activeTasks, standbyTasks, warmupTasks }: HeartbeatReque
   return tasksOf({ activeTasks, standbyTasks, warmupTasks })
 }
 
-/** A member that has missed a response may use its previous epoch, unless it runs tasks that it no longer has. */
+/** Throws if a member's epoch is wrong. The previous epoch is accepted if the member runs only its assigned tasks. */
 function checkEpoch({ current }: StreamsMember, epoch: number, owned: Tasks | null): void {
   if (epoch === current.epoch) return
   if (epoch < current.epoch && epoch === current.previousEpoch && owned !== null) {
@@ -126,7 +126,7 @@ function checkEpoch({ current }: StreamsMember, epoch: number, owned: Tasks | nu
   )
 }
 
-/** A heartbeat leaves out what has not changed. */
+/** Merges a heartbeat into the member's metadata. Fields that the heartbeat omits keep their old values. */
 function updatedMetadata(before: MemberMetadata, request: HeartbeatRequest, client: HeartbeatClient): MemberMetadata {
   const { clientTags, rebalanceTimeoutMs } = request
   if (clientTags !== null) requireDistinct(clientTags, tag => tag.key, 'a client tag')
@@ -158,7 +158,7 @@ export function samePlacement(a: MemberMetadata, b: MemberMetadata): boolean {
   return a.clientTags === b.clientTags || samePairs(a.clientTags, b.clientTags)
 }
 
-/** Returns the topology to store, or null if the group keeps its own. */
+/** Returns the topology to store, or null if the stored topology stays. */
 function newTopology(stored: Topology | null, sent: TopologyValue | null): TopologyValue | null {
   if (sent === null) {
     if (stored !== null) return null

@@ -11,9 +11,9 @@ import {
 import { type Status, status } from './status.js'
 import { type InternalTopic, inputsOf, nameOf, type SubtopologyTopics, type Topology } from './topology.js'
 
-/** Limits the work of one assignment. A small request can name a large topic in many subtopologies. */
+/** The most tasks of a topology. Without a limit, a small request could cause a huge assignment. */
 const TASKS_MAX = 250_000
-/** Limits the lists of partitions by endpoint. A topic counts for each subtopology that reads it. */
+/** The most input partitions, summed over all subtopologies. It bounds the partition lists in heartbeat responses. */
 const INPUT_PARTITIONS_MAX = 1_000_000
 /** The most topics that a status message names. */
 const TOPICS_SHOWN = 3
@@ -22,17 +22,17 @@ export interface ConfiguredSubtopology extends SubtopologyTopics {
   readonly taskCount: number
 }
 
-/** A topology applied to the topics of the cluster. */
+/** A topology with the task and partition counts that follow from the cluster's current topics. */
 export interface ConfiguredTopology {
   /** Why no task can be assigned, or null. */
   readonly problem: Status | null
-  /** Sorted by id, with the partition counts of internal topics. Empty if those cannot be decided. */
+  /** The subtopologies, sorted by id. Empty if source topics are missing or partition counts do not match. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>
   readonly missingTopics: readonly InternalTopic[]
   readonly taskCount: number
 }
 
-/** Throws ApiError if the topology itself is wrong. */
+/** Computes the task counts and the missing internal topics of a topology. Throws ApiError if it is invalid. */
 export function configureTopology(topology: Topology, existing: PartitionCountOf): ConfiguredTopology {
   const joins = joinedTopics(topology.subtopologies)
   const sources = new Set(topology.subtopologies.flatMap(each => each.sourceTopics))

@@ -12,7 +12,7 @@ export type DescribedStreamsGroup = StreamsGroupDescribeResponse['groups'][numbe
 
 const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1, AVAILABLE: 3 }
 
-/** Throws ApiError if there is no such streams group. */
+/** Describes a group for StreamsGroupDescribe. Throws ApiError if there is no such streams group. */
 export function describe(turn: GroupTurn, groupId: string, withDescription: boolean): DescribedStreamsGroup {
   const group = requireGroup(turn, groupId)
   const members = group.inListOrder([...group.members.values()])
@@ -31,7 +31,7 @@ export function describe(turn: GroupTurn, groupId: string, withDescription: bool
   }
 }
 
-/** Internal topics show their partition counts once the topology is ready. */
+/** Describes a group's topology. Once the topology is ready, internal topics show their computed partition counts. */
 function describeTopology({ topology, configuration }: StreamsGroup) {
   if (topology === null) return null
   const subtopologies: Iterable<SubtopologyTopics> =

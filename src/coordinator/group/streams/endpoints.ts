@@ -22,7 +22,7 @@ export function sameEndpoint(a: Endpoint | null, b: Endpoint | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
 }
 
-/** One entry for each member with an endpoint. The member that asks comes last. */
+/** Lists the endpoint and the partitions of each member that has an endpoint. The member that asks comes last. */
 export function endpointsOf(
   group: StreamsGroup,
   asking: StreamsMember,

@@ -27,7 +27,7 @@ export interface MemberMetadata {
   readonly topologyEpoch: number
   readonly processId: string
   readonly userEndpoint: Endpoint | null
-  /** Sorted by key. */
+  /** The member's client tags, sorted by key. */
   readonly clientTags: readonly KeyValue[]
 }
 
@@ -50,9 +50,9 @@ export class StreamsMember {
   current = UNASSIGNED
   taskOffsets: TaskNumbers = NONE
   taskEndOffsets: TaskNumbers = NONE
-  /** The connection that got the last response; null if the member may have missed it. */
+  /** The connection on which the last heartbeat response was sent, or null if the member may have missed it. */
   connectionId: number | null = null
-  /** Whether that response changed the tasks. */
+  /** Whether the last heartbeat response changed the member's tasks. */
   gotNewTasks = false
   session: Alarm<GroupDue> | null = null
   revocation: Alarm<GroupDue> | null = null
@@ -68,7 +68,7 @@ export class StreamsMember {
 export interface GroupMetadata {
   readonly epoch: number
   readonly metadataHash: bigint
-  /** The epoch of the topology if all its topics are right, otherwise -1. */
+  /** The topology epoch if all topics of the topology exist with the right partition counts, otherwise -1. */
   readonly validatedTopologyEpoch: number
   readonly lastAssignmentConfigs: readonly KeyValue[]
   readonly storedDescriptionTopologyEpoch: number
@@ -84,7 +84,7 @@ const NEW_GROUP: GroupMetadata = {
   failedDescriptionTopologyEpoch: -1,
 }
 
-/** The topology as it applies to one version of the topic view. */
+/** A cached `ConfiguredTopology`, with the version and hash of the topic metadata that it was computed from. */
 export interface Configuration {
   readonly topicsVersion: number
   readonly metadataHash: bigint
@@ -96,7 +96,7 @@ export class StreamsGroup implements GroupBase {
   readonly type = 'streams'
   readonly groupId: string
 
-  // From the log.
+  // The following fields are rebuilt from the log, except `isAssigning`.
   metadata = NEW_GROUP
   topology: Topology | null = null
   assignmentEpoch = 1
@@ -111,7 +111,7 @@ export class StreamsGroup implements GroupBase {
   readonly #stableByEpoch = new Map<number, number>()
   memberCountMax = 0
 
-  // Lost when another coordinator takes over.
+  // The following fields exist only in memory, and are lost when another coordinator takes over.
   configuration: Configuration | null = null
   initialDelay: Alarm<GroupDue> | null = null
   shutdownRequestedBy: string | null = null
@@ -119,9 +119,9 @@ export class StreamsGroup implements GroupBase {
   description: TopologyDescription | null = null
   descriptionRequests = 0
   nextDescriptionRequestAt: Millis = -Infinity
-  /** The memory of all parts whose size varies. */
+  /** The estimated memory of the group's members, targets, topology and description. */
   bytes = 0
-  /** The account is charged at least this much, because tasks are assigned some time after they are admitted. */
+  /** Memory reserved for the topology's tasks. The group is charged the larger of this and `bytes`. */
   reservedBytes = 0
 
   constructor(groupId: string) {
@@ -139,7 +139,7 @@ export class StreamsGroup implements GroupBase {
     return instanceId === null ? undefined : this.byInstanceId.get(instanceId)
   }
 
-  /** Sorts members as Kafka lists them. Its table grows when a member is updated, as if one more had joined. */
+  /** Sorts members into the iteration order of Kafka's hash table, which is the order of Kafka's responses. */
   inListOrder(members: readonly StreamsMember[]): StreamsMember[] {
     return timelineMapOrder(members, ({ memberId }) => javaHash(memberId), this.memberCountMax + 1)
   }

@@ -41,13 +41,13 @@ export interface HeartbeatResult {
   readonly missingTopics: readonly InternalTopic[]
 }
 
-/** The response to a heartbeat that fails or leaves. */
+/** Builds a response without tasks, for a refused heartbeat or for a member that leaves. */
 export function bareResponse(errorCode: ErrorCode, errorMessage: string | null = null): StreamsGroupHeartbeatResponse {
   const numbers = { memberEpoch: 0, heartbeatIntervalMs: 0, taskOffsetIntervalMs: 0, endpointInformationEpoch: 0 }
   return { errorCode, errorMessage, memberId: '', status: [], ...numbers }
 }
 
-/** The request must have passed `requestError`. Throws ApiError. */
+/** Handles a StreamsGroupHeartbeat that `requestError` has accepted. Throws ApiError to refuse it. */
 export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): HeartbeatResult {
   rejoinIfVanished(turn, request.groupId, request.memberEpoch)
   if (request.memberEpoch < 0) return leave(turn, request)
@@ -73,7 +73,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
   const { userEndpoint } = member.metadata
   const hasMoved = !sameEndpoint(admission.before.userEndpoint, userEndpoint) || (hasNewTasks && userEndpoint !== null)
   const endpointEpoch = (group.endpointEpoch + Number(hasMoved)) | 0
-  // As in Kafka, the heartbeat that creates a group does not store these two fields. This is visible in responses.
+  // Kafka does not store these two fields when a heartbeat creates the group. Do the same, to give equal responses.
   if (admission.group !== undefined) {
     group.endpointEpoch = endpointEpoch
     group.configuration = admission.configuration
@@ -114,7 +114,7 @@ function hasMissedTasks(member: StreamsMember, client: HeartbeatClient, { owned 
   return owned === null ? member.gotNewTasks : !sameTasks(owned, member.current.assigned)
 }
 
-/** The member got an error because its records were not committed in time. They may still take effect. */
+/** Records that a member got an error instead of its response, so that its next heartbeat gets any missed tasks. */
 export function onResponseLost({ groups }: GroupTurn, groupId: string, memberId: string): void {
   const group = groups.get(groupId)
   const member = group instanceof StreamsGroup ? group.members.get(memberId) : undefined
@@ -128,7 +128,7 @@ function intervalMsOf(turn: GroupTurn, group: StreamsGroup, problem: Status | nu
   return pacedHeartbeatMs(turn, group, configuredMs, problem === null && group.state !== 'Stable')
 }
 
-/** Stores what the member has sent. */
+/** Stores the member's metadata, topology and task offsets from a heartbeat, and returns the group. */
 function store(turn: GroupTurn, request: HeartbeatRequest, admission: Admission): StreamsGroup {
   const { groupId, memberId } = request
   if (admission.group === undefined && turn.groups.has(groupId)) write(turn, [groupRecord(groupId, null)])
@@ -169,14 +169,15 @@ function updateGroupEpoch(
   const lastAssignmentConfigs = assignmentConfigsOf(turn.cluster.optionsOf(group.groupId))
   const start = (reason: string) =>
     startEpoch(turn, group, reason, { metadataHash, validatedTopologyEpoch, lastAssignmentConfigs })
-  // A static member can come back with another address or client id.
+  // A changed member causes a rebalance. For a static member, only the fields that an assignor uses count.
   if (metadata !== before && (instanceId === null || !samePlacement(before, metadata))) {
     start(`member ${member.memberId} has ${known === undefined ? 'joined' : 'changed'}`)
   } else if (metadataHash !== last.metadataHash || validatedTopologyEpoch !== last.validatedTopologyEpoch) {
     start('topics of the topology have changed')
   } else if (!samePairs(lastAssignmentConfigs, last.lastAssignmentConfigs)) start('options of the group have changed')
   else if (group.state === 'Stable' && !hasReachedTarget(group, member)) {
-    // Another coordinator has left the member at an intermediate step, such as a warm-up task. The target stays.
+    // A previous coordinator left the member short of its target, for example with a warm-up task. Start a new epoch
+    // with the same target, so that the member moves on.
     start(`member ${member.memberId} does not have the tasks of its target`)
     write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, group.assignmentTimestampMs)])
   }
@@ -188,7 +189,7 @@ function hasReachedTarget(group: StreamsGroup, member: StreamsMember): boolean {
   return member.reached === target
 }
 
-/** Returns whether the assigned tasks have changed. */
+/** Moves a member one step towards its target assignment. Returns whether its assigned tasks have changed. */
 function updateMemberEpoch(turn: GroupTurn, group: StreamsGroup, member: StreamsMember, owned: Tasks | null): boolean {
   const { memberId, current, metadata } = member
   const { assignmentEpoch: targetEpoch, holders } = group
@@ -209,7 +210,7 @@ function leave(turn: GroupTurn, request: HeartbeatRequest): HeartbeatResult {
   if (request.shutdownApplication && group.members.size > 0) group.shutdownRequestedBy ??= memberId
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === PAUSE_EPOCH) {
-    // The member that replaces this one starts with epoch 0, and must be able to commit offsets.
+    // Mark the tasks as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
     const activeSince = activeEpochs([member.current.assigned], () => JOIN_EPOCH)
     const paused = { ...member.current, epoch: PAUSE_EPOCH, revoking: NO_TASKS, activeSince }
     write(turn, [currentRecord(groupId, memberId, paused)])

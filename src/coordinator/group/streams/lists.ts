@@ -10,7 +10,7 @@ export function samePairs(a: readonly KeyValue[], b: readonly KeyValue[]): boole
   return a.length === b.length && a.every(({ key, value }, index) => key === b[index]!.key && value === b[index]!.value)
 }
 
-/** The error for a mistake that Kafka Streams cannot make. Kafka has no error code for such mistakes. */
+/** The error for a malformed request that Kafka Streams would never send. Kafka has no specific code for it. */
 export function malformed(reason: string): ApiError {
   return new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, reason)
 }
@@ -19,7 +19,7 @@ export function requireDistinct<T>(items: readonly T[], keyOf: (item: T) => stri
   if (items.length > 1 && new Set(items.map(keyOf)).size < items.length) throw malformed(`${what} is listed twice`)
 }
 
-/** A sorted copy without other fields. */
+/** Copies the pairs, sorted by key, and drops all fields except `key` and `value`. */
 export function sortedPairs(pairs: readonly KeyValue[]): KeyValue[] {
   return sortedBy(pairs, pair => pair.key).map(({ key, value }) => ({ key, value }))
 }

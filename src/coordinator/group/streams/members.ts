@@ -28,7 +28,7 @@ export function startEpoch(
 export function removeMember(turn: GroupTurn, group: StreamsGroup, { memberId }: StreamsMember, why: string): void {
   write(turn, memberTombstones(group.groupId, memberId))
   startEpoch(turn, group, `member ${memberId} ${why}`)
-  // Without a timestamp, the next member does not wait for the assignment interval.
+  // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
   if (group.members.size === 0) write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, 0)])
 }
 
@@ -44,7 +44,7 @@ export function watchSession(turn: GroupTurn, group: StreamsGroup, member: Strea
   turn.deadlines.set(member.session, turn.now + turn.cluster.optionsOf(group.groupId)['streams.session.timeout.ms'])
 }
 
-/** Watches the revocation of a member's tasks. Call it whenever the member's assignment has changed. */
+/** Starts or stops the timeout for revoking tasks. Call it whenever the member's assignment has changed. */
 export function watchRevocation(turn: GroupTurn, group: StreamsGroup, member: StreamsMember): void {
   if (member.current.state === MemberState.UNREVOKED && member.current.epoch >= 0) {
     member.revocation ??= removal(group, member, 'did not revoke its tasks within the rebalance timeout')

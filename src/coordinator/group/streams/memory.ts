@@ -5,15 +5,15 @@ import type { TopologyValue } from './topology.js'
 
 export const GROUP_BYTES = 3000
 export const MEMBER_BYTES = 600
-/** One copy of a task: in the target, in the current assignment and in the indexes. */
+/** The memory of one assigned task, summed over the target, the current assignment and the indexes. */
 export const TASK_BYTES = 200
 
-/** The size of plain data with arrays, maps and sets. */
+/** Estimates the memory of a value made of strings, objects, arrays, maps and sets. */
 export function bytesOf(value: unknown): number {
   if (typeof value === 'string') return 24 + 2 * value.length
   if (typeof value !== 'object' || value === null) return 0
   if (value instanceof Set) return 160 + 32 * value.size
-  // Empty maps are shared.
+  // An empty map costs nothing, because one empty instance is shared.
   if (value instanceof Map && value.size === 0) return 0
   let bytes = value instanceof Map ? 180 : 48
   if (value instanceof Map) for (const [key, part] of value) bytes += 48 + bytesOf(key) + bytesOf(part)
@@ -26,14 +26,12 @@ export function topologyBytes(topology: TopologyValue | null): number {
   return 3 * bytesOf(topology?.subtopologies)
 }
 
-/**
- * The memory of a member without its task offsets. Tasks count twice, because they are also in the index of holders.
- */
+/** The memory of a member without its task offsets. Tasks count twice, because `TaskHolders` has them too. */
 export function memberBytes({ memberId, metadata, current }: StreamsMember): number {
   return MEMBER_BYTES + bytesOf(memberId) + bytesOf(metadata) + 2 * bytesOf(current)
 }
 
-/** `bytes` is negative if the group shrinks. */
+/** Adds `bytes` to the group's memory and charges the budget. `bytes` is negative if the group shrinks. */
 export function grow({ account }: GroupTables, group: StreamsGroup, bytes: number): void {
   const before = chargedBytes(group)
   group.bytes += bytes

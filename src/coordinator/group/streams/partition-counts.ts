@@ -36,7 +36,7 @@ export function joinedTopics(subtopologies: readonly Subtopology[]): string[][] 
   )
 }
 
-/** Returns the counts, or the reason why joined topics do not match. All source topics must exist. */
+/** Returns the partition count of each internal topic, or why joined topics do not match. Source topics must exist. */
 export function decidePartitionCounts(
   subtopologies: readonly Subtopology[],
   joins: readonly (readonly string[])[],
@@ -60,7 +60,10 @@ const WAITING = 0
 const READY = 1
 const DONE = 2
 
-/** Goes round the subtopologies. As in Kafka, each decides its sinks as soon as one of its inputs has a count. */
+/**
+ * Computes the partition counts of repartition topics. As in Kafka, it loops over the subtopologies. As soon as one
+ * input of a subtopology has a known count, its sink topics get the largest known count of its inputs.
+ */
 function repartitionCounts(subtopologies: readonly Subtopology[], existing: PartitionCountOf): Map<string, number> {
   const counts = new Map<string, number>()
   const readers = new Map<string, number[]>()

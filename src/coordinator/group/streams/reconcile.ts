@@ -61,7 +61,7 @@ export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: n
   return state === MemberState.STABLE && epoch === targetEpoch
 }
 
-/** Returns `current` itself if nothing changes. */
+/** Computes a member's next assignment. Returns `current` itself if nothing changes. */
 export function reconcile(input: Reconciliation): CurrentAssignment {
   const { current, owned, targetEpoch } = input
   switch (current.state) {
@@ -116,7 +116,10 @@ function hasRole(tasks: Tasks, id: string, partition: number): boolean {
   return ROLES.some(role => hasTask(tasks[role], id, partition))
 }
 
-/** Splits the target: `assigned` at once, `available` when nothing is left to revoke, and what others still hold. */
+/**
+ * Splits the target into tasks that the member has at once (`assigned`), and tasks that it gets after it has revoked
+ * its old ones (`available`). `isWaiting` is true if further tasks of the target are not released yet.
+ */
 function splitTarget(input: Reconciliation) {
   const before = input.current.assigned
   const split = { assigned: newTasks(), available: newTasks(), isWaiting: false }
@@ -134,7 +137,7 @@ function isBlocked({ current, holders, processId }: Reconciliation, wanted: Role
     const processes = holders.processesOf(held, id, partition)
     if (held === 'active' && wanted === 'active') return processes.length > 0
     if (!processes.includes(processId)) return false
-    // The member's own task changes its role directly, except from active to warm-up.
+    // A task that this member holds itself does not block it, unless the role changes from active to warm-up.
     return !hasTask(current.assigned[held], id, partition) || (held === 'active' && wanted === 'warmup')
   })
 }

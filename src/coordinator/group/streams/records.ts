@@ -22,7 +22,7 @@ export const streamsRecords = new RecordTable('streams', {
 export type StreamsContent = ContentOf<typeof streamsRecords>
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> }
-/** Records have the types of decoded values, but nothing changes them. */
+/** Casts away `readonly`, as the types of record values require. That is safe, because records are never modified. */
 const asValue = <T>(value: T) => value as Mutable<T>
 
 export function metadataRecord(groupId: string, metadata: GroupMetadata): GroupRecord {
@@ -70,7 +70,7 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
 export function currentOf(value: ValueOf<typeof schemas.StreamsGroupCurrentMemberAssignmentValue>): CurrentAssignment {
   const activeSince = new Map<string, Map<number, number>>()
   for (const ids of value.activeTasksPendingRevocation.concat(value.activeTasks)) {
-    // Kafka 4.1 did not store the epochs.
+    // Records of Kafka 4.1 have no assignment epochs, so the member epoch is the default.
     const epochs = ids.assignmentEpochs?.length === ids.partitions.length ? ids.assignmentEpochs : []
     const since = entryOf(activeSince, ids.subtopologyId, () => new Map<number, number>())
     for (const [index, partition] of ids.partitions.entries()) since.set(partition, epochs[index] ?? value.memberEpoch)
@@ -89,7 +89,7 @@ export function currentOf(value: ValueOf<typeof schemas.StreamsGroupCurrentMembe
   }
 }
 
-/** Kafka loads tombstones only in this order. */
+/** The tombstones that delete a member, in the only order that Kafka can load. */
 export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
   return (['current', 'target', 'member'] as const).map(kind =>
     streamsRecords.record(kind, { groupId, memberId }, null),

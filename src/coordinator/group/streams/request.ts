@@ -1,4 +1,4 @@
-/** A StreamsGroupHeartbeat, and the checks that need no group. */
+/** Validates a StreamsGroupHeartbeat request, as far as that is possible without the group's state. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupHeartbeatRequest } from '#protocol/messages/streams-group-heartbeat.js'
 import type { ClusterView } from '../cluster-view.js'
@@ -24,7 +24,7 @@ export function invalidRequest(message: string): ApiError {
   return new ApiError(ErrorCode.INVALID_REQUEST, message)
 }
 
-/** Returns the first mistake in Kafka's order, or null. */
+/** Validates a request with Kafka's checks, in Kafka's order. Returns the first error, or null. */
 export function requestError(request: HeartbeatRequest): ApiError | null {
   const { memberEpoch, topology, activeTasks } = request
   if (topology?.subtopologies.some(each => each.sourceTopicRegex.length > 0)) {

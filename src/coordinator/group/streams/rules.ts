@@ -37,7 +37,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
     if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
     if (!isTransactional && !command.knowsMemberEpochs) return ErrorCode.UNSUPPORTED_VERSION
     if (epoch >= current.epoch) return epoch === current.epoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
-    // A commit can overlap with a heartbeat. An older epoch is safe for tasks that the member has had since then.
+    // A heartbeat can overtake a commit. So accept an older epoch for tasks that the member has owned since that epoch.
     return (topic, _topicId, partition) => {
       const id = group.topology?.readers.get(topic)
       const since = id === undefined ? undefined : current.activeSince.get(id)?.get(partition)
@@ -46,7 +46,7 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
   },
 
   fetchError(group, memberId, memberEpoch) {
-    // Kafka has no better code for an epoch without a member.
+    // A request with an epoch but no member id gets UNKNOWN_SERVER_ERROR, as in Kafka.
     if (memberId === null) return memberEpoch < 0 ? ErrorCode.NONE : ErrorCode.UNKNOWN_SERVER_ERROR
     const member = group.members.get(memberId)
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID

@@ -14,7 +14,7 @@ export interface Status {
   readonly statusDetail: string
 }
 
-/** Details quote ids and topics, and must fit into a string of the protocol. */
+/** The text of a status is cut to this length, because it quotes ids and topics and must fit into a protocol string. */
 const DETAIL_LENGTH_MAX = 10_900
 
 export function status(name: keyof typeof StatusCode, statusDetail: string): Status {

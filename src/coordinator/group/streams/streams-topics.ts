@@ -2,12 +2,12 @@ import type { TopicClient, TopicMaker } from '../../../controller/internal-topic
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import type { InternalTopic } from './topology.js'
 
-/** Beyond this number, the oldest failure is forgotten, and its topic is tried again earlier. */
+/** The most failed topic creations that are remembered. Beyond that, the oldest is forgotten and may be retried. */
 const FAILURES_MAX = 1000
-/** A reason is cut to this length, because it can quote an option of any length and must fit into a status. */
+/** A failure's message is cut to this length, because it may quote a long option and must fit into a response. */
 const REASON_LENGTH_MAX = 2000
 
-/** Creates the internal topics of streams groups. No heartbeat waits for that; a later one reports a failure. */
+/** Creates the internal topics of streams groups in the background. A later heartbeat reports any failure. */
 export class StreamsTopics {
   readonly #topicMaker: Pick<TopicMaker, 'createFor'>
   readonly #clock: Clock
@@ -19,7 +19,7 @@ export class StreamsTopics {
     this.#clock = clock
   }
 
-  /** Why the topic could not be created, until it is tried again. */
+  /** Returns why the topic could not be created, or null if there was no failure or a retry is due. */
   failureOf(name: string): string | null {
     const failure = this.#failures.get(name)
     return failure !== undefined && this.#clock.now() < failure.retryAt ? failure.reason : null

@@ -41,7 +41,7 @@ function endInitialDelay(turn: GroupTurn, group: StreamsGroup): void {
   if (group.configuration !== null) updateTarget(turn, group, group.configuration.topology)
 }
 
-/** Brings the target to the group epoch, or returns why that must wait. */
+/** Computes a new target assignment if the group epoch has risen. Returns a status if the assignment is delayed. */
 export function updateTarget(
   turn: GroupTurn,
   group: StreamsGroup,

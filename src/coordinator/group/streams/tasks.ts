@@ -73,7 +73,7 @@ export function tasksOf({ activeTasks, standbyTasks, warmupTasks }: TaskLists): 
   return { active: assignmentOf(activeTasks), standby: assignmentOf(standbyTasks), warmup: assignmentOf(warmupTasks) }
 }
 
-/** Partitions ascend. Subtopologies are sorted by id, unless `order` says otherwise. */
+/** Converts tasks to the lists in messages and records, sorted by id and partition. `order` may reorder the ids. */
 export function taskListsOf(tasks: Tasks, order = (ids: string[]) => ids): TaskLists {
   const listOf = (assignment: Assignment) =>
     order([...assignment.keys()].sort()).map(id => ({ subtopologyId: id, partitions: ascending(assignment.get(id)!) }))

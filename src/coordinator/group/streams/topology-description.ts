@@ -1,6 +1,6 @@
 /**
- * The processor graph of an application, for tools (KIP-1331). As with Kafka's in-memory plugin, the log holds only its
- * epoch. A coordinator that does not have the graph asks a member for it.
+ * Keeps the processor graph of a Streams application, which admin tools can show (KIP-1331). As with Kafka's in-memory
+ * plugin, the graph is not written to the log. A coordinator that does not have the graph asks a member for it.
  */
 
 import type * as messages from '#protocol/messages/streams-group-topology-description-update.js'
@@ -21,10 +21,7 @@ type GraphNode = TopologyDescription['globalStores'][number]['source']
 
 const IN_MEMORY_PLUGIN = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
 const NodeType = { SOURCE: 1, PROCESSOR: 2, SINK: 3 }
-/**
- * The pause between two requests for the description doubles each time, because clients may have turned descriptions
- * off.
- */
+/** The pause between two requests for the description. It doubles, because a client may be set never to send one. */
 const BACK_OFF = doubling(30_000, 3_600_000)
 
 export function keepsDescriptions(cluster: ClusterView): boolean {
@@ -67,7 +64,7 @@ function normalized({ subtopologies, globalStores }: TopologyDescription): Topol
   }
 }
 
-/** Keeps only the fields of the node's type. */
+/** Copies a node of the graph, and clears the fields that do not apply to its type. */
 function nodeOf({ name, nodeType, sourceTopics, sinkTopic, stores, successors }: GraphNode): GraphNode {
   if (!Object.values(NodeType).includes(nodeType)) throw invalidRequest(`Unknown topology node type: ${nodeType}`)
   return {

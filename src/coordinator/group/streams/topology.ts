@@ -1,7 +1,7 @@
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import type { KeyValue } from './lists.js'
 
-/** A repartition or changelog topic. 0 leaves `partitions` or `replicationFactor` to the broker. */
+/** A repartition or changelog topic. If `partitions` or `replicationFactor` is 0, the broker chooses the value. */
 export interface InternalTopic {
   readonly name: string
   readonly partitions: number
@@ -35,7 +35,7 @@ export interface TopologyValue {
   readonly subtopologies: readonly Subtopology[]
 }
 
-/** The topics that an application reads and keeps its state in, with indexes. */
+/** The topology of a Streams application, with lookup tables for its subtopologies and topics. */
 export interface Topology extends TopologyValue {
   readonly byId: ReadonlyMap<string, Subtopology>
   /** The id of the subtopology that reads each source and repartition topic. */
@@ -50,7 +50,7 @@ export function inputsOf({ sourceTopics, repartitionSourceTopics }: SubtopologyT
   return sourceTopics.concat(repartitionSourceTopics.map(nameOf))
 }
 
-/** Every topic that the subtopologies name, once. */
+/** Lists all topics that the subtopologies name, without duplicates. */
 export function topicNamesOf(subtopologies: readonly SubtopologyTopics[]): string[] {
   const names = subtopologies.flatMap(each => [
     ...each.sourceTopics,
@@ -70,7 +70,7 @@ export function topologyOf(value: TopologyValue): Topology {
   return { epoch: value.epoch, subtopologies, byId, readers, requiredTopics: new Set(required) }
 }
 
-/** A copy without unknown tagged fields, which are views of the request. */
+/** Copies a topology without its unknown tagged fields, which point into a buffer that will be reused. */
 export function plainTopology({ epoch, subtopologies }: TopologyValue): TopologyValue {
   return { epoch, subtopologies: subtopologies.map(plainSubtopology) }
 }
@@ -97,7 +97,7 @@ function plainSubtopology(subtopology: Subtopology): Subtopology {
   }
 }
 
-/** The order of the subtopologies does not matter; the order within them does. */
+/** Whether two topologies are equal. Subtopologies may be in any order, but the lists inside them must match. */
 export function sameTopology(a: TopologyValue, b: TopologyValue): boolean {
   if (a.epoch !== b.epoch || a.subtopologies.length !== b.subtopologies.length) return false
   const subtopologyText = (subtopology: Subtopology) => JSON.stringify(plainSubtopology(subtopology))

@@ -65,7 +65,7 @@ function parseTemplate(settings: SaslSettings, text: string): { header: JsonObje
   )
 }
 
-/** Like Kafka, it also takes the base64 of a PKCS #8 key without the lines of PEM. */
+/** Parses a private key in PEM. Like Kafka, it also accepts a PKCS #8 key as bare base64. */
 function parseKey(settings: SaslSettings, text: string): KeyObject {
   const passphrase = settings.get('sasl.oauthbearer.assertion.private.key.passphrase') ?? ''
   try {

@@ -10,7 +10,7 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Null if the text is no JSON object. The error of the parser is dropped, because it quotes the text. */
+/** Parses a JSON object, or returns null. The parser's error is dropped, because it could quote a secret. */
 export function parseObject(text: string): JsonObject | null {
   try {
     const value: unknown = JSON.parse(text)
@@ -57,12 +57,12 @@ export function decodeToken(token: string): DecodedToken | null {
   return header && claims && { header, claims, texts, signature: parts[3]! }
 }
 
-/** For Kafka, a member with the value null is absent. */
+/** Whether a JSON value is a string or missing. As in Kafka, null counts as missing. */
 export function isAbsentOrText(value: unknown): boolean {
   return typeof (value ?? '') === 'string'
 }
 
-/** Trims as Java does. JavaScript would also remove a no-break space, and so give two users the same name. */
+/** Trims like Java. JavaScript's `trim` also removes no-break spaces, which could make two user names equal. */
 export function trimmed(text: string): string {
   let start = 0
   let end = text.length
@@ -71,7 +71,7 @@ export function trimmed(text: string): string {
   return text.slice(start, end)
 }
 
-/** The time in a claim, which counts seconds; null if it is none. */
+/** Converts a time claim from seconds to milliseconds. Returns null unless the claim is a non-negative number. */
 export function timeOf(claim: unknown): Millis | null {
   return typeof claim === 'number' && claim >= 0 ? Math.min(Math.round(claim * 1000), Number.MAX_SAFE_INTEGER) : null
 }
@@ -80,7 +80,7 @@ export function isUserName(claim: unknown): claim is string {
   return typeof claim === 'string' && trimmed(claim) !== '' && claim.length <= USER_LENGTH_MAX
 }
 
-/** The items of a scope claim; '' for one that is not text. As in Kafka, a string with spaces is one item. */
+/** Lists the scopes in a claim, with '' for each non-string item. As in Kafka, a string is not split at spaces. */
 export function scopesOf(claim: unknown): readonly string[] {
   if (typeof claim === 'string') return [trimmed(claim)]
   return Array.isArray(claim) ? claim.map(item => (typeof item === 'string' ? trimmed(item) : '')) : []

@@ -11,7 +11,7 @@ import { parseObject } from './claims.js'
 const RESPONSE_BYTES_MAX = 1024 * 1024
 /** The timeout for connecting and for reading, unless the options set one. */
 const TIMEOUT_MS: Millis = 10_000
-/** Limits the description in a provider's error. It is long enough for the explanations of Microsoft Entra. */
+/** A provider's error description is cut to this length, which is enough for the messages of Microsoft Entra. */
 const DESCRIPTION_LENGTH_MAX = 300
 
 const HOST_CHECK = 'ssl.endpoint.identification.algorithm'
@@ -39,16 +39,16 @@ type Attempt = { readonly text: string } | { readonly problem: string; readonly 
 
 /** The URL at which an OAuth provider offers keys or tokens. It may name a file. */
 export class Endpoint {
-  /** The option with the URL. */
+  /** The name of the option that sets the URL. */
   readonly option: string
-  /** Null unless the URL names a file. */
+  /** The path of a `file:` URL, or null for other URLs. */
   readonly path: string | null
   readonly #request: Omit<WebRequest, keyof Form>
   readonly #ports: SaslPorts
   readonly #backoffMs: Millis
   readonly #backoffMsMax: Millis
 
-  /** `signal` ends all requests. Throws SaslConfigError. */
+  /** Reads the URL and timeouts from the settings, or throws SaslConfigError. `signal` aborts all requests. */
   constructor(kind: keyof typeof OPTIONS, settings: SaslSettings, ports: SaslPorts, signal: AbortSignal) {
     const names = OPTIONS[kind]
     const text = settings.location(names.url, 'urls')
@@ -71,7 +71,7 @@ export class Endpoint {
     }
   }
 
-  /** Reads the file or the response. Retries with doubling pauses until the largest backoff has passed. */
+  /** Reads the file or requests the URL. A request is retried with doubling pauses for up to `#backoffMsMax`. */
   async read(form: () => Form | Promise<Form> = () => ({ headers: {}, body: null, secrets: [] })): Promise<string> {
     const { clock, disk, web } = this.#ports
     if (this.path !== null) return readSmallFile(disk, this.option, this.path)
@@ -83,7 +83,7 @@ export class Endpoint {
       if ('text' in attempt) return attempt.text
       const leftMs = deadline - clock.now()
       if (!attempt.isRetriable || leftMs <= 0 || signal.aborted) {
-        // The other parts of the URL may contain secrets.
+        // Show only the origin and path, because the rest of the URL may contain secrets.
         throw new Error(`${this.option}: the request to ${url.origin}${url.pathname} failed: ${attempt.problem}`)
       }
       await web.pause(Math.min(backOff.next(), leftMs), signal)
@@ -107,14 +107,14 @@ export class Endpoint {
 }
 
 /**
- * The code and the description in the error response of a provider, as the end of a message; '' if there are none.
- * RFC 6749 defines the first pair of names, and Okta uses the second.
+ * Formats the code and description in a provider's error response as a suffix for a message, or returns ''. The fields
+ * are `error` and `error_description` (RFC 6749), or `errorCode` and `errorSummary` (Okta).
  */
 export function providerError(text: string, secrets: readonly string[]): string {
   const response = parseObject(text)
   const part = (start: string, value: unknown, lengthMax?: number): string => {
     if (typeof value !== 'string') return ''
-    // Entra appends ids and a time. They would make each repetition of an error a new line in the log.
+    // Cut off the trace id and time that Microsoft Entra appends, so that a repeated error is logged only once.
     let safe = value.split('Trace ID:', 1)[0]!.trim()
     for (const secret of secrets) if (secret !== '') safe = safe.replaceAll(secret, '[hidden]')
     return start + quoted(safe, lengthMax)
@@ -124,12 +124,12 @@ export function providerError(text: string, secrets: readonly string[]): string 
 }
 
 /**
- * As in Kafka, the `ssl.*` options for the provider are options of the login module. Without a trust store among them,
- * the one in Java's system properties applies.
+ * Builds the TLS settings for requests to the provider. As in Kafka, they come from the `ssl.*` options of the login
+ * module. If those name no trust store, the trust store in Java's system properties applies.
  */
 function tlsOf(settings: SaslSettings, { disk, logger, systemProperties }: SaslPorts): TlsSettings | null {
   const options = new Map([...settings.jaas].filter(([key]) => key.startsWith('ssl.')))
-  // Kafka does not use this option here, so it may have any value. Only the empty one has an effect.
+  // Kafka accepts any value of this option here. So ignore it unless it is empty, which turns the host check off.
   if (options.get(HOST_CHECK)) options.delete(HOST_CHECK)
   const hasOwnTrust = options.has('ssl.truststore.location') || options.has('ssl.truststore.certificates')
   let path = hasOwnTrust ? undefined : systemProperties.get(TRUST_STORE)

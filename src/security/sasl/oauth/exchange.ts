@@ -62,15 +62,15 @@ function parseFirstMessage(text: string): { authorizationId: string; token: stri
   return decodeSaslName(authorizationId) === null || token === undefined ? null : { authorizationId, token }
 }
 
-/** Whether `key=value` may accompany a token. */
+/** Whether a `key=value` pair is a valid SASL extension, which a client may send with its token. */
 export function isExtension(pair: string): boolean {
   return PAIR.test(pair) && !pair.startsWith('auth=')
 }
 
-/** The tokens of a client. */
+/** Provides the OAuth token with which a client logs in. */
 export interface TokenSupply {
   current(): string | Promise<string>
-  /** A server has refused the current token. */
+  /** Called when a server has refused the current token. */
   onRefused?(): void
 }
 

@@ -7,11 +7,11 @@ import { hasRepeatedMember, isObject, type JsonObject, parseObject, withoutTrail
 import type { Endpoint } from './endpoint.js'
 import { type Algorithm, type ProviderKey, readKey, selectKey } from './keys.js'
 
-/** Tokens with unknown keys cause at most one read in this time, so that strangers cannot flood the provider. */
+/** Tokens with unknown keys cause at most one refresh in this time, so that clients cannot flood the provider. */
 const UNKNOWN_KEY_PAUSE_MS: Millis = 10_000
-/** How long a login waits for that read. */
+/** How long a login with an unknown key waits for the keys to be refreshed. */
 const LOGIN_WAIT_MS: Millis = 2000
-/** The pause between two reads of a file, and the shortest one for a URL. */
+/** The refresh interval for keys in a file. It is also the shortest interval allowed for keys at a URL. */
 const REFRESH_MS_MIN: Millis = 1000
 /** The longest pause after a failed read. */
 const RETRY_MS: Millis = 60_000
@@ -31,7 +31,7 @@ export class KeySet {
   #unknownKeyAt: Millis = -Infinity
   #lastProblem: string | null = null
 
-  /** `signal` ends the refreshes. */
+  /** The keys are refreshed periodically until `signal` is aborted. */
   constructor(endpoint: Endpoint, refreshMs: Millis, ports: SaslPorts, signal: AbortSignal) {
     this.#endpoint = endpoint
     this.#refreshMs = endpoint.path === null ? Math.max(refreshMs, REFRESH_MS_MIN) : REFRESH_MS_MIN
@@ -46,7 +46,7 @@ export class KeySet {
     this.#schedule(this.#refreshMs)
   }
 
-  /** The key for a token, or null. An unknown key may be a new one, so it causes a refresh. */
+  /** Finds the key for a token, or null. An unknown key causes a refresh, because the provider may have added it. */
   async keyFor(header: JsonObject, algorithm: Algorithm): Promise<ProviderKey | null> {
     const known = selectKey(this.#keys, header, algorithm)
     if (known !== null) return known
@@ -99,7 +99,7 @@ export class KeySet {
     this.#ports.logger[count === 0 ? 'warn' : 'info']({ option }, `loaded ${count} OAuth key(s)`)
   }
 
-  /** As in Kafka, a key that cannot be used does not affect the others. */
+  /** Parses the keys of a key set. As in Kafka, an unusable key is skipped and does not affect the other keys. */
   #usableKeys(items: readonly (JsonObject | null)[]): ProviderKey[] {
     const keys: ProviderKey[] = []
     for (const [index, item] of items.entries()) {

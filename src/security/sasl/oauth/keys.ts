@@ -9,7 +9,7 @@ import { isAbsentOrText, isObject, type JsonObject } from './claims.js'
 
 export interface Algorithm {
   readonly keyType: string
-  /** Null for EdDSA, which has no separate hash. */
+  /** The name of the hash function, or null for EdDSA, which has no separate hash. */
   readonly hash: string | null
   /** The curves that the algorithm works with; null for RSA. */
   readonly curves: readonly string[] | null
@@ -46,7 +46,7 @@ const COORDINATE_BYTES: ReadonlyMap<unknown, number> = new Map([
   ['P-521', 66],
 ])
 
-/** The members that identify the certificate of a key, in a key and in the header of a token, and their hashes. */
+/** The fields in which keys and token headers carry a certificate thumbprint, each with its hash function. */
 const THUMBPRINTS = [
   ['x5t', 'sha1'],
   ['x5t#S256', 'sha256'],
@@ -54,7 +54,7 @@ const THUMBPRINTS = [
 const TEXT_MEMBERS = ['kid', 'use', 'alg', 'x5t', 'x5t#S256', 'x5u']
 
 export interface ProviderKey {
-  /** The members of the JSON Web Key. Missing thumbprints are filled in from its certificate. */
+  /** The fields of the JSON Web Key. Missing thumbprints are computed from its certificate. */
   readonly members: JsonObject
   readonly publicKey: KeyObject
 }
@@ -74,7 +74,7 @@ export function readKey(item: unknown): ProviderKey {
   return { members, publicKey }
 }
 
-/** Uses only the public members. Providers write numbers with and without leading zeros, in either kind of base64. */
+/** Builds the public key of a JSON Web Key. Accepts numbers with or without leading zeros, in base64 or base64url. */
 function publicKeyOf(item: JsonObject): KeyObject {
   const bytesOf = (name: string): Buffer => {
     const text = item[name]
@@ -111,8 +111,8 @@ function certificateOf({ x5c = [] }: JsonObject): X509Certificate | undefined {
 }
 
 /**
- * The key for a token with this header. The algorithm and the curve of a key matter only if several keys fit. Of the
- * keys that still fit then, only the first one is tried.
+ * Selects the key for a token by key type, id, use and thumbprint. If several keys match, the algorithm and then the
+ * curve narrow the choice. Returns the first remaining key, or null.
  */
 export function selectKey(keys: readonly ProviderKey[], header: JsonObject, algorithm: Algorithm): ProviderKey | null {
   const { keyType, curves } = algorithm
@@ -132,7 +132,7 @@ export function selectKey(keys: readonly ProviderKey[], header: JsonObject, algo
   return fitting[0] ?? null
 }
 
-/** Resolves with the reason why `key` does not prove the signature of `token`, or with null if it does. */
+/** Verifies the signature of a token with a key. Resolves with null if it is valid, and otherwise with the reason. */
 export async function signatureProblem(token: string, algorithm: Algorithm, key: ProviderKey): Promise<string | null> {
   const { members, publicKey } = key
   const { hash, curves, options } = algorithm
@@ -144,7 +144,7 @@ export async function signatureProblem(token: string, algorithm: Algorithm, key:
   const end = token.lastIndexOf('.')
   const signed = Buffer.from(token.slice(0, end))
   const signature = Buffer.from(token.slice(end + 1), 'base64')
-  // With a callback, the work is done outside of the event loop.
+  // The asynchronous form of `verify` runs in the thread pool, so it does not block the event loop.
   const isValid = await promisify(verify)(hash, signed, { key: publicKey, ...options }, signature).catch(() => false)
   return isValid ? null : `it was not made with ${name}`
 }

@@ -12,8 +12,8 @@ const { defaultRetriever, fileRetriever, clientCredentialsRetriever, jwtBearerRe
 const { defaultJwtValidator, brokerJwtValidator, clientJwtValidator } = OAuthClass
 
 /**
- * Tokens from a file or from the token endpoint of a provider, which is not asked before the first login. Rejects with
- * SaslConfigError.
+ * Creates a supply of tokens from a file or from a provider's token endpoint. The provider is first contacted at the
+ * first login. Rejects with SaslConfigError.
  */
 export async function retrievedTokens(
   settings: SaslSettings,
@@ -35,7 +35,7 @@ export async function retrievedTokens(
     secrets = request.secrets
     return request
   }
-  // Report missing credentials and unreadable keys at start.
+  // Build one request now, so that missing credentials and unreadable keys are reported at start.
   await form()
   return new TokenCache(settings, ports, async () => {
     const text = await endpoint.read(form)

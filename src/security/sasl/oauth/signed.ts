@@ -18,10 +18,10 @@ import type { TokenValidator, Verdict } from './exchange.js'
 import { KeySet } from './key-set.js'
 import { ALGORITHMS, signatureProblem } from './keys.js'
 
-/** Kafka refuses a later time, because its milliseconds do not fit into 64 bits. */
+/** The limit for times in claims. Kafka refuses later times, whose milliseconds do not fit into 64 bits. */
 const SECONDS_MAX = 2 ** 63 / 1000
 
-/** The claims that need an expected value, each with the option that accepts any value instead. */
+/** The claims for which an expected value must be configured, each with the option that lifts this requirement. */
 const WAIVERS = [
   ['audience', 'sasl.oauthbearer.allow.unverified.audience'],
   ['issuer', 'sasl.oauthbearer.allow.unverified.issuer'],
@@ -36,7 +36,10 @@ interface Expected {
   readonly scopeClaim: string
 }
 
-/** Checks tokens against the keys of a provider, which it refreshes until `signal`. Rejects with SaslConfigError. */
+/**
+ * Creates a validator that checks tokens against a provider's keys. The keys are refreshed until `signal` is aborted.
+ * Rejects with SaslConfigError.
+ */
 export async function signedValidator(
   settings: SaslSettings,
   ports: SaslPorts,
@@ -58,7 +61,7 @@ export async function signedValidator(
   }
 }
 
-/** Resolves with null if a key of the provider has signed the token. */
+/** Verifies a token's header and signature. Resolves with null if they are valid, and otherwise with the reason. */
 async function verificationProblem(token: string, { header }: DecodedToken, keys: KeySet): Promise<string | null> {
   const wrong = ['alg', 'kid', 'x5t', 'x5t#S256', 'cty'].find(name => !isAbsentOrText(header[name]))
   if (wrong !== undefined) return `the header "${wrong}" is not a string`
@@ -100,7 +103,7 @@ function checkClaims(claims: JsonObject, expected: Expected, now: Millis): Verdi
   return { ok: true, user: trimmed(user), expiresAt }
 }
 
-/** The time in a claim; null if it is none. Kafka drops fractions of a second. */
+/** Reads a time claim in whole seconds, as Kafka does. Returns null if the claim is not a valid time. */
 function secondsOf(claim: unknown): number | null {
   return typeof claim === 'number' && Math.abs(claim) < SECONDS_MAX ? Math.trunc(claim) : null
 }

@@ -10,7 +10,7 @@ const RETRY_MS: Millis = 5000
 /** How long logins wait for a new token while the old one is still valid. */
 const WAIT_MS: Millis = 1000
 
-/** Keeps the token of a client. The first login after the refresh time gets a new one. Times are wall times. */
+/** Caches a client's OAuth token. The first login after the refresh time fetches a new token. Times are wall times. */
 export class TokenCache implements TokenSupply {
   readonly #ports: SaslPorts
   readonly #retrieve: () => Promise<string>
@@ -72,7 +72,10 @@ export class TokenCache implements TokenSupply {
     }
   }
 
-  /** As in Kafka, the shortest period and the buffer apply only if both fit into the life of the token. */
+  /**
+   * Computes how long a token is used before it is refreshed. As in Kafka, the minimum period and the buffer before
+   * expiry apply only if both fit into the token's lifetime.
+   */
   #keepMs(lifeMs: Millis): Millis {
     const { factor, jitter, periodMsMin, bufferMs } = this.#window
     const shareMs = lifeMs * Math.min(1, factor + (jitter * this.#ports.random.below(1000)) / 1000)

@@ -6,7 +6,7 @@ import { isTokenExpired, splitPrincipal, tokenHmac } from '../../delegation-toke
 import { ANONYMOUS, type Principal, userPrincipal } from '../../principal.js'
 import { deriveKeys } from './proof.js'
 
-/** How long the session lasts if a user logs in before this node has caught up, when the credential may be outdated. */
+/** The session lifetime for logins before this node has current metadata. It is short: credentials may be outdated. */
 export const PROVISIONAL_SESSION_MS: Millis = 60_000
 
 type Salting = Pick<ScramCredential, 'salt' | 'iterations'>
@@ -16,25 +16,28 @@ export interface Account {
   readonly keys: Keys
   readonly principal: Principal
   readonly expiresAt: Millis | null
-  /** Why the login fails with any proof; null if the account is valid. */
+  /** The reason to refuse the login whatever the password is, or null if the account is valid. */
   readonly refusal: string | null
 }
 
 export interface AccountSources {
   readonly clock: Clock
   readonly image: () => MetadataImage
-  /** The users on this node's disk. They apply while the image is empty. */
+  /** Returns the users in the metadata log on this node's disk. They apply until metadata is first published. */
   readonly storedUsers: () => ScramImage
   readonly tokenSecret: string | null
 }
 
-/** The users and delegation tokens that can log in with one SCRAM mechanism, and decoys for all other names. */
+/**
+ * Looks up the users and delegation tokens of one SCRAM mechanism. An unknown name gets a made-up credential, a decoy,
+ * so that a client cannot find out which users exist.
+ */
 export class ScramAccounts {
   readonly #mechanism: ScramMechanism
   readonly #sources: AccountSources
   readonly #decoyKeys: Keys
   readonly #ownSeed = randomUUID()
-  /** The keys of each delegation token. An entry is collected together with its token. */
+  /** Caches the derived keys of each delegation token, for as long as the token object exists. */
   readonly #tokenKeys = new WeakMap<DelegationToken, Promise<Keys>>()
 
   constructor(mechanism: ScramMechanism, sources: AccountSources) {
@@ -45,7 +48,7 @@ export class ScramAccounts {
 
   userSalting(user: string): Salting {
     const users = this.#users
-    // The decoy is computed for known users too, so that known and unknown users take the same time.
+    // Compute the decoy salt for known users too, so that timing does not reveal whether a user exists.
     const decoy = this.#decoySalting(user, users.values().next().value)
     return users.get(user) ?? decoy
   }
@@ -57,10 +60,7 @@ export class ScramAccounts {
     return { keys, principal: userPrincipal(user), expiresAt, refusal: null }
   }
 
-  /**
-   * The salt is derived from the id of the token, whether the token exists or not. That is safe, because ids are
-   * random.
-   */
+  /** Derives the salt of a token from its id, even if no such token exists. That is safe, because ids are random. */
   tokenSalting(tokenId: string): Salting {
     return { salt: textSalt(tokenId), iterations: SCRAM_ITERATIONS_MIN }
   }
@@ -95,7 +95,7 @@ export class ScramAccounts {
     return { keys: this.#decoyKeys, principal: ANONYMOUS, expiresAt: null, refusal }
   }
 
-  /** A salt for a name, with the form and the iterations of the real credential `model`. */
+  /** Makes up a salt for an unknown user. Its format and iteration count imitate the real credential `model`. */
   #decoySalting(user: string, model: Salting | undefined): Salting {
     const seed = `${this.#decoySeed},${this.#mechanism.name},${user}`
     if (model === undefined) return { salt: textSalt(seed), iterations: SCRAM_ITERATIONS_MIN }
@@ -106,8 +106,8 @@ export class ScramAccounts {
   }
 
   /**
-   * Like a real salt, a decoy must be the same on all nodes and after restarts, and a stranger must not be able to
-   * compute it. A directory id of the first broker is such a seed. A seed from a password would allow offline guessing.
+   * The seed for the made-up salts of unknown users: a directory id of the first broker. That id is the same on all
+   * nodes and after restarts, and outsiders cannot guess it. A seed from a password would allow offline guessing.
    */
   get #decoySeed(): string {
     const { brokers } = this.#sources.image().cluster

@@ -11,14 +11,14 @@ import { deriveKeys, isSameSecret, mask, newNonce, signature } from './proof.js'
 
 type KeysOf = (salt: Buffer, iterations: number) => Promise<ScramKeys>
 
-/** With `isToken`, the user is the id of a delegation token, and the password is its HMAC in base64. */
+/** Creates the client side of SCRAM. With `isToken`, `user` is a token id and `password` is its HMAC in base64. */
 export function scramClient(
   mechanism: ScramMechanism,
   user: string,
   password: string,
   isToken = false,
 ): ClientMechanism {
-  // All nodes send the same salt, so only the first login derives the keys.
+  // Cache the derived keys. All nodes send the same salt, so only the first login has to derive them.
   let last: { salt: Buffer; iterations: number; keys: Promise<ScramKeys> } | null = null
   const keysOf: KeysOf = (salt, iterations) => {
     if (last === null || last.iterations !== iterations || !last.salt.equals(salt)) {

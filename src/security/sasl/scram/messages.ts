@@ -10,7 +10,7 @@
  */
 import { decodeSaslName } from '../sasl-name.js'
 
-/** Bounds what an unfinished login keeps in memory. */
+/** The largest SCRAM message. It bounds the memory of an unfinished login. */
 const MESSAGE_BYTES_MAX = 8192
 
 const NONCE = '[!-+\\--~]+'
@@ -18,18 +18,18 @@ const BASE64 = '(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{2}==)?'
 const EXTENSIONS = '(?:,[A-Za-z]+=[\\x01-+\\--\\x7f]+)*'
 const CLIENT_FIRST = new RegExp(`^n,(?:a=([^,]+))?,(n=([^,]+),r=(${NONCE})(${EXTENSIONS}))$`)
 const SERVER_FIRST = new RegExp(`^r=(${NONCE}),s=(${BASE64}),i=(\\d+)${EXTENSIONS}$`)
-/** This message may have no extensions. Kafka leaves them out when it checks the proof, so a correct proof fails. */
+/** The client's final message. Extensions are refused here, because they make Kafka's check of the proof fail too. */
 const CLIENT_FINAL = new RegExp(`^(c=${BASE64},r=(${NONCE})),p=(${BASE64})$`)
 const SERVER_FINAL = new RegExp(`^v=(${BASE64})${EXTENSIONS}$`)
 
 export interface ClientFirst {
-  /** Empty if there is none. Kafka compares it with the user's name without decoding it. */
+  /** The authorization id, or '' if there is none. As in Kafka, it is compared with the user name without decoding. */
   readonly authorizationId: string
   readonly user: string
   readonly nonce: string
-  /** `user` is the id of a delegation token. */
+  /** Whether `user` is the id of a delegation token. */
   readonly isToken: boolean
-  /** The part that the proof covers. */
+  /** The message without its header (client-first-message-bare in RFC 5802). The proof is computed over this part. */
   readonly bare: string
 }
 
@@ -57,7 +57,7 @@ export function parseClientFinal(message: Buffer): { withoutProof: string; nonce
   return found && { withoutProof: found[1]!, nonce: found[2]!, proof: Buffer.from(found[3]!, 'base64') }
 }
 
-/** The server's signature. */
+/** Returns the signature in the server's final message, or null if the message is malformed. */
 export function parseServerFinal(message: Buffer): Buffer | null {
   const found = match(SERVER_FINAL, message)
   return found && Buffer.from(found[1]!, 'base64')

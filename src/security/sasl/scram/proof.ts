@@ -1,4 +1,4 @@
-/** The computations of RFC 5802, section 3. `transcript` is its AuthMessage. */
+/** The computations of SCRAM (RFC 5802, section 3). The parameter `transcript` is the RFC's AuthMessage. */
 import { createHmac, pbkdf2, randomUUID, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import { type ScramKeys, type ScramMechanism, scramKeys } from '../../../metadata/scram-keys.js'
@@ -24,7 +24,7 @@ export function signature({ hash }: ScramMechanism, key: Uint8Array, transcript:
   return createHmac(hash, key).update(transcript).digest()
 }
 
-/** Turns a client key into its proof, and a proof into its client key. */
+/** XORs `bytes` with the client signature. That turns a client key into a proof, and a proof back into the key. */
 export function mask(mechanism: ScramMechanism, storedKey: Uint8Array, transcript: string, bytes: Buffer): Buffer {
   const result = signature(mechanism, storedKey, transcript)
   for (let index = 0; index < result.length; index++) result[index]! ^= bytes[index]!

@@ -46,7 +46,7 @@ export class ScramLogin implements ServerLogin {
     const mechanism = this.#mechanism
     const final = parseClientFinal(message)
     if (final === null || final.proof.length !== mechanism.bytes) return failure('malformed final message')
-    // Older versions of librdkafka repeat their own nonce. The proof still covers the nonce of the server.
+    // Older versions of librdkafka send the client nonce twice. That is safe: the proof still covers the server nonce.
     if (final.nonce !== nonce && final.nonce !== first.nonce + nonce) return failure('wrong nonce in the final message')
     const transcript = `${first.bare},${challenge},${final.withoutProof}`
     const verify = ({ keys, refusal, principal, expiresAt }: Account): LoginStep => {

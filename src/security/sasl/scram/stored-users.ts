@@ -6,19 +6,20 @@ import { ScramState } from '../../../metadata/state/access-state.js'
 export interface StoredMetadata {
   /** The records of the newest snapshot and of the log after it, committed or not. */
   storedRecords(): Iterable<MetadataRecord>
-  /** The records from formatting. */
+  /** The bootstrap records that were written when the storage was formatted. */
   bootstrapRecords(): Iterable<MetadataRecord>
 }
 
 /**
- * The SCRAM users on this node's disk. Controllers need them to log in at each other and elect a leader; before that,
- * no metadata is published. The users from formatting count only while the log is empty, so deleted ones stay away.
+ * Reads the SCRAM users from this node's disk. Controllers need them to authenticate each other for the first election,
+ * before any metadata is published. The bootstrap users apply only while the log is empty, so that a deleted user does
+ * not come back.
  */
 export function readStoredUsers(stored: StoredMetadata): ScramImage {
   return usersIn(stored.storedRecords()) ?? usersIn(stored.bootstrapRecords()) ?? new ScramState()
 }
 
-/** Null if there are no records, apart from unfinished or aborted metadata transactions. */
+/** Replays SCRAM records. Skips unfinished and aborted transactions, and returns null if the log has nothing else. */
 function usersIn(records: Iterable<MetadataRecord>): ScramState | null {
   let users: ScramState | null = null
   let beforeTransaction: ScramState | null = null

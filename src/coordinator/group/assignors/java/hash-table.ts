@@ -17,10 +17,10 @@ export const UUIDS: KeyType<string> = { hash: uuidHash, compare: compareUuids }
 
 const DEFAULT_CAPACITY = 16
 const LOAD_FACTOR = 0.75
-/** A slot with more entries gets a tree. A table below `TREE_CAPACITY_MIN` grows instead. */
+/** A slot with more entries than this becomes a tree, unless the table is below `TREE_CAPACITY_MIN` and grows. */
 const LIST_LENGTH_MAX = 8
 const TREE_CAPACITY_MIN = 64
-/** When the table grows, a slot with fewer entries loses its tree. */
+/** When the table grows, a tree with fewer entries than this becomes a list again. */
 const TREE_SIZE_MIN = 7
 
 interface Entry<K> {
@@ -35,14 +35,14 @@ export function capacityFor(size: number): number {
   return Math.floor(size / LOAD_FACTOR) + 1
 }
 
-/** A table to which `keys` were added one by one. */
+/** Builds a table by adding `keys` one by one. */
 export function tableOf<K>(type: KeyType<K>, keys: Iterable<K>, capacity?: number): HashTable<K> {
   const table = new HashTable(type, capacity)
   for (const key of keys) table.add(key)
   return table
 }
 
-/** `new HashSet<>(keys)`, where the collection reports `size` keys. */
+/** Builds the table that Java's `new HashSet<>(keys)` builds for a collection of `size` keys. */
 export function copiedSet<K>(type: KeyType<K>, keys: Iterable<K>, size: number): HashTable<K> {
   return tableOf(type, keys, Math.max(DEFAULT_CAPACITY, capacityFor(size)))
 }
@@ -75,14 +75,14 @@ export class HashTable<K> {
     return keys
   }
 
-  /** Like `put`: a new key is the last of its slot, and the table grows afterwards. Returns whether the key is new. */
+  /** Adds a key like Java's `put`: at the end of its slot, before the table grows. Returns whether the key is new. */
   add(key: K): boolean {
     const added = this.#insert(key, false)
     if (added && this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
     return added
   }
 
-  /** Like `computeIfAbsent`: the table grows beforehand, even for a known key. A new key is first in its slot. */
+  /** Adds a key like Java's `computeIfAbsent`: a full table grows first, then a new key goes first in its slot. */
   addFirst(key: K): void {
     if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
     this.#insert(key, true)

@@ -1,4 +1,4 @@
-/** The red-black tree of the textbooks. Its shape determines the order in a crowded slot of a hash table. */
+/** A standard red-black tree. Java's HashMap uses one for a slot with many keys, and its shape affects their order. */
 
 type Side = 'left' | 'right'
 
@@ -34,7 +34,7 @@ export class RedBlackTree<T> {
     return this.#nodeOf(item)?.item
   }
 
-  /** Adds a new item. Returns the item below which it was attached, before any rotation. */
+  /** Adds a new item. Returns the item that was its parent before the tree was rebalanced. */
   add(item: T): T | undefined {
     let parent: Node<T> | null = null
     let side: Side = 'left'
