@@ -21,7 +21,7 @@ export interface RecordOrigin {
 }
 
 /** The producer of transactional records. */
-export interface TransactionalProducer {
+export interface VerifiedProducer {
   readonly producerId: number
   readonly producerEpoch: number
   /** The proof from `Partition.beginVerification` that the transaction is open. A later marker invalidates it. */
@@ -62,7 +62,7 @@ export type ShardEffect<Response, Rec extends ShardRecord> =
       readonly atomic: boolean
       /** Whether the machine has applied the records already. Such records may exceed the batch size limit. */
       readonly isReplayed?: boolean
-      readonly producer?: TransactionalProducer
+      readonly producer?: VerifiedProducer
     }
   /** Sends a response once everything appended so far is committed. */
   | { readonly type: 'response'; readonly ticket: Ticket; readonly response: Response }
@@ -92,7 +92,7 @@ const BATCH_HEADER_BYTES = 61
 
 /** How many bytes a zigzag varint of a length takes. */
 function lengthBytes(length: number): number {
-  return length < 64 ? 1 : length < 8192 ? 2 : length < 1048576 ? 3 : length < 134217728 ? 4 : 5
+  return length < 64 ? 1 : length < 8192 ? 2 : length < 1_048_576 ? 3 : length < 134_217_728 ? 4 : 5
 }
 
 /** The encoded size of the record at position `index` in a batch whose records all have the same timestamp. */

@@ -19,8 +19,8 @@ import {
   type ShardEffect,
   type ShardMachine,
   type ShardRecord,
-  type TransactionalProducer,
   type TransactionMarker,
+  type VerifiedProducer,
 } from './shard-machine.js'
 
 /** The properties that all shards of a coordinator share. */
@@ -57,7 +57,7 @@ export interface ShardPorts {
  */
 export type ShardState = 'loading' | 'active' | 'failed' | 'closed'
 
-type Letter<Command> =
+type ShardRequest<Command> =
   | { readonly ticket: Ticket; readonly command: Command }
   | { readonly ticket: Ticket; readonly marker: TransactionMarker; readonly onCommitted: () => void }
 
@@ -67,7 +67,7 @@ interface Waiter<Response> {
 }
 
 /** A response that waits until all records before `endOffset` are committed. */
-interface Held<Response> {
+interface HeldResponse<Response> {
   readonly endOffset: number
   readonly deadline: Millis
   readonly ticket: Ticket
@@ -91,12 +91,12 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #state: ShardState = 'loading'
   #machine: ShardMachine<Command, Response, Rec> | null = null
   /** Changes when the machine is dropped, so that callbacks for the old machine have no effect. */
-  #life = 0
+  #incarnation = 0
   readonly #backOff = new BackOff(BACK_OFF)
 
   #lastTicket: Ticket = 0
   readonly #waiting = new Map<Ticket, Waiter<Response>>()
-  #mailbox: Mailbox<Letter<Command>> | null = null
+  #mailbox: Mailbox<ShardRequest<Command>> | null = null
   #afterLoad: { readonly command: Command; readonly waiter: Waiter<Response> }[] = []
   /** The timer for the deadline of an active machine, or for the next attempt to load the shard. */
   #timer: { readonly at: Millis; readonly timer: Timer } | null = null
@@ -107,7 +107,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   /** The offset of the next record. */
   #nextOffset = 0
   #committedOffset = 0
-  #held: Held<Response>[] = []
+  #held: HeldResponse<Response>[] = []
   #heldTimer: Timer | null = null
 
   constructor(partition: number, log: ShardLog, kind: ShardKind<Command, Response, Rec>, ports: ShardPorts) {
@@ -143,9 +143,9 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#post({ ticket: ++this.#lastTicket, command }, waiter)
   }
 
-  #post(letter: Letter<Command>, waiter: Waiter<Response>): void {
-    this.#waiting.set(letter.ticket, waiter)
-    assert(this.#mailbox?.post(letter), 'the mailbox has room for every command that may wait')
+  #post(request: ShardRequest<Command>, waiter: Waiter<Response>): void {
+    this.#waiting.set(request.ticket, waiter)
+    assert(this.#mailbox?.post(request), 'the mailbox has room for every command that may wait')
   }
 
   /**
@@ -192,7 +192,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   // Loading
 
   #load(): void {
-    const life = this.#life
+    const incarnation = this.#incarnation
     const machine = this.#kind.createMachine(this.partition, this.#log)
     this.#machine = machine
     // An empty partition has nothing to replay, so it can become active at once.
@@ -205,11 +205,11 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       return
     }
     this.#ports.queueLoad(async () => {
-      if (life !== this.#life) return
+      if (incarnation !== this.#incarnation) return
       try {
-        await this.#replayLog(machine, life)
+        await this.#replayLog(machine, incarnation)
       } catch (error) {
-        if (life === this.#life) this.#loadFailed(error as Error)
+        if (incarnation === this.#incarnation) this.#loadFailed(error as Error)
       }
     })
   }
@@ -221,7 +221,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     return preparing === null
   }
 
-  async #replayLog(machine: ShardMachine<Command, Response, Rec>, life: number): Promise<void> {
+  async #replayLog(machine: ShardMachine<Command, Response, Rec>, incarnation: number): Promise<void> {
     const { clock } = this.#ports
     const began = clock.now()
     await loadCompression(this.#kind.compression)
@@ -233,9 +233,9 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       decode: this.#kind.decode,
       bytesMax: this.#kind.loadBytesMax,
       clock,
-      isAbandoned: () => life !== this.#life,
+      isAbandoned: () => incarnation !== this.#incarnation,
     })
-    if (life !== this.#life) return
+    if (incarnation !== this.#incarnation) return
     const fields = { ...summary, milliseconds: Math.round(clock.now() - began) }
     this.#logger.debug(fields, 'loaded the partition')
     if (summary.unknown > 0) {
@@ -250,7 +250,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#nextOffset = this.#log.endOffset
     this.#committedOffset = this.#log.startOffset
     const { clock } = this.#ports
-    this.#mailbox = new Mailbox(clock, this.#kind.ticketsMax + AFTER_LOAD_MAX, letters => this.#turn(letters))
+    this.#mailbox = new Mailbox(clock, this.#kind.ticketsMax + AFTER_LOAD_MAX, requests => this.#turn(requests))
     const effects = machine.step({ type: 'loaded', wallTimeMs: clock.wallTime() }, clock.now())
     this.#awaitCommit()
     this.#carryOut(() => this.#apply(effects))
@@ -288,7 +288,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   #drop(code: ErrorCode): void {
-    this.#life++
+    this.#incarnation++
     this.#machine?.close()
     this.#machine = null
     this.#timer?.timer.cancel()
@@ -307,17 +307,17 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   // Turns
 
   /** Passes commands and due deadlines to the machine. */
-  #turn(letters: readonly Letter<Command>[]): void {
+  #turn(requests: readonly ShardRequest<Command>[]): void {
     const { clock } = this.#ports
     const machine = this.#machine!
     const wallTimeMs = clock.wallTime()
     this.#carryOut(() => {
-      for (const letter of letters) {
-        if ('marker' in letter) {
-          this.#appendMarker(letter.ticket, letter.marker, letter.onCommitted)
+      for (const request of requests) {
+        if ('marker' in request) {
+          this.#appendMarker(request.ticket, request.marker, request.onCommitted)
           continue
         }
-        const { ticket, command } = letter
+        const { ticket, command } = request
         this.#apply(machine.step({ type: 'command', ticket, command, wallTimeMs }, clock.now()), ticket)
       }
       const now = clock.now()
@@ -327,14 +327,14 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
 
   /** Runs `work`, appends its records and sets the timer. If appending fails, the state is reloaded from the log. */
   #carryOut(work: () => void): void {
-    const life = this.#life
+    const incarnation = this.#incarnation
     try {
       work()
       this.#flush()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       // The shard may be closed by now, because a failed write takes its log directory offline at once.
-      if (life !== this.#life) return
+      if (incarnation !== this.#incarnation) return
       const code = error.code
       const text = `cannot append to the partition (${errorName(code)}): reloading its state from the log`
       this.#logger.warn({ error: error.message, code: errorName(code) }, text)
@@ -428,7 +428,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /** Appends records as part of a transaction. If the log refuses them, the command fails, and the result is false. */
-  #appendInTransaction(records: readonly Rec[], producer: TransactionalProducer, command: Ticket): boolean {
+  #appendInTransaction(records: readonly Rec[], producer: VerifiedProducer, command: Ticket): boolean {
     const { producerId, producerEpoch, guard } = producer
     const timestamp = this.#ports.clock.wallTime()
     const batch = buildBatch({
@@ -481,10 +481,10 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   #awaitCommit(): void {
-    const life = this.#life
+    const incarnation = this.#incarnation
     const endOffset = this.#nextOffset
     this.#log.whenCommitted(endOffset, () => {
-      if (life !== this.#life || endOffset <= this.#committedOffset) return
+      if (incarnation !== this.#incarnation || endOffset <= this.#committedOffset) return
       this.#committedOffset = endOffset
       this.#backOff.reset()
       this.#release()

@@ -41,7 +41,7 @@ export const addPartitionsToTxn = handler(
       const isBatched = request.transactions.length > 1
       const results = request.transactions.map(async transaction => ({
         transactionalId: transaction.transactionalId,
-        topicResults: await resultsOf(services, transaction, apiVersion, NO_TOPICS, isBatched),
+        topicResults: await addOrVerify(services, transaction, apiVersion, NO_TOPICS, isBatched),
       }))
       return { errorCode: ErrorCode.NONE, resultsByTransaction: await Promise.all(results) }
     }
@@ -55,11 +55,11 @@ export const addPartitionsToTxn = handler(
     permissions.require('WRITE', 'TRANSACTIONAL_ID', transaction.transactionalId)
     const names = transaction.topics.map(({ name }) => name)
     const denied = new Set(names.filter(name => isInternalTopic(name) || !permissions.allows('WRITE', 'TOPIC', name)))
-    return { resultsByTopicV3AndBelow: await resultsOf(services, transaction, apiVersion, denied) }
+    return { resultsByTopicV3AndBelow: await addOrVerify(services, transaction, apiVersion, denied) }
   },
 )
 
-async function resultsOf(
+async function addOrVerify(
   { topics: lookup, transactions }: AddPartitionsToTxnServices,
   { topics: named, verifyOnly, ...identity }: Transaction,
   apiVersion: number,

@@ -1,7 +1,7 @@
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { answerAddVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * AddRaftVoter 0-1.
@@ -11,5 +11,5 @@ import { askerOf, type QuorumServices, sourceOf } from './support/quorum-service
  * Versions:  1 optional response before the change is committed (KIP-1186).
  */
 export const addRaftVoter = clusterHandler(AddRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
-  answerAddVoter(askerOf(services), request, sourceOf(services, context)),
+  answerAddVoter(quorumCaller(services), request, sourceOf(services, context)),
 )

@@ -5,8 +5,8 @@ import { errorCodeOf, isExpectedError } from '../replication/replication-error.j
 import { clusterHandler } from '../request/handler.js'
 
 /** The longest folder name that file systems allow, and the characters that a future replica adds to its name. */
-const FOLDER_NAME_MAX = 255
-const FUTURE_SUFFIX = 40
+const FOLDER_NAME_LENGTH_MAX = 255
+const FUTURE_SUFFIX_LENGTH = 40
 
 /**
  * AlterReplicaLogDirs 1-2.
@@ -48,7 +48,7 @@ function pathsByTopic(dirs: AlterReplicaLogDirsRequest['dirs']): ReadonlyMap<str
 }
 
 function move(replicas: ReplicaManager, path: string, topic: string, index: number): number {
-  if (topic.length + String(index).length + 1 + FUTURE_SUFFIX > FOLDER_NAME_MAX)
+  if (topic.length + String(index).length + 1 + FUTURE_SUFFIX_LENGTH > FOLDER_NAME_LENGTH_MAX)
     return ErrorCode.INVALID_TOPIC_EXCEPTION
   const directory = replicas.directories.find(each => each.absolutePath === path)
   if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND

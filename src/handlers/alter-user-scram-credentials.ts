@@ -16,18 +16,18 @@ export const alterUserScramCredentials = clusterHandler(
   AlterUserScramCredentials,
   'ALTER',
   ({ controller }: { readonly controller: ControllerRequests }, request) =>
-    controller.run(alterScramCredentials(lasting(request)), { untilPublished: true }),
+    controller.run(alterScramCredentials(copyBytes(request)), { untilPublished: true }),
 )
 
 /** The handler for broker listeners. */
 export const forwardedAlterUserScramCredentials: Handler<ForwardingServices> = {
   api: AlterUserScramCredentials,
   handle: (services, request, context) =>
-    forwarded(alterUserScramCredentials).handle(services, lasting(request), context),
+    forwarded(alterUserScramCredentials).handle(services, copyBytes(request), context),
 }
 
 /** Copies the salts and passwords of a request, because they are views of the receive buffer, which is reused. */
-function lasting({ deletions, upsertions }: AlterUserScramCredentialsRequest): AlterUserScramCredentialsRequest {
+function copyBytes({ deletions, upsertions }: AlterUserScramCredentialsRequest): AlterUserScramCredentialsRequest {
   return {
     deletions,
     upsertions: upsertions.map(item => ({

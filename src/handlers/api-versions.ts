@@ -33,7 +33,7 @@ const FEATURES_FROM_ZERO_FROM = 4
 export const apiVersions = handler(
   ApiVersions,
   ({ advertised }: { readonly advertised: AdvertisedVersions }, request, { apiVersion, listenerKind, connection }) => {
-    const refusal = refusalOf(advertised, request, apiVersion, listenerKind)
+    const refusal = checkRequest(advertised, request, apiVersion, listenerKind)
     if (refusal !== ErrorCode.NONE) return { errorCode: refusal, apiKeys: [] }
     if (connection !== undefined && apiVersion >= 3) {
       connection.software = { name: request.clientSoftwareName, version: request.clientSoftwareVersion }
@@ -51,7 +51,7 @@ export const apiVersions = handler(
   },
 )
 
-function refusalOf(
+function checkRequest(
   { clusterId, nodeId }: AdvertisedVersions,
   request: ApiVersionsRequest,
   version: number,

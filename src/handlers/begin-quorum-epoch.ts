@@ -1,7 +1,7 @@
 import { BeginQuorumEpoch } from '#protocol/messages/begin-quorum-epoch.js'
 import { answerBeginQuorumEpoch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * BeginQuorumEpoch 0-1.
@@ -13,5 +13,5 @@ export const beginQuorumEpoch = clusterHandler(
   BeginQuorumEpoch,
   'CLUSTER_ACTION',
   (services: QuorumServices, request, context) =>
-    answerBeginQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
+    answerBeginQuorumEpoch(quorumCaller(services), request, sourceOf(services, context)),
 )

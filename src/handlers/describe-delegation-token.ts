@@ -7,7 +7,7 @@ import { splitPrincipal, tokenHmac, tokenSecretOf } from '../security/delegation
 import { principalText } from '../security/principal.js'
 import { mayManageTokens } from './support/token-requests.js'
 
-export interface Services {
+export interface DescribeTokenServices {
   readonly metadata: { readonly image: MetadataImage }
   readonly config: () => BrokerConfig
 }
@@ -20,7 +20,7 @@ export interface Services {
  */
 export const describeDelegationToken = handler(
   DescribeDelegationToken,
-  ({ metadata, config }: Services, { owners }, context, permissions) => {
+  ({ metadata, config }: DescribeTokenServices, { owners }, context, permissions) => {
     if (!mayManageTokens(context)) return { errorCode: ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, tokens: [] }
     const secret = tokenSecretOf(config())
     if (secret === null) return { errorCode: ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, tokens: [] }

@@ -47,17 +47,17 @@ export const describeLogDirs = clusterHandler(
     const measuring = replicas.directories
       .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
       .flatMap(({ io }) => io.measureSpace() ?? [])
-    if (measuring.length === 0) return responseOf(services, request)
+    if (measuring.length === 0) return buildResponse(services, request)
     const measured = Promise.all(measuring).then(() => {})
-    return pauseUntil(clock, clock.now() + MEASURING_MS_MAX, measured).then(() => responseOf(services, request))
+    return pauseUntil(clock, clock.now() + MEASURING_MS_MAX, measured).then(() => buildResponse(services, request))
   },
 )
 
-function responseOf(
+function buildResponse(
   { replicas, watches, allDirectories = [] }: DescribeLogDirsServices,
   request: DescribeLogDirsRequest,
 ) {
-  const isWanted = filterOf(request.topics)
+  const isWanted = createFilter(request.topics)
   const results = replicas.directories.map(directory => {
     const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request))
     if (watches === undefined || !HEALTH_TAG.isIn(request)) return result
@@ -69,7 +69,7 @@ function responseOf(
 
 type Filter = (topic: string, partition: number) => boolean
 
-function filterOf(topics: DescribeLogDirsRequest['topics']): Filter {
+function createFilter(topics: DescribeLogDirsRequest['topics']): Filter {
   if (topics === null) return () => true
   const wanted = new Map<string, Set<number>>()
   for (const { topic, partitions } of topics) {

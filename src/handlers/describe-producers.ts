@@ -37,7 +37,7 @@ export const describeProducers = handler(
       replicas,
       topics.filter((_, index) => isAllowed[index]),
     )
-    const respond = () => responseOf(replicas, topics, isAllowed)
+    const respond = () => buildResponse(replicas, topics, isAllowed)
     return loading.length === 0 ? respond() : Promise.allSettled(loading).then(respond)
   },
 )
@@ -51,7 +51,7 @@ function loadProducers(replicas: ReplicaManager, topics: readonly AskedTopic[]):
   return [...new Set(asked)].flatMap(partition => (partition.isOffline ? null : partition.log.prepare()) ?? [])
 }
 
-function responseOf(replicas: ReplicaManager, topics: readonly AskedTopic[], isAllowed: readonly boolean[]) {
+function buildResponse(replicas: ReplicaManager, topics: readonly AskedTopic[], isAllowed: readonly boolean[]) {
   const repeated = new RepeatedItems()
   const described = new Map<string, Map<number, PartitionResponse>>()
   return {

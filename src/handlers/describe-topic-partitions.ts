@@ -39,7 +39,7 @@ export const describeTopicPartitions = handler(
     let left = Math.max(1, limit)
     const topics: ResponseTopic[] = []
     let nextCursor: Cursor | null = null
-    const names = namesOf(image, request)
+    const names = listNames(image, request)
     const isForAll = request.topics.length === 0
     const denied = new Set(isForAll ? [] : names.filter(name => !permissions.allows('DESCRIBE', 'TOPIC', name)))
     for (const name of names) {
@@ -75,7 +75,7 @@ export const describeTopicPartitions = handler(
 )
 
 /** The names of the requested topics, from the cursor on. */
-function namesOf(image: TopicsImage, { topics, cursor }: DescribeTopicPartitionsRequest): readonly string[] {
+function listNames(image: TopicsImage, { topics, cursor }: DescribeTopicPartitionsRequest): readonly string[] {
   const start = cursor?.topicName ?? ''
   const names = topics.length === 0 ? image.sortedNames() : [...new Set(topics.map(topic => topic.name))].sort()
   if (cursor !== null) {

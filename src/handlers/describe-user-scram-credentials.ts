@@ -23,12 +23,14 @@ export const describeUserScramCredentials = handler(
     const isRepeated = new Map<string, boolean>()
     for (const user of asked) isRepeated.set(user, isRepeated.has(user))
     const users = asked.length > 0 ? asked : SCRAM_MECHANISMS.flatMap(({ type }) => [...scram.users(type).keys()])
-    const results = hashMapOrder([...new Set(users)], javaHash).map(user => resultOf(scram, user, isRepeated.get(user)))
+    const results = hashMapOrder([...new Set(users)], javaHash).map(user =>
+      describeUser(scram, user, isRepeated.get(user)),
+    )
     return { errorCode: ErrorCode.NONE, errorMessage: '', results }
   },
 )
 
-function resultOf(scram: ScramImage, user: string, isRepeated = false) {
+function describeUser(scram: ScramImage, user: string, isRepeated = false) {
   const refused = (errorCode: ErrorCode, why: string) => {
     return { user, errorCode, errorMessage: `${why}: ${user}`, credentialInfos: [] }
   }

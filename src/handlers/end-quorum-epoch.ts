@@ -1,7 +1,7 @@
 import { EndQuorumEpoch } from '#protocol/messages/end-quorum-epoch.js'
 import { answerEndQuorumEpoch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * EndQuorumEpoch 0-1.
@@ -13,5 +13,5 @@ export const endQuorumEpoch = clusterHandler(
   EndQuorumEpoch,
   'CLUSTER_ACTION',
   (services: QuorumServices, request, context) =>
-    answerEndQuorumEpoch(askerOf(services), request, sourceOf(services, context)),
+    answerEndQuorumEpoch(quorumCaller(services), request, sourceOf(services, context)),
 )

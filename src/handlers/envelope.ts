@@ -28,7 +28,7 @@ export const envelope = clusterHandler(
   async ({ innerRequests }: { readonly innerRequests: InnerRequests }, request, context) => {
     // Copy the data: byte fields are valid only until the first await.
     const data = Buffer.from(request.requestData)
-    const principal = principalOf(request.requestPrincipal)
+    const principal = readPrincipal(request.requestPrincipal)
     const clientAddress = addressText(request.clientHostAddress)
     if (clientAddress === null) {
       throw new ApiError(ErrorCode.INVALID_REQUEST, 'Failed to parse client address from the envelope')
@@ -39,7 +39,7 @@ export const envelope = clusterHandler(
   },
 )
 
-function principalOf(bytes: Uint8Array | null): Principal {
+function readPrincipal(bytes: Uint8Array | null): Principal {
   try {
     return decodePrincipal(bytes ?? new Uint8Array())
   } catch (error) {

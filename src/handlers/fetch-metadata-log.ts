@@ -1,7 +1,7 @@
 import { Fetch } from '#protocol/messages/fetch.js'
 import { answerFetch } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { patientAskerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { cancellingCaller, type QuorumServices, sourceOf } from './support/quorum-services.js'
 
 /**
  * Fetch 4-18 on controller listeners.
@@ -13,5 +13,5 @@ import { patientAskerOf, type QuorumServices, sourceOf } from './support/quorum-
  *            (KIP-853), 18 its high watermark (KIP-1166).
  */
 export const fetchMetadataLog = clusterHandler(Fetch, 'CLUSTER_ACTION', (services: QuorumServices, request, context) =>
-  answerFetch(patientAskerOf(services, context), request, context.apiVersion, sourceOf(services, context)),
+  answerFetch(cancellingCaller(services, context), request, context.apiVersion, sourceOf(services, context)),
 )

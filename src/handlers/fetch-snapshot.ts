@@ -1,7 +1,7 @@
 import { FetchSnapshot } from '#protocol/messages/fetch-snapshot.js'
 import { answerFetchSnapshot } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * FetchSnapshot 0-1.
@@ -14,5 +14,5 @@ export const fetchSnapshot = clusterHandler(
   FetchSnapshot,
   'CLUSTER_ACTION',
   (services: QuorumServices, request, context) =>
-    answerFetchSnapshot(askerOf(services), request, sourceOf(services, context)),
+    answerFetchSnapshot(quorumCaller(services), request, sourceOf(services, context)),
 )

@@ -1,6 +1,6 @@
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
-import { clientHostOf } from '../coordinator/group/member-id.js'
+import { formatClientHost } from '../coordinator/group/member-id.js'
 import { handler } from '../request/handler.js'
 
 /**
@@ -23,7 +23,7 @@ export const joinGroup = handler(
       memberId: request.memberId,
       groupInstanceId: request.groupInstanceId,
       clientId: context.clientId ?? '',
-      clientHost: clientHostOf(context.clientAddress),
+      clientHost: formatClientHost(context.clientAddress),
       sessionTimeoutMs: request.sessionTimeoutMs,
       rebalanceTimeoutMs: apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
       protocolType: request.protocolType,

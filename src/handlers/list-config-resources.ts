@@ -33,13 +33,13 @@ export const listConfigResources = clusterHandler(
     }
     const types = typesInOrder.filter(type => asked.length === 0 || asked.includes(type))
     const configResources = types.flatMap(resourceType =>
-      namesOf(metadata.image, resourceType, listenerName).map(resourceName => ({ resourceName, resourceType })),
+      listNames(metadata.image, resourceType, listenerName).map(resourceName => ({ resourceName, resourceType })),
     )
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, configResources }
   },
 )
 
-function namesOf(image: MetadataImage, resourceType: number, listenerName: string): readonly string[] {
+function listNames(image: MetadataImage, resourceType: number, listenerName: string): readonly string[] {
   switch (resourceType) {
     case ResourceType.TOPIC:
       return inOrderOfHash([...image.topics.all()].map(topic => topic.name))

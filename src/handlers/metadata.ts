@@ -51,7 +51,7 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
   const { apiVersion, listenerName } = context
   checkTopics(request, apiVersion)
   const wanted = request.topics === null || (apiVersion === 0 && request.topics.length === 0) ? null : request.topics
-  const topics = await topicsOf(services, request, wanted, context, permissions)
+  const topics = await describeTopics(services, request, wanted, context, permissions)
   if (request.includeTopicAuthorizedOperations) {
     for (const topic of topics) {
       if (topic.name === null || topic.errorCode === DENIED) continue
@@ -103,7 +103,7 @@ function checkTopics({ topics }: MetadataRequest, apiVersion: number): void {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
-async function topicsOf(
+async function describeTopics(
   services: MetadataServices,
   request: MetadataRequest,
   wanted: MetadataRequest['topics'],

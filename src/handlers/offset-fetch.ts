@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import type { FetchResponse } from '../coordinator/group/group-commands.js'
+import type { FetchedOffsets } from '../coordinator/group/group-commands.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'
@@ -14,8 +14,8 @@ interface AskedTopic {
   readonly partitionIndexes: readonly number[]
 }
 
-type FetchedTopic = FetchResponse['topics'][number]
-type FetchedGroup = FetchResponse & { readonly errorCode: ErrorCode }
+type FetchedTopic = FetchedOffsets['topics'][number]
+type FetchedGroup = FetchedOffsets & { readonly errorCode: ErrorCode }
 
 export interface OffsetFetchServices {
   readonly groups: GroupCoordinator

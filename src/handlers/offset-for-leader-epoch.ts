@@ -37,7 +37,7 @@ export const offsetForLeaderEpoch = handler(
     )
     const results = allowed.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.map(asked => endOf(replicas, topic, asked)),
+      partitions: partitions.map(asked => findEpochEnd(replicas, topic, asked)),
     }))
     const refusals = denied.map(({ topic, partitions }) => ({
       topic,
@@ -47,7 +47,7 @@ export const offsetForLeaderEpoch = handler(
   },
 )
 
-function endOf(replicas: ReplicaManager, topic: string, asked: PartitionRequest): EpochEnd | Promise<EpochEnd> {
+function findEpochEnd(replicas: ReplicaManager, topic: string, asked: PartitionRequest): EpochEnd | Promise<EpochEnd> {
   const { partition, currentLeaderEpoch, leaderEpoch } = asked
   const failed = (error: unknown): EpochEnd => {
     if (!isExpectedError(error)) throw error

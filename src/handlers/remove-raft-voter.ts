@@ -1,7 +1,7 @@
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { answerRemoveVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * RemoveRaftVoter 0.
@@ -10,5 +10,5 @@ import { askerOf, type QuorumServices, sourceOf } from './support/quorum-service
  * Needs:     ALTER on the cluster.
  */
 export const removeRaftVoter = clusterHandler(RemoveRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
-  answerRemoveVoter(askerOf(services), request, sourceOf(services, context)),
+  answerRemoveVoter(quorumCaller(services), request, sourceOf(services, context)),
 )

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ShareGroupHeartbeat, type ShareGroupHeartbeatRequest } from '#protocol/messages/share-group-heartbeat.js'
 import { isBlank } from '../coordinator/group/heartbeats.js'
-import { clientHostOf } from '../coordinator/group/member-id.js'
+import { formatClientHost } from '../coordinator/group/member-id.js'
 import { failedHeartbeat } from '../coordinator/group/share/share-groups.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'
@@ -19,25 +19,25 @@ export const shareGroupHeartbeat = handler(
   ShareGroupHeartbeat,
   ({ groups, shareGroups }: ShareGroupServices, request, context, permissions) => {
     const refusal =
-      groups.cluster.levelOf('share') === 0 ? ErrorCode.UNSUPPORTED_VERSION : refusalOf(request, permissions)
+      groups.cluster.levelOf('share') === 0 ? ErrorCode.UNSUPPORTED_VERSION : checkAccess(request, permissions)
     if (refusal !== null) return failedHeartbeat(refusal).response
-    const problem = problemOf(request)
+    const problem = validate(request)
     if (problem !== null) return failedHeartbeat(ErrorCode.INVALID_REQUEST, problem).response
     return shareGroups.heartbeat(request, {
       clientId: context.clientId ?? '',
-      clientHost: clientHostOf(context.clientAddress),
+      clientHost: formatClientHost(context.clientAddress),
     })
   },
 )
 
-function refusalOf(request: ShareGroupHeartbeatRequest, permissions: Permissions): ErrorCode | null {
+function checkAccess(request: ShareGroupHeartbeatRequest, permissions: Permissions): ErrorCode | null {
   if (!permissions.allows('READ', 'GROUP', request.groupId)) return ErrorCode.GROUP_AUTHORIZATION_FAILED
   if (request.memberId === '' || request.memberId.length > MEMBER_ID_LENGTH_MAX) return ErrorCode.INVALID_REQUEST
   const isDenied = request.subscribedTopicNames?.some(name => !permissions.allows('DESCRIBE', 'TOPIC', name))
   return isDenied ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : null
 }
 
-function problemOf(request: ShareGroupHeartbeatRequest): string | null {
+function validate(request: ShareGroupHeartbeatRequest): string | null {
   if (isBlank(request.memberId)) return "MemberId can't be empty."
   if (isBlank(request.groupId)) return "GroupId can't be empty."
   if (isBlank(request.rackId)) return "RackId can't be empty."

@@ -5,12 +5,12 @@ import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
 import { clientMessageOf } from '../coordinator/coordinator-error.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
-import { clientHostOf } from '../coordinator/group/member-id.js'
+import { formatClientHost } from '../coordinator/group/member-id.js'
 import {
   bareResponse,
-  type HeartbeatResult,
   heartbeat,
   onResponseLost,
+  type StreamsHeartbeatResult,
 } from '../coordinator/group/streams/heartbeat.js'
 import { invalidTopology } from '../coordinator/group/streams/partition-counts.js'
 import { isStreamsEnabled, requestError } from '../coordinator/group/streams/request.js'
@@ -46,7 +46,7 @@ export const streamsGroupHeartbeat = handler(
     const error = (topology && topicsError(topology, permissions)) ?? requestError(request)
     if (error !== null) return bareResponse(error.code, clientMessageOf(error))
     const { clientId, clientAddress, apiVersion, connectionId } = context
-    const client = { clientId: clientId ?? '', clientHost: clientHostOf(clientAddress), apiVersion, connectionId }
+    const client = { clientId: clientId ?? '', clientHost: formatClientHost(clientAddress), apiVersion, connectionId }
     const { response, missingTopics } = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
     if (response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
       void groups.run(groupId, turn => onResponseLost(turn, groupId, request.memberId), failed)
@@ -57,17 +57,17 @@ export const streamsGroupHeartbeat = handler(
     const names = missingTopics.map(nameOf)
     const denial = creationDenial(names, permissions)
     if (denial === null) streamsTopics.create(missingTopics, context, backoffMs)
-    const obstacle = denial ?? creationFailures(names, streamsTopics)
-    if (obstacle === null) return response
+    const problem = denial ?? creationFailures(names, streamsTopics)
+    if (problem === null) return response
     const status = response.status!.map(({ statusCode, statusDetail }) => ({
       statusCode,
-      statusDetail: statusCode === StatusCode.MISSING_INTERNAL_TOPICS ? `${statusDetail}; ${obstacle}.` : statusDetail,
+      statusDetail: statusCode === StatusCode.MISSING_INTERNAL_TOPICS ? `${statusDetail}; ${problem}.` : statusDetail,
     }))
     return { ...response, status }
   },
 )
 
-function failed(errorCode: ErrorCode, errorMessage: string | null): HeartbeatResult {
+function failed(errorCode: ErrorCode, errorMessage: string | null): StreamsHeartbeatResult {
   return { response: bareResponse(errorCode, errorMessage), missingTopics: [] }
 }
 

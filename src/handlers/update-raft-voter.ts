@@ -1,7 +1,7 @@
 import { UpdateRaftVoter } from '#protocol/messages/update-raft-voter.js'
 import { answerUpdateVoter } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * UpdateRaftVoter 0.
@@ -12,5 +12,5 @@ export const updateRaftVoter = clusterHandler(
   UpdateRaftVoter,
   'CLUSTER_ACTION',
   (services: QuorumServices, request, context) =>
-    answerUpdateVoter(askerOf(services), request, sourceOf(services, context)),
+    answerUpdateVoter(quorumCaller(services), request, sourceOf(services, context)),
 )

@@ -1,7 +1,7 @@
 import { Vote } from '#protocol/messages/vote.js'
 import { answerVote } from '../raft/network/wire-requests.js'
 import { clusterHandler } from '../request/handler.js'
-import { askerOf, type QuorumServices, sourceOf } from './support/quorum-services.js'
+import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
 
 /**
  * Vote 0-2.
@@ -11,5 +11,5 @@ import { askerOf, type QuorumServices, sourceOf } from './support/quorum-service
  * Versions:  1 directory ids and endpoints of the leader (KIP-853), 2 pre-votes (KIP-996).
  */
 export const vote = clusterHandler(Vote, 'CLUSTER_ACTION', (services: QuorumServices, request, context) =>
-  answerVote(askerOf(services), request, sourceOf(services, context)),
+  answerVote(quorumCaller(services), request, sourceOf(services, context)),
 )

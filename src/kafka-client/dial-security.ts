@@ -47,8 +47,8 @@ async function accessOfProperties(properties: ConfigMap): Promise<DialSecurity> 
     const { iamMechanism } = await import('./msk/login.js')
     return { tls, mechanism: iamMechanism(properties, saslPorts(), process.env) }
   }
-  const { clientMechanismOf } = await import('../security/sasl/client-mechanism.js')
-  return { tls, mechanism: await clientMechanismOf(properties, saslPorts()) }
+  const { openClientLogin } = await import('../security/sasl/client-mechanism.js')
+  return { tls, mechanism: await openClientLogin(properties, saslPorts()) }
 }
 
 /** The settings for connecting to a node's own listener, with that node's key stores and credentials. */

@@ -3,7 +3,7 @@ import { hashMapOrder, javaHash, uuidHash } from '../base/java-order.js'
 import { clientMetricsOptions } from '../config/client-metrics-options.js'
 import type { ConfigMap } from '../config/layers.js'
 import { parseValue } from '../config/values.js'
-import { clientHostOf } from '../coordinator/group/member-id.js'
+import { formatClientHost } from '../coordinator/group/member-id.js'
 import { compileIdPattern, type IdPattern } from '../coordinator/transaction/id-pattern.js'
 import type { RequestContext } from '../request/request-context.js'
 import type { Logger, Millis } from '../runtime/ports.js'
@@ -58,7 +58,7 @@ export function matchSubscriptions(
     ['client_id', clientId ?? ''],
     ['client_software_name', connection?.software?.name ?? 'unknown'],
     ['client_software_version', connection?.software?.version ?? 'unknown'],
-    ['client_source_address', clientHostOf(clientAddress).slice(1)],
+    ['client_source_address', formatClientHost(clientAddress).slice(1)],
     ['client_source_port', String(connection?.clientPort ?? '')],
   ])
   const matching = subscriptions.filter(({ patterns }) =>

@@ -42,13 +42,13 @@ export class ClusterView {
     const overrides = this.#image().configs.of(ResourceType.GROUP, groupId)
     const known = this.#parsed.get(overrides)
     if (known?.broker === broker) return known.values
-    const values = groupValuesOf(broker, overrides)
+    const values = parseGroupValues(broker, overrides)
     this.#parsed.set(overrides, { broker, values })
     return values
   }
 }
 
-function groupValuesOf(broker: BrokerValues, overrides: ConfigMap): GroupValues {
+function parseGroupValues(broker: BrokerValues, overrides: ConfigMap): GroupValues {
   const values: Record<string, OptionValue> = {}
   for (const [name, option] of Object.entries(groupOptions)) {
     const parse = (text: string | null | undefined) => {

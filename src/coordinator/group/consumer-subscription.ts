@@ -9,7 +9,7 @@ import { readerOf } from '../record-codec.js'
  * topics, so later versions can be read too. Returns null if a subscription cannot be read: some clients use this
  * protocol type with a format of their own.
  */
-export function subscribedTopicsOf(subscriptions: readonly Uint8Array[]): ReadonlySet<string> | null {
+export function readSubscribedTopics(subscriptions: readonly Uint8Array[]): ReadonlySet<string> | null {
   const topics = new Set<string>()
   try {
     for (const bytes of subscriptions) {
@@ -25,7 +25,7 @@ export function subscribedTopicsOf(subscriptions: readonly Uint8Array[]): Readon
 }
 
 /** Decodes the assignment of a classic consumer into partitions by topic. Returns null if it is malformed. */
-export function assignedPartitionsOf(assignment: Uint8Array): ReadonlyMap<string, readonly number[]> | null {
+export function readAssignedPartitions(assignment: Uint8Array): ReadonlyMap<string, readonly number[]> | null {
   if (assignment.length === 0) return new Map()
   try {
     const reader = readerOf(assignment)

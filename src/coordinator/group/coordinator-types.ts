@@ -13,14 +13,14 @@ import type {
   DeleteOffsetsCommand,
   DescribedGroup,
   FetchCommand,
-  FetchResponse,
+  FetchedOffsets,
   GroupOperation,
   HeartbeatCommand,
   JoinCommand,
   JoinResponse,
   LeaveCommand,
   LeaveResponse,
-  ListCommand,
+  ListGroupsCommand,
   ListResponse,
   PartitionErrors,
   SyncCommand,
@@ -33,12 +33,12 @@ import type { GroupTurn, RebalanceListener } from './group-turn.js'
 import type { MemberConnections } from './member-connections.js'
 import type { StartingMembers } from './starting-members.js'
 
-export type Request<Command> = Omit<Command, 'type'>
+export type ArgsFor<Command> = Omit<Command, 'type'>
 
 export type DeleteShareState = (groupId: string) => Promise<ErrorCode>
 export type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
 
-export interface Outcome {
+export interface WithErrorCode {
   readonly errorCode: ErrorCode
 }
 
@@ -70,21 +70,21 @@ export interface GroupCoordinator {
     failed: (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => Result,
   ): Promise<Result[]>
   /** Handles a JoinGroup. Resolves when the join phase of the rebalance ends, which may take minutes. */
-  join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
+  join(request: Omit<ArgsFor<JoinCommand>, 'newMemberId'>): Promise<JoinResponse>
   /** Handles a SyncGroup. Resolves when the group leader has sent the assignment. */
-  sync(request: Request<SyncCommand>): Promise<SyncResponse>
-  heartbeat(request: Request<HeartbeatCommand>): Promise<ErrorCode>
-  leave(request: Request<LeaveCommand>): Promise<LeaveResponse & Outcome>
+  sync(request: ArgsFor<SyncCommand>): Promise<SyncResponse>
+  heartbeat(request: ArgsFor<HeartbeatCommand>): Promise<ErrorCode>
+  leave(request: ArgsFor<LeaveCommand>): Promise<LeaveResponse & WithErrorCode>
   /** Commits offsets. The caller must have checked that the topics exist. */
-  commit(request: Request<CommitCommand>): Promise<PartitionErrors>
+  commit(request: ArgsFor<CommitCommand>): Promise<PartitionErrors>
   /** Commits offsets in a transaction. The caller must have checked the topics and verified the transaction. */
-  commitTransactional(request: Request<CommitTransactionalCommand>): Promise<PartitionErrors>
-  fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome>
+  commitTransactional(request: ArgsFor<CommitTransactionalCommand>): Promise<PartitionErrors>
+  fetch(request: ArgsFor<FetchCommand>): Promise<FetchedOffsets & WithErrorCode>
   /** Deletes committed offsets. The caller must have checked that the topics exist. */
-  deleteOffsets(request: Request<DeleteOffsetsCommand>): Promise<PartitionErrors & Outcome>
+  deleteOffsets(request: ArgsFor<DeleteOffsetsCommand>): Promise<PartitionErrors & WithErrorCode>
   /** Describes classic groups. A repeated id gets the same result object again, which saves memory. */
-  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]>
-  list(request: Request<ListCommand>): Promise<ListResponse & Outcome>
+  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & WithErrorCode)[]>
+  list(request: ArgsFor<ListGroupsCommand>): Promise<ListResponse & WithErrorCode>
   /** Deletes empty groups. A share group is deleted only after `deleteShareState` has succeeded for it. */
   deleteGroups(
     groupIds: readonly string[],

@@ -7,7 +7,7 @@ import type {
   DeleteGroupsCommand,
   DeleteGroupsResponse,
   DescribedGroup,
-  ListCommand,
+  ListGroupsCommand,
   ListResponse,
 } from './group-commands.js'
 import { append, type GroupTurn, response } from './group-turn.js'
@@ -40,7 +40,7 @@ export function describeClassic(turn: GroupTurn, groupId: string): DescribedGrou
   }
 }
 
-export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListCommand): void {
+export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListGroupsCommand): void {
   const all = [...turn.groups.values()].map(listed)
   const groups = timelineMapOrder(all, ({ groupId }) => javaHash(groupId), turn.most.groups).filter(
     ({ groupState, groupType }) =>

@@ -4,7 +4,7 @@
  */
 import type { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { TransactionalProducer } from '../shard-machine.js'
+import type { VerifiedProducer } from '../shard-machine.js'
 import type { GroupProtocol } from './classic/group.js'
 import type { GroupType } from './group-rules.js'
 import type { GroupTurn } from './group-turn.js'
@@ -122,7 +122,7 @@ export interface CommitCommand extends OffsetsToCommit {
 /** Commits offsets as part of a transaction. They take effect when the transaction commits. */
 export interface CommitTransactionalCommand extends OffsetsToCommit {
   readonly type: 'commitTransactional'
-  readonly producer: TransactionalProducer
+  readonly producer: VerifiedProducer
 }
 
 /** An error code for each partition, in the order of the request. */
@@ -148,7 +148,7 @@ export interface FetchCommand {
   readonly requireStable: boolean
 }
 
-export interface FetchResponse {
+export interface FetchedOffsets {
   readonly topics: readonly {
     readonly name: string
     readonly topicId: string
@@ -185,7 +185,7 @@ export interface DescribedGroup {
   }[]
 }
 
-export interface ListCommand {
+export interface ListGroupsCommand {
   readonly type: 'list'
   /** The states to list, in lower case. An empty set matches all states. */
   readonly states: ReadonlySet<string>
@@ -235,7 +235,7 @@ export type GroupCommand =
   | FetchCommand
   | DeleteOffsetsCommand
   | { readonly type: 'expireOffsets' }
-  | ListCommand
+  | ListGroupsCommand
   | DeleteGroupsCommand
   | TopicsDeletedCommand
 
@@ -248,7 +248,7 @@ export interface GroupResponses {
   readonly leave: LeaveResponse
   readonly commit: PartitionErrors
   readonly commitTransactional: PartitionErrors
-  readonly fetch: FetchResponse
+  readonly fetch: FetchedOffsets
   readonly expireOffsets: Record<string, never>
   readonly deleteOffsets: PartitionErrors
   readonly list: ListResponse

@@ -10,13 +10,13 @@ import type { GroupProtocol } from './classic/group.js'
 import { joinError, syncError } from './classic/members.js'
 import type { ClusterView } from './cluster-view.js'
 import type {
+  ArgsFor,
   DeleteShareState,
   Failed,
   GroupCoordinator,
   GroupCoordinatorControl,
   GroupCoordinatorOptions,
-  Outcome,
-  Request,
+  WithErrorCode,
 } from './coordinator-types.js'
 import { describeClassic, removeMember } from './group-admin.js'
 import type {
@@ -26,7 +26,7 @@ import type {
   DeleteOffsetsCommand,
   DescribedGroup,
   FetchCommand,
-  FetchResponse,
+  FetchedOffsets,
   GroupCommand,
   GroupOperation,
   GroupResponse,
@@ -36,7 +36,7 @@ import type {
   JoinResponse,
   LeaveCommand,
   LeaveResponse,
-  ListCommand,
+  ListGroupsCommand,
   ListResponse,
   PartitionErrors,
   SyncCommand,
@@ -150,7 +150,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     this.#listeners.push(listener)
   }
 
-  async join(request: Omit<Request<JoinCommand>, 'newMemberId'>): Promise<JoinResponse> {
+  async join(request: Omit<ArgsFor<JoinCommand>, 'newMemberId'>): Promise<JoinResponse> {
     const { groupId, memberId, sessionTimeoutMs } = request
     const { config, random } = this.#options
     if (groupId === '') return joinError(memberId, ErrorCode.INVALID_GROUP_ID)
@@ -172,13 +172,13 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return this.#submit(this.partitionOf(groupId), command, code => joinError('', code))
   }
 
-  async sync(request: Request<SyncCommand>): Promise<SyncResponse> {
+  async sync(request: ArgsFor<SyncCommand>): Promise<SyncResponse> {
     if (request.groupId === '') return syncError(ErrorCode.INVALID_GROUP_ID)
     const assignments = new Map([...request.assignments].map(([id, bytes]) => [id, keptBytes(bytes)]))
     return this.#submit(this.partitionOf(request.groupId), { ...request, type: 'sync', assignments }, syncError)
   }
 
-  async heartbeat(request: Request<HeartbeatCommand>): Promise<ErrorCode> {
+  async heartbeat(request: ArgsFor<HeartbeatCommand>): Promise<ErrorCode> {
     if (request.groupId === '') return ErrorCode.INVALID_GROUP_ID
     const failed = (errorCode: ErrorCode) => ({ errorCode })
     const partition = this.partitionOf(request.groupId)
@@ -187,7 +187,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : errorCode
   }
 
-  async leave(request: Request<LeaveCommand>): Promise<LeaveResponse & Outcome> {
+  async leave(request: ArgsFor<LeaveCommand>): Promise<LeaveResponse & WithErrorCode> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, members: [] })
     if (request.groupId === '') return failed(ErrorCode.INVALID_GROUP_ID)
     const members = request.members.map(member => ({ ...member, reason: shownReason(member.reason) }))
@@ -199,18 +199,18 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
-  async commit(request: Request<CommitCommand>): Promise<PartitionErrors> {
+  async commit(request: ArgsFor<CommitCommand>): Promise<PartitionErrors> {
     const failed = (errorCode: ErrorCode) => commitFailed(request, errorCode)
     return this.#submit(this.partitionOf(request.groupId), { ...request, type: 'commit' }, failed)
   }
 
-  async commitTransactional(request: Request<CommitTransactionalCommand>): Promise<PartitionErrors> {
+  async commitTransactional(request: ArgsFor<CommitTransactionalCommand>): Promise<PartitionErrors> {
     if (request.groupId === '') return commitFailed(request, ErrorCode.INVALID_GROUP_ID)
     const failed = (errorCode: ErrorCode) => commitFailed(request, errorCode)
     return this.#submit(this.partitionOf(request.groupId), { ...request, type: 'commitTransactional' }, failed)
   }
 
-  async fetch(request: Request<FetchCommand>): Promise<FetchResponse & Outcome> {
+  async fetch(request: ArgsFor<FetchCommand>): Promise<FetchedOffsets & WithErrorCode> {
     const response = await this.#submit(this.partitionOf(request.groupId), { ...request, type: 'fetch' }, code => ({
       // Send NOT_COORDINATOR instead, because consumers before Kafka 3.9 do not retry COORDINATOR_NOT_AVAILABLE.
       errorCode: code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : code,
@@ -219,7 +219,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
-  async deleteOffsets(request: Request<DeleteOffsetsCommand>): Promise<PartitionErrors & Outcome> {
+  async deleteOffsets(request: ArgsFor<DeleteOffsetsCommand>): Promise<PartitionErrors & WithErrorCode> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, topics: [] })
     if (request.groupId === '') return failed(ErrorCode.INVALID_GROUP_ID)
     const response = await this.#submit(
@@ -230,15 +230,15 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
-  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & Outcome)[]> {
-    return this.runEach<DescribedGroup & Outcome>(
+  describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & WithErrorCode)[]> {
+    return this.runEach<DescribedGroup & WithErrorCode>(
       groupIds,
       (turn, groupId) => ({ errorCode: ErrorCode.NONE, ...describeClassic(turn, groupId) }),
       (groupId, errorCode) => ({ ...NOT_DESCRIBED, groupId, errorCode }),
     )
   }
 
-  async list(request: Request<ListCommand>): Promise<ListResponse & Outcome> {
+  async list(request: ArgsFor<ListGroupsCommand>): Promise<ListResponse & WithErrorCode> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, groups: [] })
     const states = this.#runtime.states()
     if ([...states.values()].includes('loading')) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
@@ -387,10 +387,10 @@ export function commitFailed({ topics }: Pick<CommitCommand, 'topics'>, errorCod
 }
 
 /** A client's reason for joining or leaving is cut to this length in the log. Kafka's clients send no more. */
-const SHOWN_REASON_MAX = 255
+const REASON_LENGTH_MAX = 255
 
 function shownReason(reason: string): string {
-  return reason.slice(0, SHOWN_REASON_MAX)
+  return reason.slice(0, REASON_LENGTH_MAX)
 }
 
 const NOT_DESCRIBED = { missing: null, groupState: '', protocolType: '', protocolData: '', members: [] } as const

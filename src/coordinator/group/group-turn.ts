@@ -3,7 +3,7 @@ import type { Ticket } from '../../runtime/machine.js'
 import type { LogLevel, Millis } from '../../runtime/ports.js'
 import type { Deadlines } from '../deadlines.js'
 import { type Alarm, alarm } from '../deadlines.js'
-import type { ShardEffect, ShardLimits, TransactionalProducer } from '../shard-machine.js'
+import type { ShardEffect, ShardLimits, VerifiedProducer } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
 import type { ClassicDue } from './classic/group.js'
 import type { ClusterView } from './cluster-view.js'
@@ -106,7 +106,7 @@ export function append(turn: GroupTurn, records: readonly GroupRecord[], atomic:
 export function appendInTransaction(
   turn: GroupTurn,
   records: readonly GroupRecord[],
-  producer: TransactionalProducer,
+  producer: VerifiedProducer,
 ): void {
   if (records.length > 0) turn.effects.push({ type: 'append', records, atomic: true, producer })
 }

@@ -58,7 +58,7 @@ export interface TopicPartitions {
   readonly partitions: number[]
 }
 
-export function assignmentOf(topics: readonly TopicPartitions[]): Assignment {
+export function readAssignment(topics: readonly TopicPartitions[]): Assignment {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
 }
 

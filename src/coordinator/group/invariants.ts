@@ -3,7 +3,7 @@
  * replay: in a compacted log, two members can have the same partition for a while.
  */
 import { strict as assert } from 'node:assert'
-import type { Tasks } from './assignors/types.js'
+import type { TaskSet } from './assignors/types.js'
 import type { ConsumerGroup } from './consumer/group.js'
 import type { CurrentAssignment } from './consumer/member.js'
 import type { TaskHolders } from './streams/task-holders.js'
@@ -25,7 +25,7 @@ export function expectFreePartitions(
 }
 
 /** Asserts that a member of a streams group gains only active tasks that no member runs or is still revoking. */
-export function expectFreeTasks(groupId: string, holders: TaskHolders, current: Tasks, next: Tasks): void {
+export function expectFreeTasks(groupId: string, holders: TaskHolders, current: TaskSet, next: TaskSet): void {
   for (const [id, partitions] of next.active) {
     const active = current.active.get(id)
     for (const partition of partitions) {

@@ -3,7 +3,7 @@ import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { type Group, rulesOf } from './group-types.js'
 import type { TopicView } from './topic-view.js'
 
-export type ClientConnection = Pick<RequestContext, 'connectionId' | 'clientId' | 'clientAddress' | 'onClose'>
+export type MemberConnection = Pick<RequestContext, 'connectionId' | 'clientId' | 'clientAddress' | 'onClose'>
 
 export interface MemberConnectionsParts {
   readonly clock: Clock
@@ -87,7 +87,7 @@ export class MemberConnections {
   }
 
   /** Records a request of a member. `isSync` means that the member asks for its assignment. */
-  onRequest(groupId: string, memberId: string, connection: ClientConnection, isSync = false): void {
+  onRequest(groupId: string, memberId: string, connection: MemberConnection, isSync = false): void {
     const { clock } = this.#parts
     const watched = this.#members.get(memberKey(groupId, memberId)) ?? this.#watch(groupId, memberId, connection)
     if (watched === null) return
@@ -110,11 +110,11 @@ export class MemberConnections {
   }
 
   /** Records a heartbeat in a consumer or streams group. The first one counts as the request for an assignment. */
-  onHeartbeat(groupId: string, memberId: string, connection: ClientConnection): void {
+  onHeartbeat(groupId: string, memberId: string, connection: MemberConnection): void {
     this.onRequest(groupId, memberId, connection, !this.#members.has(memberKey(groupId, memberId)))
   }
 
-  onFetch(request: SeenFetch, connection: ClientConnection, topics: TopicNames): void {
+  onFetch(request: SeenFetch, connection: MemberConnection, topics: TopicNames): void {
     if (request.replicaId >= 0) return
     const fetching = this.#fetching.get(connection.connectionId) ?? this.#watchFetching(connection)
     const { partitions } = fetching
@@ -134,7 +134,7 @@ export class MemberConnections {
     this.#timer?.cancel()
   }
 
-  #watch(groupId: string, memberId: string, connection: ClientConnection): Watched | null {
+  #watch(groupId: string, memberId: string, connection: MemberConnection): Watched | null {
     if (!this.#isDynamicMember(groupId, memberId)) return null
     // Schedule a check, which forgets the members that have left.
     this.#checkLater()
@@ -145,7 +145,7 @@ export class MemberConnections {
     return watched
   }
 
-  #watchFetching(connection: ClientConnection): Fetching {
+  #watchFetching(connection: MemberConnection): Fetching {
     const fetching: Fetching = { client: clientOf(connection), partitions: new Set(), fetchedAt: 0, closedAt: null }
     this.#fetching.set(connection.connectionId, fetching)
     connection.onClose(() => {
@@ -213,7 +213,7 @@ export class MemberConnections {
     const own = [...(this.#memberOf(group, watched.memberId)?.partitions ?? [])]
       .flatMap(([topic, partitions]) => partitions.map(index => partitionKey(topic, index)))
       .flatMap(key => fetchers.get(key) ?? [])
-      .filter(fetching => mayBeOf(watched, fetching))
+      .filter(fetching => mayBelongTo(watched, fetching))
     if (own.some(({ closedAt }) => closedAt === null)) return false
     for (const { closedAt } of own)
       watched.stoppedFetchingAt = Math.max(watched.stoppedFetchingAt ?? -Infinity, closedAt!)
@@ -229,11 +229,11 @@ export class MemberConnections {
   }
 }
 
-function mayBeOf(watched: Watched, { client, fetchedAt }: Fetching): boolean {
+function mayBelongTo(watched: Watched, { client, fetchedAt }: Fetching): boolean {
   return client === watched.client && fetchedAt >= watched.assignedAt
 }
 
-function clientOf({ clientAddress, clientId }: ClientConnection): string {
+function clientOf({ clientAddress, clientId }: MemberConnection): string {
   return `${clientAddress} ${clientId ?? ''}`
 }
 

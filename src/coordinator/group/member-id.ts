@@ -1,7 +1,7 @@
 import type { Random } from '../../runtime/ports.js'
 
 /** The longest member id that a record can store, because strings in records have a 16-bit length. */
-const NAME_BYTES_MAX = 32767
+const NAME_BYTES_MAX = 32_767
 
 /** Creates a member id from a client id or instance id and a UUID. Returns null if that is too long for a record. */
 export function makeMemberId(prefix: string, random: Random): string | null {
@@ -15,7 +15,7 @@ export function makeMemberId(prefix: string, random: Random): string | null {
  * A client address in Java's format, as in DescribeGroups responses and in records: '/127.0.0.1', '/0:0:0:0:0:0:0:1'.
  * IPv4 addresses that are mapped to IPv6 become IPv4.
  */
-export function clientHostOf(address: string): string {
+export function formatClientHost(address: string): string {
   if (!address.includes(':')) return `/${address}`
   const plain = address.replace(/%.*$/, '')
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(plain)

@@ -10,7 +10,7 @@ import type {
   CommitTransactionalCommand,
   DeleteOffsetsCommand,
   FetchCommand,
-  FetchResponse,
+  FetchedOffsets,
   PartitionErrors,
   TopicsDeletedCommand,
 } from './group-commands.js'
@@ -192,7 +192,7 @@ function fetchTopic(
   { name, topicId, partitionIndexes }: NonNullable<FetchCommand['topics']>[number],
   committed: ReadonlyMap<number, StoredOffset> | undefined,
   unstable: ReadonlyMap<number, unknown> | undefined,
-): FetchResponse['topics'][number] {
+): FetchedOffsets['topics'][number] {
   const none = { committedOffset: -1, committedLeaderEpoch: -1, metadata: '' }
   const partitions = partitionIndexes.map(partitionIndex => {
     if (unstable?.has(partitionIndex) === true) {

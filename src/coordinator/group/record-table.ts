@@ -19,7 +19,7 @@ export interface TableContent {
 }
 
 /** The type of the decoded records of a `RecordTable`: a union that `kind` discriminates. */
-export type ContentOf<Table extends { readonly schemas: Schemas }> = {
+export type RecordContent<Table extends { readonly schemas: Schemas }> = {
   [Kind in keyof Table['schemas'] & string]: Pick<TableContent, 'type' | 'groupId'> & {
     readonly kind: Kind
     readonly key: Decoded<Table['schemas'][Kind][0]['fields']>

@@ -111,11 +111,11 @@ export function decodeGroupRecord(key: Uint8Array | null, value: Uint8Array | nu
   if (key === null) throw new ProtocolError('the key is null')
   const reader = readerOf(key)
   const recordType = reader.int16()
-  const content = contentOf(recordType, reader, value)
+  const content = readContent(recordType, reader, value)
   return content === null ? null : { key, value, content }
 }
 
-function contentOf(recordType: number, key: Reader, value: Uint8Array | null): GroupRecordContent | null {
+function readContent(recordType: number, key: Reader, value: Uint8Array | null): GroupRecordContent | null {
   switch (recordType) {
     case GroupMetadataKey.key: {
       const { group } = messageCodec(GroupMetadataKey, 0).read(key)

@@ -113,7 +113,7 @@ function writeTargets<Target>(
 }
 
 /** Returns a lookup from member id to instance id. Its map is built on first use, because it is rarely needed. */
-export function instanceIdsOf(
+export function indexInstanceIds(
   members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
 ): (memberId: string) => string | null {
   let ids: Map<string, string | null> | undefined

@@ -8,7 +8,7 @@ import { ShardRuntime } from '../shard-runtime.js'
 import type { StateBudget } from '../state-budget.js'
 import { coordinatorKeyOf } from './coordinator-key.js'
 import { decodeShareRecord, type ShareRecord } from './records.js'
-import { type ShareCommand, ShareMachine, type ShareMachineConfig, type ShareResponse } from './share-machine.js'
+import { type ShareCommand, ShareMachine, type ShareMachineConfig, type ShareShardResponse } from './share-machine.js'
 import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
 
 /** The most operations that may wait in one shard. */
@@ -22,7 +22,7 @@ const ACTIONS: Readonly<Record<StateOperation['type'], string>> = {
   summary: 'read share group state summary',
 }
 
-type Kind = ShardKind<ShareCommand, ShareResponse, ShareRecord>
+type Kind = ShardKind<ShareCommand, ShareShardResponse, ShareRecord>
 
 export interface ShareCoordinatorParts
   extends ShareMachineConfig,
@@ -39,7 +39,7 @@ export interface ShareCoordinatorParts
 /** Stores the state of share partitions in the partitions of `__share_group_state` that this broker leads. */
 export class ShareCoordinator {
   readonly #parts: ShareCoordinatorParts
-  readonly #shards: ShardRuntime<ShareCommand, ShareResponse, ShareRecord>
+  readonly #shards: ShardRuntime<ShareCommand, ShareShardResponse, ShareRecord>
   #pruneTimer: Timer | null = null
   #isClosed = false
 

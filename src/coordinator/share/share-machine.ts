@@ -5,7 +5,7 @@ import type { StateAccount } from '../state-budget.js'
 import { type ShareRecord, type ShareUpdate, snapshotRecord, storedBytes, updateRecord } from './records.js'
 import type { ShareKey, StateWrite } from './share-state.js'
 import { furthest, mergeBatches } from './state-batches.js'
-import { refusalOf } from './state-checks.js'
+import { checkOperation } from './state-checks.js'
 import { DONE, failure, type StateOperation, type StateOutcome } from './state-operation.js'
 import { memoryBytes, type StoredState, StoredStates, updated } from './stored-states.js'
 
@@ -16,7 +16,7 @@ export type ShareCommand =
   | { readonly type: 'needed-offset' }
 
 /** The response is a number for 'needed-offset', and a `StateOutcome` otherwise. */
-export type ShareResponse = StateOutcome | number
+export type ShareShardResponse = StateOutcome | number
 
 export interface ShareMachineConfig {
   readonly updatesPerSnapshot: number
@@ -34,7 +34,7 @@ interface Draft {
  * One shard of the share coordinator. An operation writes at most one record, so every prefix of the log is a valid
  * state.
  */
-export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, ShareRecord> {
+export class ShareMachine implements ShardMachine<ShareCommand, ShareShardResponse, ShareRecord> {
   readonly #config: ShareMachineConfig
   readonly #limits: ShardLimits
   readonly #account: StateAccount
@@ -52,7 +52,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
     return this.#states.size === 0 ? Infinity : this.#coldSnapshotsAt
   }
 
-  step(event: ShardEvent<ShareCommand>, now: Millis): readonly ShardEffect<ShareResponse, ShareRecord>[] {
+  step(event: ShardEvent<ShareCommand>, now: Millis): readonly ShardEffect<ShareShardResponse, ShareRecord>[] {
     const draft: Draft = { records: [], wallTimeMs: event.wallTimeMs }
     const append = { type: 'append', records: draft.records, atomic: false } as const
     if (event.type === 'command') {
@@ -74,7 +74,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
     this.#account.close()
   }
 
-  #run(command: ShareCommand, draft: Draft): ShareResponse {
+  #run(command: ShareCommand, draft: Draft): ShareShardResponse {
     if (command.type === 'needed-offset') return this.#states.neededOffset
     if (command.type === 'topics-deleted') {
       for (const { key } of this.#states.all()) {
@@ -83,7 +83,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareResponse, S
       return DONE
     }
     const stored = this.#states.get(command.key)
-    const refusal = refusalOf(command, stored, this.#config.hasPartition(command.key))
+    const refusal = checkOperation(command, stored, this.#config.hasPartition(command.key))
     if (refusal !== null) return refusal
     switch (command.type) {
       case 'initialize':

@@ -70,12 +70,12 @@ function extend(run: StateBatch[], batch: StateBatch, from: number, lastOffset: 
   else run.push({ firstOffset, lastOffset, deliveryState: batch.deliveryState, deliveryCount: batch.deliveryCount })
 }
 
-interface Progress {
+interface DeliveryProgress {
   readonly startOffset: number
   readonly deliveryCompleteCount: number
 }
 
 /** Returns the progress with the higher start offset or, if those are equal, with more completed deliveries. */
-export function furthest(a: Progress, b: Progress): Progress {
+export function furthest(a: DeliveryProgress, b: DeliveryProgress): DeliveryProgress {
   return (a.startOffset - b.startOffset || a.deliveryCompleteCount - b.deliveryCompleteCount) > 0 ? a : b
 }

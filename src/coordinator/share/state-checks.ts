@@ -6,7 +6,7 @@ import type { StoredState } from './stored-states.js'
 const GROUP_ID_BYTES_MAX = 0x7fff
 
 /** Validates an operation with Kafka's checks, in Kafka's order. Returns the first failure, or null. */
-export function refusalOf(
+export function checkOperation(
   operation: StateOperation,
   stored: StoredState | undefined,
   partitionExists: boolean,

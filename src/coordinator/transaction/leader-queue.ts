@@ -7,7 +7,7 @@ import type { MarkerOrder } from './marker-order.js'
 const PARTITIONS_MAX = 1000
 const BACK_OFF = doubling(10, 1000)
 /** The queue length from which entries of finished transactions are swept out of the queue. */
-const SWEPT = 1024
+const SWEEP_LENGTH_MIN = 1024
 
 /** A transaction whose markers are still being written. */
 export interface OpenOrder {
@@ -64,7 +64,7 @@ export class LeaderQueue implements Parkable {
   readonly #onReady: () => void
   #ready: MarkerPart[] = []
   readonly #refused = new Set<MarkerPart>()
-  #sweepAt = SWEPT
+  #sweepAt = SWEEP_LENGTH_MIN
 
   /** The queue calls `onReady` when it has something to send. */
   constructor(nodeId: number, parking: ParkingPlace, onReady: () => void) {
@@ -76,7 +76,7 @@ export class LeaderQueue implements Parkable {
   add(part: MarkerPart): void {
     if (this.#ready.length >= this.#sweepAt) {
       this.#ready = this.#ready.filter(({ open }) => !open.isOver)
-      this.#sweepAt = Math.max(SWEPT, 2 * this.#ready.length)
+      this.#sweepAt = Math.max(SWEEP_LENGTH_MIN, 2 * this.#ready.length)
     }
     this.#ready.push(part)
     this.#onReady()

@@ -7,7 +7,7 @@ import type { TransactionMetadata } from './records.js'
 import type { InitializeCommand } from './transaction-commands.js'
 import { isActive, type TransactionState, transition } from './transitions.js'
 
-const EPOCH_MAX = 32767
+const EPOCH_MAX = 32_767
 /** The highest epoch that a producer gets. One more is reserved, so that the coordinator can fence the producer. */
 export const CLIENT_EPOCH_MAX = EPOCH_MAX - 1
 

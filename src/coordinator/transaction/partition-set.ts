@@ -41,7 +41,7 @@ export function withPartitions(set: PartitionSet, added: readonly TopicPartition
 }
 
 export function hasPartition(set: PartitionSet, name: string, partition: number): boolean {
-  const topic = topicOf(set, name)
+  const topic = findTopic(set, name)
   return topic !== undefined && contains(topic, partition, hashMapCapacity(set.count))
 }
 
@@ -56,7 +56,7 @@ function missingFrom(set: PartitionSet, added: readonly TopicPartitions[]): Map<
   const missing = new Map<string, Set<number>>()
   const capacity = hashMapCapacity(set.count)
   for (const { name, partitions } of added) {
-    const topic = topicOf(set, name)
+    const topic = findTopic(set, name)
     for (const partition of partitions) {
       if (topic !== undefined && contains(topic, partition, capacity)) continue
       const others = missing.get(name)
@@ -77,7 +77,7 @@ function firstSlot({ hash, partitions }: TopicEntry, capacity: number): number {
   return hashMapSlot(partitionHash(hash, partitions[0]!), capacity)
 }
 
-function topicOf({ topics }: PartitionSet, name: string): TopicEntry | undefined {
+function findTopic({ topics }: PartitionSet, name: string): TopicEntry | undefined {
   const capacity = hashMapCapacity(topics.length)
   const slot = hashMapSlot(javaHash(name), capacity)
   const slotAt = (index: number) => hashMapSlot(topics[index]!.hash, capacity)

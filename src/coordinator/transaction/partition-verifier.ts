@@ -103,7 +103,7 @@ class Verifier implements PartitionVerifier {
       }
       const codes = new Map<string, ErrorCode>()
       for (const { name, partitions } of await coordinator.verifyPartitions(request)) {
-        for (const { partitionIndex, errorCode } of partitions) codes.set(keyOf(name, partitionIndex), errorCode)
+        for (const { partitionIndex, errorCode } of partitions) codes.set(partitionKey(name, partitionIndex), errorCode)
       }
       call.settle(codes)
     } catch (error) {
@@ -180,7 +180,7 @@ function settleEach(calls: ReadonlyMap<string, Call>, { resultsByTransaction }: 
     const codes = new Map<string, ErrorCode>()
     for (const { name, resultsByPartition } of topicResults) {
       for (const { partitionIndex, partitionErrorCode } of resultsByPartition) {
-        codes.set(keyOf(name, partitionIndex), partitionErrorCode as ErrorCode)
+        codes.set(partitionKey(name, partitionIndex), partitionErrorCode as ErrorCode)
       }
     }
     calls.get(transactionalId)?.settle(codes)
@@ -189,7 +189,7 @@ function settleEach(calls: ReadonlyMap<string, Call>, { resultsByTransaction }: 
   for (const call of calls.values()) call.settleAll(ErrorCode.NETWORK_EXCEPTION)
 }
 
-interface Asked {
+interface Verification {
   readonly transactionalId: string
   readonly producer: ProducerIdentity
   readonly partitions: readonly VerifiedPartition[]
@@ -198,14 +198,19 @@ interface Asked {
 
 /** A pending call of `verify`. It ends with the response or the timeout, whichever comes first. */
 class Call implements Parkable {
-  readonly asked: Asked
+  readonly asked: Verification
   readonly deadline: Millis
   parkedAt = -1
   isOver = false
   readonly #parking: ParkingPlace
   readonly #resolve: (codes: readonly ErrorCode[]) => void
 
-  constructor(asked: Asked, deadline: Millis, parking: ParkingPlace, resolve: (codes: readonly ErrorCode[]) => void) {
+  constructor(
+    asked: Verification,
+    deadline: Millis,
+    parking: ParkingPlace,
+    resolve: (codes: readonly ErrorCode[]) => void,
+  ) {
     this.asked = asked
     this.deadline = deadline
     this.#parking = parking
@@ -234,7 +239,7 @@ class Call implements Parkable {
   /** Settles the call with an error code for each partition. If a code is missing, the producer tries again. */
   settle(codes: ReadonlyMap<string, ErrorCode>): void {
     this.#finish(({ topic, partition }) =>
-      errorForLeader(codes.get(keyOf(topic, partition)) ?? ErrorCode.NETWORK_EXCEPTION),
+      errorForLeader(codes.get(partitionKey(topic, partition)) ?? ErrorCode.NETWORK_EXCEPTION),
     )
   }
 
@@ -251,6 +256,6 @@ function errorForLeader(code: ErrorCode): ErrorCode {
   return code === ErrorCode.PRODUCER_FENCED ? ErrorCode.INVALID_PRODUCER_EPOCH : code
 }
 
-function keyOf(topic: string, partition: number): string {
+function partitionKey(topic: string, partition: number): string {
   return `${topic}-${partition}`
 }

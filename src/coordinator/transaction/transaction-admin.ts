@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { concurrentMapOrder, javaHash } from '../../base/java-order.js'
 import { inSetOrder } from './partition-set.js'
-import type { ListCommand } from './transaction-commands.js'
-import type { DescribedTransaction, ListedTransaction } from './transaction-coordinator.js'
+import type { ListTransactionsCommand } from './transaction-commands.js'
+import type { ListedTransaction, TransactionSummary } from './transaction-coordinator.js'
 import type { TransactionTurn } from './transaction-turn.js'
 
 /** Describes one transactional id for DescribeTransactions. */
-export function describe(turn: TransactionTurn, transactionalId: string): DescribedTransaction {
+export function describe(turn: TransactionTurn, transactionalId: string): TransactionSummary {
   const metadata = turn.transactions.get(transactionalId)?.metadata
   if (metadata === undefined) return notDescribed(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
   return {
@@ -22,13 +22,13 @@ export function describe(turn: TransactionTurn, transactionalId: string): Descri
 }
 
 /** The description that Kafka sends along with an error code. */
-export function notDescribed(transactionalId: string, errorCode: ErrorCode): DescribedTransaction {
+export function notDescribed(transactionalId: string, errorCode: ErrorCode): TransactionSummary {
   const times = { transactionTimeoutMs: 0, transactionStartTimeMs: 0 }
   return { transactionalId, errorCode, producerId: 0, producerEpoch: 0, transactionState: '', ...times, topics: [] }
 }
 
 /** Lists the transactional ids of this shard that match the filters of a ListTransactions request. */
-export function list(turn: TransactionTurn, command: ListCommand): readonly ListedTransaction[] {
+export function list(turn: TransactionTurn, command: ListTransactionsCommand): readonly ListedTransaction[] {
   const { states, producerIds, durationMs } = command
   const listed: ListedTransaction[] = []
   for (const { transactionalId, metadata } of turn.transactions.values()) {

@@ -1,11 +1,11 @@
 import type { ErrorCode } from '#protocol/errors.js'
 import type { MarkerOrder, TopicPartitions } from './marker-order.js'
 import type {
-  DescribedTransaction,
   IdentityResult,
   ListedTransaction,
   ProducerIdentity,
   TransactionRequest,
+  TransactionSummary,
 } from './transaction-coordinator.js'
 
 /** The commands of the transaction state machine. */
@@ -17,7 +17,7 @@ export type TransactionCommand =
   | CompleteCommand
   | SweepCommand
   | { readonly type: 'describe'; readonly transactionalId: string }
-  | ListCommand
+  | ListTransactionsCommand
 
 export interface InitializeCommand {
   readonly type: 'initialize'
@@ -62,7 +62,7 @@ export interface SweepCommand {
   readonly newProducerIds: readonly number[]
 }
 
-export interface ListCommand {
+export interface ListTransactionsCommand {
   readonly type: 'list'
   /** The states to list, or null for all. */
   readonly states: ReadonlySet<string> | null
@@ -73,7 +73,7 @@ export interface ListCommand {
 }
 
 /** The decision to commit or abort a transaction whose markers must still be written. */
-export interface Decision {
+export interface TransactionDecision {
   /** The log offset of the decision's record. It identifies the decision, even after the shard is reloaded. */
   readonly offset: number
   readonly order: MarkerOrder
@@ -81,11 +81,11 @@ export interface Decision {
 
 export interface IdentityResponse extends IdentityResult {
   /** The decision to commit or abort, if the command has ended a transaction. */
-  readonly decision: Decision | null
+  readonly decision: TransactionDecision | null
 }
 
 export interface SweepResponse {
-  readonly decisions: readonly Decision[]
+  readonly decisions: readonly TransactionDecision[]
   /** How many timed-out transactions could not be aborted, because each needs a new producer id first. */
   readonly producerIdsNeeded: number
 }
@@ -99,7 +99,7 @@ export interface TransactionResponses {
   readonly end: IdentityResponse | null
   readonly complete: null
   readonly sweep: SweepResponse
-  readonly describe: DescribedTransaction
+  readonly describe: TransactionSummary
   readonly list: readonly ListedTransaction[]
 }
 

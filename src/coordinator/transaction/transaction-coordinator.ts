@@ -53,7 +53,7 @@ export interface IdentityResult extends ProducerIdentity {
   readonly errorCode: ErrorCode
 }
 
-export interface DescribedTransaction extends ProducerIdentity {
+export interface TransactionSummary extends ProducerIdentity {
   readonly transactionalId: string
   readonly errorCode: ErrorCode
   readonly transactionState: string
@@ -110,7 +110,7 @@ export interface TransactionCoordinator {
   end(
     request: TransactionRequest & { readonly isCommit: boolean; readonly transactionVersion: number },
   ): Promise<IdentityResult>
-  describe(transactionalIds: readonly string[]): Promise<readonly DescribedTransaction[]>
+  describe(transactionalIds: readonly string[]): Promise<readonly TransactionSummary[]>
   list(filters: ListFilters): Promise<ListResult>
 }
 
@@ -233,7 +233,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     return this.#identify({ ...request, type: 'end', newProducerId: null })
   }
 
-  async describe(transactionalIds: readonly string[]): Promise<readonly DescribedTransaction[]> {
+  async describe(transactionalIds: readonly string[]): Promise<readonly TransactionSummary[]> {
     return Promise.all(
       transactionalIds.map(async transactionalId => {
         const failed = (errorCode: ErrorCode) => notDescribed(transactionalId, errorCode)

@@ -5,9 +5,9 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { MarkerSender } from './marker-order.js'
 import type {
   CompleteCommand,
-  Decision,
   SweepCommand,
   SweepResponse,
+  TransactionDecision,
   TransactionResponse,
 } from './transaction-commands.js'
 
@@ -34,7 +34,7 @@ const PRODUCER_IDS_AT_ONCE_MAX = 100
 export class TransactionFinisher {
   readonly #parts: FinisherParts
   /** The transactions whose markers are being written, by transactional id. */
-  readonly #underway = new Map<string, Decision>()
+  readonly #underway = new Map<string, TransactionDecision>()
   /** Requests that wait for the end of a transaction, by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>()
   /** For each running sweep, the log offsets of decisions that were completed meanwhile. The sweep skips them. */
@@ -49,7 +49,7 @@ export class TransactionFinisher {
   }
 
   /** Starts to write the markers of a committed or aborted transaction, unless they are being written already. */
-  finish(decision: Decision): void {
+  finish(decision: TransactionDecision): void {
     const { transactionalId } = decision.order
     const underway = this.#underway.get(transactionalId)
     if (this.#isClosed || (underway !== undefined && underway.offset >= decision.offset)) return
@@ -90,7 +90,7 @@ export class TransactionFinisher {
     this.#sweepSoon()
   }
 
-  async #finish(decision: Decision): Promise<void> {
+  async #finish(decision: TransactionDecision): Promise<void> {
     const { order, offset } = decision
     // If writing the markers fails, a later sweep finds the transaction and tries again.
     const isWritten = order.topics.length === 0 || (await this.#parts.markers.send(order))

@@ -7,10 +7,10 @@ import { type TransactionRecord, transactionRecord } from './records.js'
 import { describe, list } from './transaction-admin.js'
 import type {
   CompleteCommand,
-  Decision,
   SweepCommand,
   SweepResponse,
   TransactionCommand,
+  TransactionDecision,
   TransactionResponse,
   TransactionResponses,
 } from './transaction-commands.js'
@@ -144,7 +144,7 @@ function complete(turn: TransactionTurn, command: CompleteCommand): TransactionR
 
 /** Aborts transactions that have timed out, and lists all transactions whose markers must be written. */
 function sweep(turn: TransactionTurn, { newProducerIds }: SweepCommand): SweepResponse {
-  const decisions: Decision[] = []
+  const decisions: TransactionDecision[] = []
   let producerIdsUsed = 0
   let producerIdsNeeded = 0
   for (const transaction of turn.active.values()) {

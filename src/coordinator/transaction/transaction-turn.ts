@@ -4,7 +4,7 @@ import { batchBytes, type ShardEffect } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
 import type { PartitionSet } from './partition-set.js'
 import { type TransactionMetadata, type TransactionRecord, transactionRecord } from './records.js'
-import type { Decision, TransactionResponse } from './transaction-commands.js'
+import type { TransactionDecision, TransactionResponse } from './transaction-commands.js'
 import type { TransactionConfig } from './transaction-config.js'
 
 export type TransactionEffect = ShardEffect<TransactionResponse, TransactionRecord>
@@ -67,12 +67,19 @@ export function append(turn: TransactionTurn, transactionalId: string, metadata:
 }
 
 /** Appends the decision about a transaction. Returns null if the record is too large for the log. */
-export function decide(turn: TransactionTurn, transactionalId: string, metadata: TransactionMetadata): Decision | null {
+export function decide(
+  turn: TransactionTurn,
+  transactionalId: string,
+  metadata: TransactionMetadata,
+): TransactionDecision | null {
   const offset = append(turn, transactionalId, metadata)
   return offset === null ? null : decisionOf(turn, { transactionalId, offset, metadata })
 }
 
-export function decisionOf(turn: TransactionTurn, { transactionalId, offset, metadata }: Transaction): Decision {
+export function decisionOf(
+  turn: TransactionTurn,
+  { transactionalId, offset, metadata }: Transaction,
+): TransactionDecision {
   const order = {
     transactionalId,
     producerId: metadata.producerId,

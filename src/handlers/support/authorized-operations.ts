@@ -1,7 +1,7 @@
 import type { Permissions } from '../../security/acl/authorizer.js'
 
 /** The value of an `authorizedOperations` field if the request did not ask for it. */
-export const NOT_ASKED = -2147483648
+export const NOT_ASKED = -(2 ** 31)
 
 /** The client's authorized operations on the cluster, as bits. The result is 0 without DESCRIBE on the cluster. */
 export function clusterOperations(permissions: Permissions, isAsked: boolean): number {

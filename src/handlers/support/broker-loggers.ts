@@ -10,8 +10,8 @@ export interface BrokerLoggers {
   setLevel(logger: string, level: string | null): void
 }
 
-const legalLevels = ['DEBUG', 'ERROR', 'FATAL', 'INFO', 'TRACE', 'WARN']
-const rootLogger = 'root'
+const LEVELS = ['DEBUG', 'ERROR', 'FATAL', 'INFO', 'TRACE', 'WARN']
+const ROOT_LOGGER = 'root'
 
 export interface LoggerOperation {
   readonly name: string
@@ -54,14 +54,14 @@ function operationProblem(
   switch (configOperation) {
     case 0:
       if (!known.has(name)) return invalidConfig(`Logger ${name} does not exist!`)
-      if (value !== null && legalLevels.includes(value)) return null
+      if (value !== null && LEVELS.includes(value)) return null
       return invalidConfig(
         `Cannot set the log level of ${name} to ${value} as it is not a supported log level. Valid log levels are ` +
-          legalLevels.join(', '),
+          LEVELS.join(', '),
       )
     case 1:
       if (!known.has(name)) return invalidConfig(`Logger ${name} does not exist!`)
-      return name === rootLogger ? invalidRequest('Removing the log level of the root logger is not allowed') : null
+      return name === ROOT_LOGGER ? invalidRequest('Removing the log level of the root logger is not allowed') : null
     case 2:
     case 3: {
       const operation = configOperation === 2 ? 'APPEND' : 'SUBTRACT'

@@ -46,7 +46,7 @@ export function withCheckedOptions<Services, Entry>(
       // Skip the check for a client without permission, because its errors reveal files. `inner` refuses that client.
       const isAllowed = () => permissionsOf(services, inner.api, context).allows('ALTER_CONFIGS', 'CLUSTER')
       const checked = candidates.length > 0 && isAllowed() ? candidates : []
-      const found = checked.map(resource => problemOf(services, resource, context.listenerKind, apply))
+      const found = checked.map(resource => checkResource(services, resource, context.listenerKind, apply))
       // Await only if a check is asynchronous, so that later requests of the connection do not overtake this one.
       const problems = found.some(problem => problem instanceof Promise) ? await Promise.all(found) : found
       const refused = new Map(checked.map((resource, at) => [resource, problems[at] as string | null]))
@@ -73,7 +73,7 @@ function ofBrokers<Entry>(resources: readonly Resource<Entry>[]): readonly Resou
   return brokers.filter(({ resourceName }) => counts.get(resourceName) === 1)
 }
 
-function problemOf<Entry>(
+function checkResource<Entry>(
   { metadata: { image }, config, checkOptions }: CheckedOptionsServices,
   { resourceType, resourceName, configs }: Resource<Entry>,
   listenerKind: ListenerKind,

@@ -45,11 +45,11 @@ export function splitOptions<Entry>(
 ): SplitRequest {
   const { resources } = request
   const counts = new Map<string, number>()
-  for (const resource of resources) counts.set(keyOf(resource), (counts.get(keyOf(resource)) ?? 0) + 1)
+  for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
   const refused = new Map<Resource<Entry>, ItemError>()
   for (const resource of resources) {
     const problem =
-      counts.get(keyOf(resource)) === 1
+      counts.get(resourceKey(resource)) === 1
         ? ownOptionsProblem(services, permissions, resource, apply)
         : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
     if (problem !== null) refused.set(resource, problem)
@@ -63,10 +63,12 @@ export function splitOptions<Entry>(
     forThisNode: part(true),
     merge: (fromController, fromThisNode) => {
       // Match results by resource, because a Kafka controller reorders them: it lists denied resources first.
-      const results = new Map([fromController, fromThisNode].flatMap(responsesOf).map(each => [keyOf(each), each]))
+      const results = new Map(
+        [fromController, fromThisNode].flatMap(responsesOf).map(each => [resourceKey(each), each]),
+      )
       const responses = resources.map(resource => {
         const problem = refused.get(resource)
-        if (problem === undefined) return results.get(keyOf(resource))!
+        if (problem === undefined) return results.get(resourceKey(resource))!
         return { ...problem, resourceType: resource.resourceType, resourceName: resource.resourceName }
       })
       return { throttleTimeMs: 0, responses }
@@ -78,7 +80,7 @@ function responsesOf(result: object | null): readonly AlterResponse[] {
   return (result as AlterResult | null)?.responses ?? []
 }
 
-function keyOf({ resourceType, resourceName }: Omit<Resource<unknown>, 'configs'>): string {
+function resourceKey({ resourceType, resourceName }: Omit<Resource<unknown>, 'configs'>): string {
   return `${resourceType}:${resourceName}`
 }
 

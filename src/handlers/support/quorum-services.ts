@@ -13,7 +13,7 @@ export interface QuorumServices {
   }
 }
 
-export function askerOf({ quorum }: QuorumServices): Ask {
+export function quorumCaller({ quorum }: QuorumServices): Ask {
   const ask = quorum.asker()
   return async call => {
     try {
@@ -25,7 +25,7 @@ export function askerOf({ quorum }: QuorumServices): Ask {
 }
 
 /** Returns a function that calls the quorum, and that cancels a waiting call when the client disconnects. */
-export function patientAskerOf({ quorum }: QuorumServices, { onClose }: RequestContext): Ask {
+export function cancellingCaller({ quorum }: QuorumServices, { onClose }: RequestContext): Ask {
   return async call => {
     let forget: () => void = () => {}
     try {

@@ -18,7 +18,7 @@ export class RepeatedItems {
   add(item: object): void {
     let size = this.#sizes.get(item)
     if (size === undefined) {
-      size = Math.max(ITEM_BYTES_MIN, sizeOf(item))
+      size = Math.max(ITEM_BYTES_MIN, estimateBytes(item))
       this.#sizes.set(item, size)
     }
     this.#bytes += size
@@ -29,10 +29,10 @@ export class RepeatedItems {
 }
 
 /** The approximate size of a value in the response, in bytes. */
-function sizeOf(value: unknown): number {
+function estimateBytes(value: unknown): number {
   if (typeof value === 'string' || value instanceof Uint8Array) return value.length + 2
   if (typeof value !== 'object' || value === null) return 4
   let size = 0
-  for (const part of Object.values(value)) size += sizeOf(part)
+  for (const part of Object.values(value)) size += estimateBytes(part)
   return size
 }

@@ -25,8 +25,8 @@ export function topicsInOrder(image: MetadataImage): TopicImage[] {
 }
 
 /** A Scala set of up to this size keeps the insertion order. */
-const smallSetMax = 4
-const bitsPerLevel = 5
+const SMALL_SET_SIZE_MAX = 4
+const BITS_PER_LEVEL = 5
 
 interface Hashed {
   readonly name: string
@@ -36,7 +36,7 @@ interface Hashed {
 /** Orders distinct names like an immutable Scala set: a trie with five hash bits per level, leaves first. */
 export function inOrderOfScalaSet(names: readonly string[]): readonly string[] {
   const distinct = [...new Set(names)]
-  if (distinct.length <= smallSetMax) return distinct
+  if (distinct.length <= SMALL_SET_SIZE_MAX) return distinct
   return walk(
     distinct.map(name => ({ name, hash: improved(javaHash(name)) })),
     0,
@@ -47,14 +47,14 @@ function walk(entries: readonly Hashed[], depth: number): string[] {
   if (depth > 30) return entries.map(({ name }) => name)
   const slots = new Map<number, Hashed[]>()
   for (const entry of entries) {
-    const slot = (entry.hash >>> depth) & (2 ** bitsPerLevel - 1)
+    const slot = (entry.hash >>> depth) & (2 ** BITS_PER_LEVEL - 1)
     const others = slots.get(slot)
     if (others === undefined) slots.set(slot, [entry])
     else others.push(entry)
   }
   const ordered = [...slots].sort(([a], [b]) => a - b).map(([, group]) => group)
   const leaves = ordered.filter(group => group.length === 1).map(([only]) => only!.name)
-  const branches = ordered.filter(group => group.length > 1).flatMap(group => walk(group, depth + bitsPerLevel))
+  const branches = ordered.filter(group => group.length > 1).flatMap(group => walk(group, depth + BITS_PER_LEVEL))
   return [...leaves, ...branches]
 }
 

@@ -3,7 +3,7 @@ import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
-import { assignedPartitionsOf, subscribedTopicsOf } from '../../coordinator/group/consumer-subscription.js'
+import { readAssignedPartitions, readSubscribedTopics } from '../../coordinator/group/consumer-subscription.js'
 import type { ApiOutcome } from '../failure.js'
 
 type Assignment = readonly { readonly topicName: string; readonly partitions: readonly number[] }[]
@@ -53,13 +53,13 @@ function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][nu
     type: 'classic',
     state: group.groupState,
     members: group.members.map(each => ({ ...each, assignment: isConsumer ? decoded(each.memberAssignment) : [] })),
-    subscribed: subscribedTopicsOf(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
+    subscribed: readSubscribedTopics(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
   }
 }
 
 /** Decodes a classic member's assignment. The result is empty during a rebalance or for a custom format. */
 function decoded(bytes: Uint8Array): Assignment {
-  return Array.from(assignedPartitionsOf(bytes) ?? [], ([topicName, partitions]) => ({ topicName, partitions }))
+  return Array.from(readAssignedPartitions(bytes) ?? [], ([topicName, partitions]) => ({ topicName, partitions }))
 }
 
 function subscriberView(

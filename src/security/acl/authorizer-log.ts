@@ -2,7 +2,7 @@ import { AclOperation, type AclResourceType, nameOfCode, PatternType } from '../
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { principalText } from '../principal.js'
 import type { Session } from '../session.js'
-import { isAllowing, type Rule } from './decision.js'
+import { type DecidingRule, isAllowing } from './decision.js'
 
 /** The rate limit of each log level. Separate limits keep allowed operations from crowding out denied ones. */
 const LINES_PER_SECOND = { trace: 100, debug: 100, info: 100, warn: 1 } as const
@@ -37,7 +37,7 @@ export class AuthorizerLog {
     operation: AclOperation,
     resourceType: AclResourceType,
     name: string,
-    rule: Rule,
+    rule: DecidingRule,
   ): void {
     if (!this.#mayWrite(level)) return
     const fields = { operation, resourceType, resourceName: name.slice(0, NAME_LENGTH_MAX), rule: ruleText(rule) }
@@ -69,7 +69,7 @@ export class AuthorizerLog {
   }
 }
 
-function ruleText(rule: Rule): string {
+function ruleText(rule: DecidingRule): string {
   if (typeof rule === 'string') return rule
   const permission = `${isAllowing(rule) ? 'ALLOW' : 'DENY'} ${nameOfCode(AclOperation, rule.operation)}`
   const pattern = `${nameOfCode(PatternType, rule.patternType)}:${rule.resourceName}`

@@ -4,9 +4,9 @@ import type { AclEntry } from '../../metadata/image.js'
 import { operationBits } from './authorizer.js'
 
 /** The reason for an authorization result: an ACL, or a built-in rule, named as in Kafka's authorizer log. */
-export type Rule = AclEntry | 'SuperUser' | 'DefaultAllow' | 'DefaultDeny'
+export type DecidingRule = AclEntry | 'SuperUser' | 'DefaultAllow' | 'DefaultDeny'
 
-export function isAllowing(rule: Rule): boolean {
+export function isAllowing(rule: DecidingRule): boolean {
   return typeof rule === 'string' ? rule !== 'DefaultDeny' : rule.permissionType === PermissionType.ALLOW
 }
 

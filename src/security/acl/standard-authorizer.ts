@@ -17,7 +17,7 @@ import {
 } from './authorizer.js'
 import { AuthorizerLog, type CheckedRequest } from './authorizer-log.js'
 import { CachedCheck } from './cached-check.js'
-import { decidingAcl, isAllowing, type Rule, usableGrant } from './decision.js'
+import { type DecidingRule, decidingAcl, isAllowing, usableGrant } from './decision.js'
 
 /** The source of the ACLs. It must publish its first image only after it has caught up, so that no ACL is missing. */
 type Metadata = Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
@@ -48,7 +48,7 @@ class StandardAuthorizer implements Authorizer {
   readonly log: AuthorizerLog
   readonly #metadata: Metadata
   readonly #superUsers: ReadonlySet<string>
-  readonly #withoutAcls: Rule
+  readonly #withoutAcls: DecidingRule
   readonly #earlyListeners: readonly string[]
   readonly #clients = new WeakMap<Session, Client>()
 
@@ -78,7 +78,7 @@ class StandardAuthorizer implements Authorizer {
   }
 
   /** Returns the rule that allows or denies an operation. `patterns` has the ACLs that match the resource. */
-  decide(request: CheckedRequest, operation: number, patterns: readonly PatternAcls[]): Rule {
+  decide(request: CheckedRequest, operation: number, patterns: readonly PatternAcls[]): DecidingRule {
     const { isSuperUser, subjects } = this.clientOf(request.session)
     if (isSuperUser) return 'SuperUser'
     if (!this.#isLoaded) {
@@ -148,12 +148,18 @@ class RequestPermissions implements Permissions, CheckedRequest {
     return bits
   }
 
-  #decide(operation: AclOperation, type: AclResourceType, name: string): Rule {
+  #decide(operation: AclOperation, type: AclResourceType, name: string): DecidingRule {
     const patterns = this.#authorizer.index.patternsFor(AclResourceType[type], name)
     return this.#authorizer.decide(this, AclOperation[operation], patterns)
   }
 
-  #logged(ifDenied: 'info' | 'trace', operation: AclOperation, type: AclResourceType, name: string, rule: Rule) {
+  #logged(
+    ifDenied: 'info' | 'trace',
+    operation: AclOperation,
+    type: AclResourceType,
+    name: string,
+    rule: DecidingRule,
+  ) {
     const isAllowed = isAllowing(rule)
     this.#authorizer.log.decided(isAllowed ? 'debug' : ifDenied, this, operation, type, name, rule)
     return isAllowed

@@ -10,7 +10,7 @@ import { type Meter, Rate, type Windows } from './rate.js'
 export type RateName = 'producer_byte_rate' | 'consumer_byte_rate' | 'request_percentage'
 
 /** A rate limit, and the meter that measures the usage of all clients that share the limit. */
-export interface Quota<M extends Meter = Rate> {
+export interface MeteredQuota<M extends Meter = Rate> {
   readonly perSecond: number
   readonly meter: M
 }
@@ -77,7 +77,7 @@ export class ClientQuotas implements MetadataSubscriber {
     this.version++
   }
 
-  rateOf(name: RateName, client: QuotaClient): Quota | null {
+  rateOf(name: RateName, client: QuotaClient): MeteredQuota | null {
     return this.#find(name, this.#rates[name], client)
   }
 
@@ -87,7 +87,7 @@ export class ClientQuotas implements MetadataSubscriber {
     return quota === null ? NO_MUTATION_QUOTA : mutationQuota(quota.meter, quota.perSecond, isStrict)
   }
 
-  #find<M extends Meter>(name: string, meters: Meters<M>, client: QuotaClient): Quota<M> | null {
+  #find<M extends Meter>(name: string, meters: Meters<M>, client: QuotaClient): MeteredQuota<M> | null {
     if (!this.hasAny || client.session === OWN_SESSION) return null
     const user = client.session.principal.name
     const clientId = client.clientId ?? ''

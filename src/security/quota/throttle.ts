@@ -1,5 +1,5 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
-import type { ClientQuotas, Quota, QuotaClient } from './client-quotas.js'
+import type { ClientQuotas, MeteredQuota, QuotaClient } from './client-quotas.js'
 
 /** A connection that can be muted, so that it processes no new requests for a while. */
 export interface ThrottledConnection {
@@ -23,9 +23,9 @@ export class Throttle {
   readonly #clientId: Buffer
   readonly #connection: ThrottledConnection
   readonly #clock: Clock
-  readonly #produce: Quota | null
-  readonly #fetch: Quota | null
-  readonly #work: Quota | null
+  readonly #produce: MeteredQuota | null
+  readonly #fetch: MeteredQuota | null
+  readonly #work: MeteredQuota | null
 
   constructor(quotas: ClientQuotas, client: QuotaClient, connection: ThrottledConnection, clock: Clock) {
     this.#quotas = quotas

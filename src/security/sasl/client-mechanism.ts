@@ -13,7 +13,7 @@ import { SaslSettings } from './settings.js'
 const LOGIN_HANDLER = 'sasl.login.callback.handler.class'
 
 /** Creates the client side of a SASL login from the properties of a Java client. Rejects with SaslConfigError. */
-export async function clientMechanismOf(options: ConfigMap, ports: SaslPorts): Promise<ClientMechanism> {
+export async function openClientLogin(options: ConfigMap, ports: SaslPorts): Promise<ClientMechanism> {
   const mechanismOption = 'sasl.mechanism'
   const mechanism = options.get(mechanismOption)?.trim() ?? 'GSSAPI'
   const source = { options, staticOptions: options, listenerName: null, mechanism, mechanismOption }
@@ -37,10 +37,10 @@ export async function openClientMechanism(
   if (mechanism === 'OAUTHBEARER') {
     if (settings.text(LOGIN_HANDLER) === OAuthClass.providerLogin) {
       const { retrievedTokens } = await import('./oauth/retriever.js')
-      return oauthClient(await retrievedTokens(settings, ports, signal), extensionsOf(settings, 'extension_'))
+      return oauthClient(await retrievedTokens(settings, ports, signal), readExtensions(settings, 'extension_'))
     }
     const tokens = unsecuredTokens(settings, ports.clock)
-    return tokens && oauthClient(tokens, extensionsOf(settings, 'unsecuredLoginExtension_'))
+    return tokens && oauthClient(tokens, readExtensions(settings, 'unsecuredLoginExtension_'))
   }
   const user = jaas.get('username')
   const password = jaas.get('password')
@@ -58,7 +58,7 @@ export function missingCredentials(settings: SaslSettings): SaslConfigError {
   return settings.jaasError(`a login with ${settings.mechanism} needs ${needed}`)
 }
 
-function extensionsOf(settings: SaslSettings, prefix: string): string[] {
+function readExtensions(settings: SaslSettings, prefix: string): string[] {
   return [...settings.jaasWithPrefix(prefix)].map(([key, value]) => {
     const pair = `${key}=${value}`
     if (isExtension(pair)) return pair

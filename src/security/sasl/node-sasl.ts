@@ -16,7 +16,7 @@ import { failure } from './login-steps.js'
 import type { ClientMechanism, ListenerMechanisms, ServerLogin } from './mechanism.js'
 import type { SaslPorts } from './ports.js'
 import { type Recipe, Replaceable } from './replaceable.js'
-import { readStoredUsers, type StoredMetadata } from './scram/stored-users.js'
+import { type MetadataOnDisk, readStoredUsers } from './scram/stored-users.js'
 import { openServerMechanism } from './server-mechanism.js'
 import { SaslSettings, unsupportedMechanism } from './settings.js'
 
@@ -26,7 +26,7 @@ export interface NodeSaslParts {
   /** The published metadata. Not called before the first login. */
   readonly image: () => MetadataImage
   /** Returns the metadata on disk. It is called at most once, for a SCRAM login before any metadata is published. */
-  readonly stored: () => StoredMetadata
+  readonly stored: () => MetadataOnDisk
 }
 
 const ENABLED = 'sasl.enabled.mechanisms'
@@ -171,7 +171,7 @@ export class NodeSasl {
     const listeners = new Map<string, ListenerMechanisms>()
     for (const [listenerName, names] of enabled) {
       const mechanisms = new Map(names.map(name => [name, this.#mechanism(serverKey(listenerName, name))]))
-      const limits = new Map(names.map(name => [name, sessionMsMaxOf(config, listenerName, name)]))
+      const limits = new Map(names.map(name => [name, readSessionMsMax(config, listenerName, name)]))
       const begin = (name: string): ServerLogin => beginLogin(mechanisms.get(name)!)
       listeners.set(listenerName, { names, begin, sessionMsMax: name => limits.get(name)! })
     }
@@ -217,7 +217,7 @@ export class NodeSasl {
 
   #recipe(use: Use, purpose: Purpose, openWith: Opener): Recipe<Opened> {
     const { config, listenerName, mechanism, mechanismOption } = use
-    const own = optionsOf(config, listenerName, mechanism)
+    const own = selectOptions(config, listenerName, mechanism)
     const open = async (signal: AbortSignal): Promise<Opened> => {
       expectNoVariables(config, own)
       const options = new Map(config.effective)
@@ -296,7 +296,7 @@ export async function openLoginAtBrokers(
 ): Promise<ClientMechanism> {
   const mechanismOption = MECHANISM_OPTIONS.interBroker
   const mechanism = config.get(mechanismOption)
-  expectNoVariables(config, optionsOf(config, listenerName, mechanism))
+  expectNoVariables(config, selectOptions(config, listenerName, mechanism))
   const source = {
     options: config.effective,
     staticOptions: config.staticConfig,
@@ -321,7 +321,7 @@ function prefixesOf(listenerName: string, mechanism: string): readonly string[] 
   return [`${ofListener}${mechanism.toLowerCase()}.`, ofListener, '']
 }
 
-function optionsOf({ effective }: BrokerConfig, listenerName: string, mechanism: string): ConfigMap {
+function selectOptions({ effective }: BrokerConfig, listenerName: string, mechanism: string): ConfigMap {
   const prefixes = prefixesOf(listenerName, mechanism)
   const isOwn = (name: string): boolean =>
     (mechanism === 'OAUTHBEARER' || !name.includes('sasl.oauthbearer.')) &&
@@ -329,7 +329,7 @@ function optionsOf({ effective }: BrokerConfig, listenerName: string, mechanism:
   return new Map([...effective].filter(([name]) => isOwn(name)))
 }
 
-function sessionMsMaxOf({ effective }: BrokerConfig, listenerName: string, mechanism: string): Millis {
+function readSessionMsMax({ effective }: BrokerConfig, listenerName: string, mechanism: string): Millis {
   const texts = prefixesOf(listenerName, mechanism).map(prefix => effective.get(prefix + REAUTH))
   const parsed = parseValue(REAUTH, brokerOptions[REAUTH], texts.find(text => text !== undefined) ?? '0')
   return parsed.ok ? Math.max(0, parsed.value as number) : 0

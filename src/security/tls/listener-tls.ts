@@ -5,7 +5,7 @@ import type { Clock, Logger, Millis, TlsContext, TlsEngine, TlsSettings } from '
 import { DAY_MS } from '../../runtime/x509/validity.js'
 import { checkRevocationIsOff, jvmTrustStore, withDefaultTrustStore } from './jvm-properties.js'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.js'
-import { OUTGOING_DEFAULTS, openSslName, outgoingProblem, settingsOf } from './settings.js'
+import { buildSettings, OUTGOING_DEFAULTS, openSslName, outgoingProblem } from './settings.js'
 import { listenerPrefix, listenerSslValues, type SslValues } from './ssl-values.js'
 import { expiryWarnings, identityWarnings, isTrustedBy, replacementProblem } from './store-checks.js'
 import { readStoreFiles, type StoreDisk, type StoreFiles } from './store-files.js'
@@ -98,7 +98,7 @@ export class ListenerTls {
     // Replace invalid options for outgoing connections by their defaults. Only the console uses the client settings,
     // and it connects only to its own node.
     const usable = outgoingProblem(values) === null ? values : { ...values, ...OUTGOING_DEFAULTS }
-    settings[side] ??= settingsOf(usable, stores, side, this.#ports.engine.cipherSuites)
+    settings[side] ??= buildSettings(usable, stores, side, this.#ports.engine.cipherSuites)
     return settings[side]
   }
 
@@ -222,7 +222,7 @@ export class ListenerTls {
 
   #contextOf(values: SslValues, stores: Stores, side: 'server' | 'client'): TlsContext {
     const { engine } = this.#ports
-    return engine.createContext(settingsOf(values, stores, side, engine.cipherSuites))
+    return engine.createContext(buildSettings(values, stores, side, engine.cipherSuites))
   }
 
   #checkReplacement({ stores, values }: Loaded): void {

@@ -24,7 +24,7 @@ export interface NodeTlsPorts {
 export async function openNodeTls(
   config: BrokerConfig,
   ports: NodeTlsPorts,
-  uses = tlsUsesOf(config),
+  uses = findTlsUses(config),
 ): Promise<NodeTls> {
   const { clock, network, disk, logger, systemProperties = new Map() } = ports
   if (network.loadTls === undefined) throw new Error('this network does not support TLS')
@@ -41,7 +41,7 @@ export async function openNodeTls(
   return new NodeTls(listeners, clock)
 }
 
-function tlsUsesOf(config: BrokerConfig): ListenerUse[] {
+function findTlsUses(config: BrokerConfig): ListenerUse[] {
   const { node } = config
   const advertised = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   const protocols = readMap(

@@ -10,7 +10,7 @@ interface Block {
   readonly body: string
 }
 
-function blocksOf(text: string): Block[] {
+function parseBlocks(text: string): Block[] {
   const marks = [...text.matchAll(/-----(BEGIN|END) ([A-Z\d ]{1,40})-----/g)]
   const blocks: Block[] = []
   for (let i = 0; i < marks.length; i += 2) {
@@ -36,7 +36,7 @@ export function keyText(key: KeyObject): string {
 
 /** Reads all certificates in PEM text, and ignores everything else. Throws if there is no certificate. */
 export function readPemCertificates(text: string): X509Certificate[] {
-  const blocks = blocksOf(text).filter(({ label }) => label.endsWith('CERTIFICATE'))
+  const blocks = parseBlocks(text).filter(({ label }) => label.endsWith('CERTIFICATE'))
   if (blocks.length === 0) throw new Error('there is no PEM block CERTIFICATE')
   return blocks.map(({ body }) => parseCertificate(Buffer.from(body, 'base64')))
 }
@@ -49,7 +49,7 @@ const CONVERT_KEY =
 
 /** Reads a private key in PKCS #8, PKCS #1 or SEC 1 from PEM text. Throws unless there is exactly one key. */
 export function readPemKey(text: string, password: string | null): KeyObject {
-  const blocks = blocksOf(text).filter(({ label }) => label.endsWith('PRIVATE KEY'))
+  const blocks = parseBlocks(text).filter(({ label }) => label.endsWith('PRIVATE KEY'))
   if (blocks.length !== 1) throw new Error(`expected one PEM block PRIVATE KEY, but found ${blocks.length}`)
   const { label, body } = blocks[0]!
   const encryption = ENCRYPTION.exec(body)

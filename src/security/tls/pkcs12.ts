@@ -35,7 +35,7 @@ export function readPkcs12(bytes: Buffer, password: string | null): Store {
   const [, outer, macData] = childrenOf(readElement(bytes))
   const content = octetsOf(contentOf(outer))
   if (macData !== undefined && password !== null) verifyMac(macData, content, password)
-  const bags = childrenOf(readElement(content)).flatMap(part => bagsOf(part, password))
+  const bags = childrenOf(readElement(content)).flatMap(part => readBags(part, password))
   const certificates = bags
     .filter(({ type }) => type === OID.certificateBag)
     .map(bag => ({ ...bag, certificate: parseCertificate(octetsOf(contentOf(bag.value))) }))
@@ -59,17 +59,17 @@ function contentOf(pair: Element | undefined): Element {
   return childOf(childOf(pair, 1), 0)
 }
 
-function bagsOf(part: Element, password: string | null): Bag[] {
+function readBags(part: Element, password: string | null): Bag[] {
   const content = contentOf(part)
-  if (oidOf(childOf(part, 0)) === OID.data) return childrenOf(readElement(octetsOf(content))).map(bagOf)
+  if (oidOf(childOf(part, 0)) === OID.data) return childrenOf(readElement(octetsOf(content))).map(readBag)
   if (password === null) {
     throw new LockedCertificates('the certificates are encrypted, but the password of the store is not set')
   }
   const encrypted = childOf(content, 1)
-  return childrenOf(readElement(decrypt(childOf(encrypted, 1), octetsOf(childOf(encrypted, 2)), password))).map(bagOf)
+  return childrenOf(readElement(decrypt(childOf(encrypted, 1), octetsOf(childOf(encrypted, 2)), password))).map(readBag)
 }
 
-function bagOf(element: Element): Bag {
+function readBag(element: Element): Bag {
   const [type, , list] = childrenOf(element)
   const pairs = list === undefined ? [] : childrenOf(list)
   const attributes = new Map(pairs.map(pair => [oidOf(childOf(pair, 0)), childrenOf(childOf(pair, 1))[0]?.content]))

@@ -13,7 +13,7 @@ export function parsePrincipalRules(text: string): PrincipalRules {
     try {
       const match = RULE.exec(rest)
       if (match === null) throw new Error('expected DEFAULT or RULE:pattern/replacement/, optionally with L or U')
-      rules.push(match[1] === undefined ? name => name : ruleOf(match[1], match[2]!, match[3]!))
+      rules.push(match[1] === undefined ? name => name : compileRule(match[1], match[2]!, match[3]!))
       rest = rest.slice(match[0].length)
     } catch (cause) {
       throw new Error(`ssl.principal.mapping.rules: invalid rule at '${rest}': ${(cause as Error).message}`, { cause })
@@ -22,11 +22,11 @@ export function parsePrincipalRules(text: string): PrincipalRules {
   return name => rules.reduce<string | null>((user, rule) => user ?? rule(name), null)
 }
 
-function ruleOf(pattern: string, replacement: string, letterCase: string): PrincipalRules {
+function compileRule(pattern: string, replacement: string, letterCase: string): PrincipalRules {
   const { source, flags } = javaPattern(pattern)
   const whole = new RegExp(`^(?:${source})$`, flags)
   const each = new RegExp(source, `${flags}g`)
-  const template = templateOf(replacement, new RegExp(`|${source}`, flags).exec('')!)
+  const template = translateReplacement(replacement, new RegExp(`|${source}`, flags).exec('')!)
   return name => {
     if (!whole.test(name)) return null
     // Replace every match, as Kafka does. That makes a difference for patterns without ^ and $.
@@ -36,7 +36,7 @@ function ruleOf(pattern: string, replacement: string, letterCase: string): Princ
 }
 
 /** Translates a Java replacement string to JavaScript. `sample` is any match, and shows which named groups exist. */
-function templateOf(replacement: string, sample: RegExpExecArray): string {
+function translateReplacement(replacement: string, sample: RegExpExecArray): string {
   return replacement.replace(
     /\\(.)|\$(?:(\d)|\{(\w+)\})?/g,
     (found, escaped?: string, digit?: string, name?: string) => {

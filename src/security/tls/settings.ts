@@ -4,7 +4,7 @@ import { buildChain, isSelfIssued, readCertificate } from '../../runtime/x509/ce
 import { checkKeyStrength, checkSignatureStrength } from '../../runtime/x509/strength.js'
 import { keyText } from './pem.js'
 import type { SslValues } from './ssl-values.js'
-import { type Identity, matchesKey, type Stores } from './stores.js'
+import { matchesKey, type Stores, type TlsIdentity } from './stores.js'
 
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3']
 /** Obsolete protocol versions. Many configurations still list them, so they are tolerated but never enabled. */
@@ -27,7 +27,7 @@ export const OUTGOING_DEFAULTS = { [HOST_CHECK]: 'https', 'ssl.protocol': 'TLSv1
  * Converts Kafka's `ssl.*` options to TLS settings, and leaves out cipher suites that are not `available`. Throws for a
  * value that cannot take effect.
  */
-export function settingsOf(
+export function buildSettings(
   values: SslValues,
   stores: Stores,
   side: 'server' | 'client',
@@ -38,7 +38,7 @@ export function settingsOf(
   if (problem !== null) throw new Error(problem)
   const listed = values['ssl.cipher.suites']
   const cipherSuites = listed.map(openSslName).filter(name => available?.has(name) ?? true)
-  const versions = versionsOf(values, side).filter(
+  const versions = chooseVersions(values, side).filter(
     version => listed.length === 0 || cipherSuites.some(name => name.startsWith('TLS_') === (version === 'TLSv1.3')),
   )
   if (versions.length === 0) {
@@ -72,7 +72,7 @@ export function outgoingProblem(values: SslValues): string | null {
  * The chain to send to peers. Throws for a certificate that is too weak, because OpenSSL would report only a short text
  * such as "ca md too weak".
  */
-function sentChain({ chain }: Identity, { trusted }: Stores): readonly X509Certificate[] {
+function sentChain({ chain }: TlsIdentity, { trusted }: Stores): readonly X509Certificate[] {
   for (const { raw, publicKey } of chain) {
     const certificate = readCertificate(raw)
     checkKeyStrength(certificate, publicKey)
@@ -84,7 +84,7 @@ function sentChain({ chain }: Identity, { trusted }: Stores): readonly X509Certi
 }
 
 /** Selects one key per algorithm from the key store: the first that matches its certificate. */
-export function usedIdentities({ identities }: Stores): Identity[] {
+export function usedIdentities({ identities }: Stores): TlsIdentity[] {
   const working = identities.filter(matchesKey)
   const algorithms = working.map(({ key }) => key.asymmetricKeyType)
   return working.filter(({ key }, index) => algorithms.indexOf(key.asymmetricKeyType) === index)
@@ -98,7 +98,7 @@ function checkStandardValues(values: SslValues): void {
   }
 }
 
-function versionsOf(values: SslValues, side: 'server' | 'client'): TlsVersion[] {
+function chooseVersions(values: SslValues, side: 'server' | 'client'): TlsVersion[] {
   const listed = values['ssl.enabled.protocols']
   const versions = VERSIONS.filter(version => listed.length === 0 || listed.includes(version))
   if (versions.length === 0 || listed.some(name => ![...VERSIONS, ...OLD_VERSIONS].includes(name))) {

@@ -8,7 +8,7 @@ import { parseValue } from '../../config/values.js'
 export type SslValues = Pick<BrokerValues, keyof typeof sslOptions>
 
 /** Parses the `ssl.*` options. Throws for an invalid value, because using the default could weaken security. */
-export function sslValuesOf(textOf: (name: string) => string | undefined): SslValues {
+export function parseSslValues(textOf: (name: string) => string | undefined): SslValues {
   const defaults = brokerValuesOf(new Map())
   const entries = Object.entries(sslOptions).map(([name, option]) => {
     const text = textOf(name)
@@ -29,7 +29,7 @@ export function listenerSslValues(
   listenerName: string,
   protocol: SecurityProtocol,
 ): SslValues {
-  return sslValuesOf(name => {
+  return parseSslValues(name => {
     const own = effective.get(listenerPrefix(listenerName) + name)
     if (name !== 'ssl.client.auth') return own ?? effective.get(name)
     // As in Kafka, a SASL_SSL listener asks for certificates only if its own option says so.

@@ -13,7 +13,7 @@ import { coversHost } from '../../runtime/x509/host-name.js'
 import { DAY_MS } from '../../runtime/x509/validity.js'
 import { usedIdentities } from './settings.js'
 import type { SslValues } from './ssl-values.js'
-import { type Identity, matchesKey, type Stores } from './stores.js'
+import { matchesKey, type Stores, type TlsIdentity } from './stores.js'
 
 /** Warnings begin this long before a certificate expires, but not before the last quarter of its lifetime. */
 const SOON_MS = 30 * DAY_MS
@@ -24,7 +24,7 @@ function invalidity(certificate: X509Certificate, now: Millis): string | null {
   return now > until ? `the certificate ${nameOf(certificate)} expired on ${certificate.validTo}` : null
 }
 
-function mismatch(identity: Identity): string | null {
+function mismatch(identity: TlsIdentity): string | null {
   return matchesKey(identity) ? null : `the certificate ${nameOf(identity.chain[0]!)} does not match its private key`
 }
 
@@ -86,14 +86,14 @@ export function replacementProblem(current: Stores, next: Stores, values: SslVal
   return problems.find(problem => problem !== null) ?? null
 }
 
-function nameProblem(old: Identity, next: Identity, values: SslValues): string | null {
-  const both = (field: string, textOf: (identity: Identity) => string): string =>
+function nameProblem(old: TlsIdentity, next: TlsIdentity, values: SslValues): string | null {
+  const both = (field: string, textOf: (identity: TlsIdentity) => string): string =>
     ` existing={alias=${old.alias}, ${field}=${textOf(old)}}, new={alias=${next.alias}, ${field}=${textOf(next)}}`
-  const subject = ({ chain }: Identity) => distinguishedName(subjectOf(chain[0]!.raw))
+  const subject = ({ chain }: TlsIdentity) => distinguishedName(subjectOf(chain[0]!.raw))
   if (!values['ssl.allow.dn.changes'] && subject(old).toLowerCase() !== subject(next).toLowerCase()) {
     return `Keystore DistinguishedName does not match: ${both('DN', subject)}`
   }
-  const names = ({ chain }: Identity) => chain[0]!.subjectAltName?.split(', ') ?? []
+  const names = ({ chain }: TlsIdentity) => chain[0]!.subjectAltName?.split(', ') ?? []
   if (values['ssl.allow.san.changes'] || names(old).every(name => names(next).includes(name))) return null
   return `Keystore SubjectAltNames do not match: ${both('SAN', identity => `[${names(identity).join(', ')}]`)}`
 }

@@ -20,7 +20,7 @@ export function readStoreFiles(values: SslValues, disk: StoreDisk): StoreFiles {
   const hash = createHash('sha256').update(JSON.stringify(values))
   for (const path of [values['ssl.keystore.location'], values['ssl.truststore.location']]) {
     if (path === null) continue
-    const content = contentOf(path, disk)
+    const content = readContent(path, disk)
     contents.set(path, content)
     hash.update(Buffer.isBuffer(content) ? content : content.message).update(path)
   }
@@ -34,7 +34,7 @@ export function readStoreFiles(values: SslValues, disk: StoreDisk): StoreFiles {
   }
 }
 
-function contentOf(path: string, disk: StoreDisk): Buffer | Error {
+function readContent(path: string, disk: StoreDisk): Buffer | Error {
   try {
     const size = disk.fileSize(path)
     if (size < 0) return new Error('the file does not exist')

@@ -20,7 +20,7 @@ export interface Store {
   readonly trusted: readonly X509Certificate[]
 }
 
-export interface Identity {
+export interface TlsIdentity {
   readonly alias: string
   readonly key: KeyObject
   readonly chain: readonly X509Certificate[]
@@ -28,7 +28,7 @@ export interface Identity {
 
 export interface Stores {
   /** The keys and certificate chains in the key store. Empty if there is no key store. */
-  readonly identities: readonly Identity[]
+  readonly identities: readonly TlsIdentity[]
   /** The certificates in the trust store, or null if there is no trust store. */
   readonly trusted: readonly X509Certificate[] | null
 }
@@ -52,7 +52,7 @@ export function openStores(values: SslValues, readFile: ReadFile, verifiesPeers 
   }
 }
 
-export function matchesKey({ chain, key }: Identity): boolean {
+export function matchesKey({ chain, key }: TlsIdentity): boolean {
   return chain[0]!.checkPrivateKey(key)
 }
 
@@ -66,7 +66,7 @@ function loading<T>(what: string, load: () => T): T {
 }
 
 /** Reads the type, path and password of a key store or trust store. Throws for combinations that Kafka refuses. */
-function sourceOf(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', inline: keyof SslValues) {
+function readStoreOptions(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', inline: keyof SslValues) {
   const type = values[`${store}.type`].toUpperCase()
   const path = values[`${store}.location`]
   const password = values[store === 'ssl.keystore' ? 'ssl.keystore.password' : 'ssl.truststore.password']
@@ -81,8 +81,8 @@ function sourceOf(values: SslValues, store: 'ssl.keystore' | 'ssl.truststore', i
   return { isPem: type === 'PEM', path, password }
 }
 
-function openKeyStore(values: SslValues, readFile: ReadFile): Identity[] {
-  const { isPem, path, password } = sourceOf(values, 'ssl.keystore', 'ssl.keystore.key')
+function openKeyStore(values: SslValues, readFile: ReadFile): TlsIdentity[] {
+  const { isPem, path, password } = readStoreOptions(values, 'ssl.keystore', 'ssl.keystore.key')
   const { 'ssl.keystore.key': key, 'ssl.keystore.certificate.chain': chain, 'ssl.key.password': keyPassword } = values
   if (key !== null && chain !== null) {
     return loading('ssl.keystore.key and ssl.keystore.certificate.chain', () => [pemIdentity(key, chain, keyPassword)])
@@ -92,7 +92,7 @@ function openKeyStore(values: SslValues, readFile: ReadFile): Identity[] {
   return loading(`ssl.keystore.location ${path}`, () => {
     const bytes = readFile(path)
     if (isPem) return [pemIdentity(decodeText(bytes), decodeText(bytes), keyPassword)]
-    const read = readerOf(bytes, 'ssl.keystore.type')
+    const read = detectFormat(bytes, 'ssl.keystore.type')
     if (password === null) throw new Error('ssl.keystore.password is not set')
     const { keys } = read(bytes, password)
     if (keys.length === 0) throw new Error('the store contains no private key')
@@ -100,7 +100,7 @@ function openKeyStore(values: SslValues, readFile: ReadFile): Identity[] {
   })
 }
 
-function pemIdentity(keyPem: string, chainPem: string, password: string | null): Identity {
+function pemIdentity(keyPem: string, chainPem: string, password: string | null): TlsIdentity {
   const key = readPemKey(keyPem, password)
   const certificates = readPemCertificates(chainPem)
   const own = certificates.find(certificate => certificate.checkPrivateKey(key)) ?? certificates[0]!
@@ -108,21 +108,21 @@ function pemIdentity(keyPem: string, chainPem: string, password: string | null):
 }
 
 function openTrustStore(values: SslValues, readFile: ReadFile): X509Certificate[] | null {
-  const { isPem, path, password } = sourceOf(values, 'ssl.truststore', 'ssl.truststore.certificates')
+  const { isPem, path, password } = readStoreOptions(values, 'ssl.truststore', 'ssl.truststore.certificates')
   const inline = values['ssl.truststore.certificates']
   if (inline !== null) return loading('ssl.truststore.certificates', () => readPemCertificates(inline))
   if (path === null) return null
   return loading(`ssl.truststore.location ${path}`, () => {
     const bytes = readFile(path)
     if (isPem) return readPemCertificates(decodeText(bytes))
-    const { keys, trusted } = readerOf(bytes, 'ssl.truststore.type')(bytes, password)
+    const { keys, trusted } = detectFormat(bytes, 'ssl.truststore.type')(bytes, password)
     // Java also trusts the certificate of each key, but not the rest of its chain.
     return [...trusted, ...keys.map(({ chain }) => chain[0]!)]
   })
 }
 
 /** Detects the format from the content, because Java reads both JKS and PKCS12 files with either store type. */
-function readerOf(bytes: Buffer, typeOption: string): (bytes: Buffer, password: string | null) => Store {
+function detectFormat(bytes: Buffer, typeOption: string): (bytes: Buffer, password: string | null) => Store {
   if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks
   if (bytes[0] === TAG.sequence) return readPkcs12
   const isPem = decodeText(bytes).includes('-----BEGIN ')

@@ -4,7 +4,7 @@ import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks
 import type {
   AssignorMember,
   AssignorSubtopology,
-  Membership,
+  GroupMembers,
   TaskMember,
 } from '#src/coordinator/group/assignors/types.js'
 import { completed } from '#src/coordinator/group/assignors/work.js'
@@ -53,7 +53,7 @@ function changeMembers<M extends { readonly memberId: string }>(
   random: SeededRandom,
   before: readonly M[],
   newMember: () => M,
-): Membership<M> {
+): GroupMembers<M> {
   const joining = times(before.length === 0 ? 1 + size(random, 14, 130) : size(random, 3, 40), newMember)
   return {
     members: some(random, before, random.pick([1, 1, 0.9, 0.5])).concat(joining),

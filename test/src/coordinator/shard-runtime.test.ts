@@ -20,7 +20,7 @@ import {
   type ShardEvent,
   type ShardMachine,
   type ShardRecord,
-  type TransactionalProducer,
+  type VerifiedProducer,
 } from '#src/coordinator/shard-machine.js'
 import { ShardRuntime } from '#src/coordinator/shard-runtime.js'
 import type { Millis } from '#src/runtime/ports.js'
@@ -29,7 +29,7 @@ import { type LogLine, MemoryLog, memoryLogger, VirtualClock } from './support.j
 
 /** Keeps texts in order: put adds some, get tells all, wait is answered when it is due. */
 type Command =
-  | { readonly put: readonly string[]; readonly atomic?: boolean; readonly producer?: TransactionalProducer }
+  | { readonly put: readonly string[]; readonly atomic?: boolean; readonly producer?: VerifiedProducer }
   | { readonly get: true }
   | { readonly refuse: ErrorCode }
   | { readonly wait: Millis }

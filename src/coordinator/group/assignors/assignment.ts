@@ -4,7 +4,7 @@ import type { Assignment } from './types.js'
 export const NO_ASSIGNMENT: Assignment = new Map()
 
 /** Estimates the work of copying or comparing an assignment: one step for each topic and partition. */
-export function stepsOf(assignment: Assignment): number {
+export function countSteps(assignment: Assignment): number {
   let steps = 1
   for (const { size } of assignment.values()) steps += 1 + size
   return steps

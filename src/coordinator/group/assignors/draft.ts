@@ -1,7 +1,7 @@
 /** The target assignment of one member while an assignor edits it. The first edit copies the previous target. */
-import { sameAssignment, stepsOf } from './assignment.js'
+import { countSteps, sameAssignment } from './assignment.js'
 import { storedPartitions, storedTopicIds } from './input-order.js'
-import { copiedSet, HashTable, INTEGERS, tableOf, UUIDS } from './java/hash-table.js'
+import { buildTable, copiedSet, HashTable, INTEGERS, UUIDS } from './java/hash-table.js'
 import type { Assignment, AssignorMember, GroupAssignment } from './types.js'
 import type { Work } from './work.js'
 
@@ -10,7 +10,7 @@ interface Copy {
   readonly partitions: Map<string, HashTable<number>>
 }
 
-export class Draft {
+export class TargetDraft {
   readonly member: AssignorMember
   #copy: Copy | undefined
 
@@ -59,17 +59,17 @@ export class Draft {
     const earlier = this.member.assignment
     const partitions = new Map<string, HashTable<number>>()
     for (const [id, stored] of earlier) partitions.set(id, copiedSet(INTEGERS, storedPartitions(stored), stored.size))
-    this.#copy = { topicIds: tableOf(UUIDS, storedTopicIds(earlier), earlier.size), partitions }
+    this.#copy = { topicIds: buildTable(UUIDS, storedTopicIds(earlier), earlier.size), partitions }
     return this.#copy
   }
 }
 
-export function* finishAll(drafts: readonly Draft[]): Work<GroupAssignment> {
+export function* finishAll(drafts: readonly TargetDraft[]): Work<GroupAssignment> {
   const targets = new Map<string, Assignment>()
   for (const draft of drafts) {
     const target = draft.finish()
     targets.set(draft.member.memberId, target)
-    yield target === draft.member.assignment ? 1 : stepsOf(target)
+    yield target === draft.member.assignment ? 1 : countSteps(target)
   }
   return targets
 }

@@ -1,7 +1,7 @@
 /** The order in which Kafka's coordinator presents members, subscriptions and earlier targets to an assignor. */
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
-import { copiedSet, HashTable, INTEGERS, type KeyType, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
-import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, Membership } from './types.js'
+import { buildTable, copiedSet, HashTable, INTEGERS, type KeyType, STRINGS, UUIDS } from './java/hash-table.js'
+import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, GroupMembers } from './types.js'
 import type { Work } from './work.js'
 
 export const TOPICS: KeyType<AssignorTopic> = {
@@ -16,14 +16,14 @@ const MEMBERS: KeyType<{ readonly memberId: string }> = {
 
 /** Returns the members in the iteration order of a Java HashMap that is keyed by member id. */
 export function hashedByMemberId<M extends { readonly memberId: string }>(members: readonly M[]): M[] {
-  return tableOf<M>(MEMBERS, members).keys()
+  return buildTable<M>(MEMBERS, members).keys()
 }
 
 /**
  * Orders the members as Kafka does. Kafka copies the stored members from a TimelineHashMap into a HashMap, and then
  * adds the joining member.
  */
-export function* orderedMembers<M extends { readonly memberId: string }>(group: Membership<M>): Work<M[]> {
+export function* orderedMembers<M extends { readonly memberId: string }>(group: GroupMembers<M>): Work<M[]> {
   const joining = group.members.find(member => member.memberId === group.joiningMemberId)
   const stored = group.members.filter(member => member !== joining)
   // Add 1, because Kafka's map reserves room for a new entry even when it only updates a member, which always happens.
@@ -53,7 +53,7 @@ export function existingTopics(group: AssignorGroup, names: readonly string[]): 
 }
 
 export function storedTopicIds(assignment: Assignment): string[] {
-  return assignment.size <= 1 ? [...assignment.keys()] : tableOf(UUIDS, assignment.keys()).keys()
+  return assignment.size <= 1 ? [...assignment.keys()] : buildTable(UUIDS, assignment.keys()).keys()
 }
 
 export function storedPartitions(partitions: ReadonlySet<number>): Iterable<number> {

@@ -1,6 +1,6 @@
 /** The single owner of each partition in a consumer group. Members are known by their index. */
-import { stepsOf } from './assignment.js'
-import type { Draft } from './draft.js'
+import { countSteps } from './assignment.js'
+import type { TargetDraft } from './draft.js'
 import { type SubscribedTopic, subscribes } from './subscriptions.js'
 import type { Work } from './work.js'
 
@@ -11,7 +11,7 @@ export interface OwnedTopic extends SubscribedTopic {
 }
 
 export interface Ownership {
-  readonly drafts: readonly Draft[]
+  readonly drafts: readonly TargetDraft[]
   /** The subscribed topics, by topic id. */
   readonly topics: ReadonlyMap<string, OwnedTopic>
   /** The number of partitions of each member. */
@@ -23,7 +23,10 @@ export interface Ownership {
  * subscribe to. It also loses partitions that do not exist or already have an owner: a group that migrated from the
  * classic protocol has targets that a client computed, and those may be invalid.
  */
-export function* keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterable<SubscribedTopic>): Work<Ownership> {
+export function* keepEarlierOwners(
+  drafts: readonly TargetDraft[],
+  subscribed: Iterable<SubscribedTopic>,
+): Work<Ownership> {
   const topics = new Map<string, OwnedTopic>()
   for (const topic of subscribed) {
     topics.set(topic.id, { ...topic, owners: new Int32Array(topic.partitionCount).fill(NO_OWNER) })
@@ -46,7 +49,7 @@ export function* keepEarlierOwners(drafts: readonly Draft[], subscribed: Iterabl
         }
       }
     }
-    yield stepsOf(draft.member.assignment) / 4
+    yield countSteps(draft.member.assignment) / 4
   }
   return { drafts, topics, loads }
 }

@@ -2,9 +2,9 @@
  * The `range` assignor: each subscriber gets consecutive partitions of a topic. Topics with the same subscribers and
  * the same number of partitions are divided alike, so that a consumer can join them by key.
  */
-import { sameAssignment, stepsOf } from './assignment.js'
+import { countSteps, sameAssignment } from './assignment.js'
 import { orderedMembers, orderedNames } from './input-order.js'
-import { capacityFor, STRINGS, tableOf, UUIDS } from './java/hash-table.js'
+import { buildTable, capacityFor, STRINGS, UUIDS } from './java/hash-table.js'
 import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
 import type { Assignment, AssignorGroup, AssignorMember, GroupAssignment } from './types.js'
 import type { Work } from './work.js'
@@ -35,7 +35,7 @@ export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
   for (const [index, member] of members.entries()) {
     const target = targets[index]!
     if (!sameAssignment(target, member.assignment)) result.set(member.memberId, inRecordOrder(target, member))
-    yield stepsOf(target) + (group.homogeneous ? 0 : member.topicNames.size + (member.regexTopicNames?.size ?? 0))
+    yield countSteps(target) + (group.homogeneous ? 0 : member.topicNames.size + (member.regexTopicNames?.size ?? 0))
   }
   return result
 }
@@ -63,6 +63,6 @@ function* divide(
 
 function hashed(target: Assignment, topicIds: Iterable<string>, expectedSize: number): Assignment {
   const ordered = new Map<string, ReadonlySet<number>>()
-  for (const id of tableOf(UUIDS, topicIds, capacityFor(expectedSize)).keys()) ordered.set(id, target.get(id)!)
+  for (const id of buildTable(UUIDS, topicIds, capacityFor(expectedSize)).keys()) ordered.set(id, target.get(id)!)
   return ordered
 }

@@ -1,7 +1,7 @@
 /** Spreads a set of partitions evenly over members of a share group. Members are identified by their index. */
-import type { Draft } from './draft.js'
+import type { TargetDraft } from './draft.js'
 import { storedPartitions } from './input-order.js'
-import { capacityFor, HashTable, INTEGERS, type KeyType, STRINGS, tableOf } from './java/hash-table.js'
+import { buildTable, capacityFor, HashTable, INTEGERS, type KeyType, STRINGS } from './java/hash-table.js'
 import type { Work } from './work.js'
 
 export interface PoolTopic {
@@ -25,7 +25,7 @@ const PARTITIONS: KeyType<Partition> = {
 }
 
 export class SharedPool {
-  readonly #drafts: readonly Draft[]
+  readonly #drafts: readonly TargetDraft[]
   readonly #membersPerPartition: number
   readonly #topics = new Map<PoolTopic, Map<number, Partition>>()
   readonly #partitions: HashTable<Partition>
@@ -34,7 +34,7 @@ export class SharedPool {
   /** How many partitions each member is below its quota. Negative if it has too many. */
   readonly #missing = new Map<number, number>()
 
-  constructor(topics: readonly PoolTopic[], subscribers: readonly number[], drafts: readonly Draft[]) {
+  constructor(topics: readonly PoolTopic[], subscribers: readonly number[], drafts: readonly TargetDraft[]) {
     const partitionCount = topics.reduce((sum, topic) => sum + topic.partitions.length, 0)
     this.#drafts = drafts
     this.#membersPerPartition = partitionCount === 0 ? 0 : Math.ceil(subscribers.length / partitionCount)
@@ -69,7 +69,7 @@ export class SharedPool {
     for (const member of this.#holders.keys()) {
       const excess = -this.#missing.get(member)!
       if (excess <= 0) continue
-      const held = tableOf(PARTITIONS, this.#held.get(member)!).keys()
+      const held = buildTable(PARTITIONS, this.#held.get(member)!).keys()
       for (const partition of held.slice(0, excess)) {
         this.#revoke(member, partition)
         yield 1

@@ -3,7 +3,7 @@
  * A homogeneous group shares one pool of all its partitions. Any other group has a pool for each topic.
  */
 import { uuidHash } from '../../../base/java-order.js'
-import { Draft, finishAll } from './draft.js'
+import { finishAll, TargetDraft } from './draft.js'
 import { existingTopics, orderedMembers, orderedNames, storedTopicIds, TOPICS } from './input-order.js'
 import { HashTable } from './java/hash-table.js'
 import { type PoolTopic, SharedPool } from './shared-pool.js'
@@ -14,7 +14,7 @@ import type { Work } from './work.js'
 export function* assignSimple(group: ShareAssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)
   if (members.length === 0) return new Map()
-  const drafts = members.map(member => new Draft(member))
+  const drafts = members.map(member => new TargetDraft(member))
   const topics = yield* subscribedTopics(group, members)
   if (group.homogeneous || topics.size === 0) yield* shareAllTopics(group, drafts)
   else yield* shareEachTopic(group, drafts, topics)
@@ -30,7 +30,7 @@ function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTo
   return { id, partitions, baseHash }
 }
 
-function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): Work<void> {
+function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly TargetDraft[]): Work<void> {
   const topics = new Map<string, PoolTopic>()
   for (const topic of existingTopics(group, orderedNames(drafts[0]!.member))) {
     topics.set(topic.id, poolTopic(group, topic, Math.imul(31, uuidHash(topic.id))))
@@ -53,7 +53,7 @@ function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly Draft[]): W
  */
 function* shareEachTopic(
   group: ShareAssignorGroup,
-  drafts: readonly Draft[],
+  drafts: readonly TargetDraft[],
   topics: ReadonlyMap<string, SubscribedTopic>,
 ): Work<void> {
   const holders = new Map<string, number[]>()

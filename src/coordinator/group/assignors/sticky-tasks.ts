@@ -6,7 +6,7 @@ import { NO_ASSIGNMENT, sameAssignment } from './assignment.js'
 import { hashedByMemberId, orderedMembers } from './input-order.js'
 import { HashTable, STRINGS } from './java/hash-table.js'
 import { LoadQueue } from './java/load-queue.js'
-import type { Assignment, TaskGroup, TaskMember, Tasks } from './types.js'
+import type { Assignment, TaskGroup, TaskMember, TaskSet } from './types.js'
 import type { Work } from './work.js'
 
 type Role = 'active' | 'standby'
@@ -75,10 +75,10 @@ class Quota {
 /** The quota for standbys counts the active tasks, too. */
 type Quotas = Readonly<Record<Role, Quota>>
 
-export function* assignStickyTasks(group: TaskGroup): Work<ReadonlyMap<string, Tasks>> {
+export function* assignStickyTasks(group: TaskGroup): Work<ReadonlyMap<string, TaskSet>> {
   if (group.members.length === 0) return new Map()
-  const { threads, instances } = yield* threadsOf(yield* orderedMembers(group))
-  const tasks = yield* tasksOf(group, threads)
+  const { threads, instances } = yield* createThreads(yield* orderedMembers(group))
+  const tasks = yield* createTasks(group, threads)
   const stateful = tasks.filter(task => task.stateful)
   const quotas = {
     active: new Quota(tasks.length, threads.length),
@@ -86,15 +86,15 @@ export function* assignStickyTasks(group: TaskGroup): Work<ReadonlyMap<string, T
   }
   yield* assignActive(tasks, instances, quotas)
   if (group.standbyReplicas > 0) yield* assignStandbys(stateful, instances, quotas, group.standbyReplicas + 1)
-  const targets = new Map<string, Tasks>()
+  const targets = new Map<string, TaskSet>()
   for (const thread of threads) {
-    targets.set(thread.memberId, targetOf(thread))
+    targets.set(thread.memberId, buildTarget(thread))
     yield 2 + 2 * thread.load
   }
   return targets
 }
 
-function* threadsOf(members: readonly TaskMember[]): Work<{ threads: Thread[]; instances: Instance[] }> {
+function* createThreads(members: readonly TaskMember[]): Work<{ threads: Thread[]; instances: Instance[] }> {
   const instances = new Map<string, Instance>()
   const processIds = new HashTable(STRINGS, members.length)
   const threads: Thread[] = []
@@ -110,7 +110,7 @@ function* threadsOf(members: readonly TaskMember[]): Work<{ threads: Thread[]; i
   return { threads, instances: processIds.keys().map(id => instances.get(id)!) }
 }
 
-function* tasksOf(group: TaskGroup, threads: readonly Thread[]): Work<Task[]> {
+function* createTasks(group: TaskGroup, threads: readonly Thread[]): Work<Task[]> {
   const tasks: Task[] = []
   const bySubtopology = new Map<string, Task[]>()
   for (const { id, taskCount, stateful } of [...group.subtopologies].sort((a, b) => STRINGS.compare(a.id, b.id))) {
@@ -264,16 +264,16 @@ function give(task: Task, role: Role, thread: Thread, quotas: Quotas): void {
   quotas.standby.noteLoad(thread.load)
 }
 
-function targetOf(thread: Thread): Tasks {
-  const active = assignmentOf(thread.active)
-  const standby = assignmentOf(thread.standby)
+function buildTarget(thread: Thread): TaskSet {
+  const active = groupTasks(thread.active)
+  const standby = groupTasks(thread.standby)
   const { target } = thread.member
   const same =
     target?.warmup.size === 0 && sameAssignment(target.active, active) && sameAssignment(target.standby, standby)
   return same ? target : { active, standby, warmup: NO_ASSIGNMENT }
 }
 
-function assignmentOf(tasks: Task[]): Assignment {
+function groupTasks(tasks: Task[]): Assignment {
   if (tasks.length === 0) return NO_ASSIGNMENT
   const assignment = new Map<string, Set<number>>()
   for (const { subtopologyId, partition } of tasks.sort((a, b) => a.rank - b.rank)) {

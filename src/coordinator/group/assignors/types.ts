@@ -20,7 +20,7 @@ export interface AssignorMember {
 }
 
 /** The members of a group, and the facts that determine their order in Kafka's hash tables. */
-export interface Membership<Member> {
+export interface GroupMembers<Member> {
   /** The members in the order in which they joined, including the member whose heartbeat causes the assignment. */
   readonly members: readonly Member[]
   /** The id of the member whose heartbeat causes the assignment, if the group does not store that member yet. */
@@ -29,7 +29,7 @@ export interface Membership<Member> {
   readonly memberCountMax?: number | undefined
 }
 
-export interface AssignorGroup extends Membership<AssignorMember> {
+export interface AssignorGroup extends GroupMembers<AssignorMember> {
   /** Kafka's subscription type. If true, all members must subscribe to the same topics. */
   readonly homogeneous: boolean
   topic(name: string): AssignorTopic | undefined
@@ -46,7 +46,7 @@ export interface ShareAssignorGroup extends AssignorGroup {
  */
 export type GroupAssignment = ReadonlyMap<string, Assignment>
 
-export interface Tasks {
+export interface TaskSet {
   readonly active: Assignment
   readonly standby: Assignment
   readonly warmup: Assignment
@@ -56,11 +56,11 @@ export interface TaskMember {
   readonly memberId: string
   readonly processId: string
   /** The tasks that the member runs now. The sticky assignor tries to keep them with this member. */
-  readonly assigned: Pick<Tasks, 'active' | 'standby'>
+  readonly assigned: Pick<TaskSet, 'active' | 'standby'>
   /** The reported sums of changelog offsets, by subtopology id and partition. */
   readonly taskOffsets?: ReadonlyMap<string, ReadonlyMap<number, number>> | undefined
   /** The member's previous target assignment. The assignor returns this very object if the target does not change. */
-  readonly target?: Tasks | undefined
+  readonly target?: TaskSet | undefined
 }
 
 export interface AssignorSubtopology {
@@ -70,7 +70,7 @@ export interface AssignorSubtopology {
   readonly stateful: boolean
 }
 
-export interface TaskGroup extends Membership<TaskMember> {
+export interface TaskGroup extends GroupMembers<TaskMember> {
   /** The subtopologies, in any order. The list is empty while the topology is not ready. */
   readonly subtopologies: readonly AssignorSubtopology[]
   readonly standbyReplicas: number

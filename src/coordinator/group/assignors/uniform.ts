@@ -1,5 +1,5 @@
 /** The `uniform` assignor gives all members about the same number of partitions, and moves as few as possible. */
-import { Draft, finishAll } from './draft.js'
+import { finishAll, TargetDraft } from './draft.js'
 import {
   existingTopics,
   orderedMembers,
@@ -23,7 +23,7 @@ interface Partition {
 export function* assignUniform(group: AssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)
   if (members.length === 0) return new Map()
-  const drafts = members.map(member => new Draft(member))
+  const drafts = members.map(member => new TargetDraft(member))
   const ownership = yield* keepEarlierOwners(drafts, (yield* subscribedTopics(group, members)).values())
   if (group.homogeneous) yield* balanceByQuota(ownership, yield* unownedPartitions(group, ownership))
   else yield* balanceByTopic(ownership)

@@ -3,7 +3,7 @@ import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import type { Ticket } from '../../../runtime/machine.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { type Alarm, alarm } from '../../deadlines.js'
-import { subscribedTopicsOf } from '../consumer-subscription.js'
+import { readSubscribedTopics } from '../consumer-subscription.js'
 import type { GroupMetadata } from '../records.js'
 
 /** The states of a classic group, with the names that DescribeGroups returns. */
@@ -314,7 +314,9 @@ export class ClassicGroup {
     else if (this.members.size === 0) this.subscribedTopics = new Set()
     else if (this.protocolName === null) this.subscribedTopics = null
     else
-      this.subscribedTopics = subscribedTopicsOf([...this.members.values()].map(member => this.subscriptionOf(member)))
+      this.subscribedTopics = readSubscribedTopics(
+        [...this.members.values()].map(member => this.subscriptionOf(member)),
+      )
   }
 
   /** Whether a member subscribes to the topic. If the subscriptions of consumers are unknown, assumes that one does. */
@@ -332,7 +334,7 @@ export class ClassicGroup {
 }
 
 /** The properties of a new member. */
-export type MemberFacts = Pick<
+export type MemberFields = Pick<
   ClassicMember,
   | 'memberId'
   | 'groupInstanceId'
@@ -345,7 +347,7 @@ export type MemberFacts = Pick<
 >
 
 /** Creates a member without parked requests. */
-export function newMember(groupId: string, facts: MemberFacts): ClassicMember {
+export function newMember(groupId: string, facts: MemberFields): ClassicMember {
   const session = alarm<ClassicDue>({ type: 'session', groupId, memberId: facts.memberId })
   return {
     memberId: facts.memberId,

@@ -1,6 +1,6 @@
 /** The rules of classic groups for offsets, expiration and loading. */
 import { ErrorCode } from '#protocol/errors.js'
-import { assignedPartitionsOf } from '../consumer-subscription.js'
+import { readAssignedPartitions } from '../consumer-subscription.js'
 import type { CommitCommand, CommitTransactionalCommand } from '../group-commands.js'
 import type { GroupRules } from '../group-rules.js'
 import { groupBytes, memberBytes, pendingBytes } from '../group-table.js'
@@ -21,7 +21,7 @@ export const classicRules: GroupRules<ClassicGroup> = {
 
   member(group, memberId) {
     const { groupInstanceId: instanceId, assignment } = group.members.get(memberId)!
-    const partitions = group.usesConsumerProtocol ? assignedPartitionsOf(assignment) : null
+    const partitions = group.usesConsumerProtocol ? readAssignedPartitions(assignment) : null
     return { instanceId, partitions }
   },
 

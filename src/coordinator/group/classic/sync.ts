@@ -22,7 +22,7 @@ import { maybeCompleteJoin, rebalance, resetAssignment } from './rebalance.js'
 /** Handles a SyncGroup. Each member asks for its assignment, and the leader's request contains all assignments. */
 export function sync(turn: GroupTurn, ticket: Ticket, command: SyncCommand): void {
   const group = classicGroupOf(turn, command.groupId)
-  const error = group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : syncErrorOf(group, command)
+  const error = group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : checkSync(group, command)
   if (group === undefined || error !== ErrorCode.NONE) {
     response(turn, 'sync', ticket, syncError(error))
     return
@@ -42,7 +42,7 @@ export function sync(turn: GroupTurn, ticket: Ticket, command: SyncCommand): voi
   if (group.isLeader(member.memberId)) assign(turn, group, command)
 }
 
-function syncErrorOf(group: ClassicGroup, command: SyncCommand): ErrorCode {
+function checkSync(group: ClassicGroup, command: SyncCommand): ErrorCode {
   if (group.isIn('Empty')) return ErrorCode.UNKNOWN_MEMBER_ID
   const error = memberError(group, command.memberId, command.groupInstanceId)
   if (error !== ErrorCode.NONE) return error

@@ -45,7 +45,7 @@ function join(turn: GroupTurn, group: ConsumerGroup, command: JoinCommand): Join
   const { groupInstanceId, protocolType, protocols } = command
   const inconsistent = joinError('', ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   if (!allowsMigration(turn, 'upgrade') && !allowsMigration(turn, 'downgrade')) return inconsistent
-  const memberId = command.memberId || uuidOf(command.newMemberId)
+  const memberId = command.memberId || extractUuid(command.newMemberId)
   requireCapacity(turn, group, memberId, groupInstanceId)
   const hasCommonProtocol = protocols.some(
     ({ name }) => (group.protocolCounts.get(name) ?? 0) === group.classicMemberCount,
@@ -57,7 +57,7 @@ function join(turn: GroupTurn, group: ConsumerGroup, command: JoinCommand): Join
   if (command.memberId !== '' && groupInstanceId !== null) requireMember(group, memberId, groupInstanceId)
   const subscription = readEmbedded(ConsumerProtocolSubscription, protocols[0]!.metadata)
   if (subscription === null) return inconsistent
-  const update = updateOf(group, memberId, command, subscription)
+  const update = buildUpdate(group, memberId, command, subscription)
   requireRoomFor(turn, group, update)
 
   const replacesNewProtocol = group.staticMember(groupInstanceId)?.metadata.classic === null
@@ -80,11 +80,11 @@ function join(turn: GroupTurn, group: ConsumerGroup, command: JoinCommand): Join
 }
 
 /** Extracts the UUID at the end of a classic member id, in base64. A consumer group uses it as the member id. */
-function uuidOf(classicMemberId: string): string {
+function extractUuid(classicMemberId: string): string {
   return Buffer.from(classicMemberId.slice(-36).replaceAll('-', ''), 'hex').toString('base64url')
 }
 
-function updateOf(
+function buildUpdate(
   group: ConsumerGroup,
   memberId: string,
   command: JoinCommand,

@@ -7,8 +7,8 @@ import type { Permissions } from '../../../security/acl/authorizer.js'
 import type { ClusterView } from '../cluster-view.js'
 import type { GroupCoordinator } from '../group-coordinator.js'
 import { isBlank } from '../heartbeats.js'
-import { clientHostOf } from '../member-id.js'
-import { consumerHeartbeat, type HeartbeatResult, heartbeatError } from './heartbeat.js'
+import { formatClientHost } from '../member-id.js'
+import { type ConsumerHeartbeatResult, consumerHeartbeat, heartbeatError } from './heartbeat.js'
 import { JOIN_EPOCH, LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from './member.js'
 import { RegexResolver } from './regex-resolver.js'
 import { assignorNames } from './target.js'
@@ -32,7 +32,7 @@ export class ConsumerGroups {
     sent: ConsumerGroupHeartbeatRequest,
     context: RequestContext,
     permissions: Permissions,
-  ): Promise<HeartbeatResult> {
+  ): Promise<ConsumerHeartbeatResult> {
     const groups = this.#groups
     const problem = heartbeatProblem(sent, context.apiVersion)
     if (problem !== null) return heartbeatError(ErrorCode.INVALID_REQUEST, problem)
@@ -46,7 +46,7 @@ export class ConsumerGroups {
     const heartbeat = {
       request: needsId ? { ...sent, memberId: this.#ports.random.uuid() } : sent,
       clientId: context.clientId ?? '',
-      clientHost: clientHostOf(context.clientAddress),
+      clientHost: formatClientHost(context.clientAddress),
       regexProblem: subscribedTopicRegex ? await this.#regexes.problemOf(subscribedTopicRegex) : null,
     }
     const result = await groups.run(groupId, turn => consumerHeartbeat(turn, heartbeat), heartbeatError)

@@ -4,8 +4,8 @@ import { NO_ASSIGNMENT } from '../assignors/assignment.js'
 import type { GroupTurn } from '../group-turn.js'
 import { withTopicNames } from './embedded-protocol.js'
 import { requireGroup } from './heartbeat.js'
-import { unionOf } from './member.js'
-import { assignorOf } from './target.js'
+import { mergePartitions } from './member.js'
+import { chooseAssignor } from './target.js'
 
 const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const
 
@@ -20,7 +20,7 @@ export function describeConsumerGroup(turn: GroupTurn, groupId: string) {
     groupState: group.state as string,
     groupEpoch: group.epoch,
     assignmentEpoch: group.assignmentEpoch,
-    assignorName: assignorOf(turn.cluster, group) as string,
+    assignorName: chooseAssignor(turn.cluster, group) as string,
     members: group.orderedMembers().map(({ memberId, metadata, current }) => ({
       memberId,
       instanceId: metadata.instanceId,
@@ -30,7 +30,7 @@ export function describeConsumerGroup(turn: GroupTurn, groupId: string) {
       clientHost: metadata.clientHost,
       subscribedTopicNames: hashSetOrder([...metadata.topicNames], javaHash),
       subscribedTopicRegex: metadata.regex,
-      assignment: { topicPartitions: withTopicNames(unionOf(current.assigned, current.revoking), topics) },
+      assignment: { topicPartitions: withTopicNames(mergePartitions(current.assigned, current.revoking), topics) },
       targetAssignment: { topicPartitions: withTopicNames(group.targets.get(memberId) ?? NO_ASSIGNMENT, topics) },
       memberType: metadata.classic === null ? MemberType.CONSUMER : MemberType.CLASSIC,
     })),

@@ -6,7 +6,7 @@ import type { Decoded, Fields, Message } from '#protocol/schema.js'
 import { keptBytes } from '../../kept-bytes.js'
 import { prefixedBytes, readerOf } from '../../record-codec.js'
 import type { TopicView } from '../topic-view.js'
-import { type AnyPartitions, listOf, type TopicPartitions } from './member.js'
+import { type AnyPartitions, listPartitions, type PartitionList } from './member.js'
 
 /** Decodes a subscription or assignment, or returns null if it is malformed. Fields of newer versions are ignored. */
 export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> | null {
@@ -24,7 +24,7 @@ export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8
 export function withTopicIds(
   named: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
   topics: TopicView,
-): TopicPartitions {
+): PartitionList {
   return named.flatMap(({ topic, partitions }) => {
     const topicId = topics.byName(topic)?.id
     return topicId === undefined ? [] : { topicId, partitions }
@@ -33,7 +33,7 @@ export function withTopicIds(
 
 /** Lists an assignment with the name of each topic, and leaves out topics that do not exist. */
 export function withTopicNames(assignment: AnyPartitions, topics: TopicView) {
-  return listOf(assignment).flatMap(({ topicId, partitions }) => {
+  return listPartitions(assignment).flatMap(({ topicId, partitions }) => {
     const topicName = topics.byId(topicId)?.name
     return topicName === undefined ? [] : { topicId, topicName, partitions }
   })

@@ -17,7 +17,7 @@ const CAUSES: Record<Timeout, string> = {
 
 /** Starts or restarts a timeout. The member is removed when it expires. */
 export function startTimeout(turn: GroupTurn, group: ConsumerGroup, member: ConsumerMember, timeout: Timeout): void {
-  member.alarms[timeout] ??= alarmOf(group.groupId, member.memberId, timeout)
+  member.alarms[timeout] ??= createAlarm(group.groupId, member.memberId, timeout)
   const timeoutMs = timeout === 'session' ? sessionTimeoutMs(turn, group, member) : member.metadata.rebalanceTimeoutMs
   turn.deadlines.set(member.alarms[timeout], turn.now + timeoutMs)
 }
@@ -27,7 +27,7 @@ export function stopTimeout(turn: GroupTurn, member: ConsumerMember, timeout: Ti
   if (alarm !== null) turn.deadlines.clear(alarm)
 }
 
-function alarmOf(groupId: string, memberId: string, timeout: Timeout) {
+function createAlarm(groupId: string, memberId: string, timeout: Timeout) {
   return groupAlarm(turn => {
     const group = turn.groups.get(groupId) as ConsumerGroup
     removeMembers(turn, group, [group.members.get(memberId)!], CAUSES[timeout])

@@ -12,7 +12,7 @@ import { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
   JOIN_EPOCH,
-  listOf,
+  listPartitions,
   type MemberMetadata,
   MemberState,
   NO_METADATA,
@@ -43,19 +43,19 @@ export interface Heartbeat {
   readonly regexProblem: string | null
 }
 
-export interface HeartbeatResult {
+export interface ConsumerHeartbeatResult {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly memberId: string | null
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: Millis
   /** The member's assignment, or null if it has not changed. */
-  readonly assignment: { readonly topicPartitions: ReturnType<typeof listOf> } | null
+  readonly assignment: { readonly topicPartitions: ReturnType<typeof listPartitions> } | null
   /** Regular expressions that the caller must resolve with this client's permissions. Not sent to the client. */
   readonly staleRegexes: readonly string[] | null
 }
 
-export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null): HeartbeatResult {
+export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null): ConsumerHeartbeatResult {
   return {
     errorCode,
     errorMessage,
@@ -75,7 +75,7 @@ export function requireGroup(turn: GroupTurn, groupId: string, noun = 'Group'): 
   throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
 
-export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): HeartbeatResult {
+export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): ConsumerHeartbeatResult {
   const { request } = heartbeat
   const { groupId, memberId, memberEpoch, topicPartitions } = request
   rejoinIfVanished(turn, groupId, memberEpoch)
@@ -110,7 +110,7 @@ export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): Heartb
     memberId,
     memberEpoch: member.current.epoch,
     heartbeatIntervalMs: pacedHeartbeatMs(turn, group, intervalMs, isWaiting),
-    assignment: hasAssignment ? { topicPartitions: listOf(member.current.assigned) } : null,
+    assignment: hasAssignment ? { topicPartitions: listPartitions(member.current.assigned) } : null,
     staleRegexes: stale,
   }
 }
@@ -150,7 +150,7 @@ function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): Mem
   }
   const before = isJoining ? (replaced ?? group.members.get(memberId)) : requireMember(group, memberId, instanceId)
   if (!isJoining) requireEpoch(before!, request)
-  const metadata = metadataOf(before?.metadata ?? NO_METADATA, heartbeat)
+  const metadata = mergeMetadata(before?.metadata ?? NO_METADATA, heartbeat)
   if (regexProblem !== null && !group.regexCounts.has(metadata.regex)) {
     const message = `SubscribedTopicRegex \`${metadata.regex}\` is not a valid regular expression: ${regexProblem}.`
     throw new ApiError(ErrorCode.INVALID_REGULAR_EXPRESSION, message)
@@ -186,7 +186,7 @@ function fenced(problem: string): ApiError {
 }
 
 /** Merges a heartbeat into the member's metadata. Fields that the heartbeat omits keep their old values. */
-function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Heartbeat): MemberMetadata {
+function mergeMetadata(old: MemberMetadata, { request, clientId, clientHost }: Heartbeat): MemberMetadata {
   const { instanceId, rackId, subscribedTopicNames, subscribedTopicRegex, serverAssignor } = request
   const hasFields =
     (rackId ?? subscribedTopicNames ?? subscribedTopicRegex ?? serverAssignor) !== null ||
@@ -209,13 +209,13 @@ function metadataOf(old: MemberMetadata, { request, clientId, clientHost }: Hear
   }
 }
 
-function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): HeartbeatResult {
+function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): ConsumerHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
   const group = requireGroup(turn, groupId)
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === STATIC_LEAVE_EPOCH) {
     // Mark the partitions as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
-    const assigned = withEpoch(listOf(member.current.assigned), JOIN_EPOCH)
+    const assigned = withEpoch(listPartitions(member.current.assigned), JOIN_EPOCH)
     const current = { ...member.current, epoch: memberEpoch, assigned, revoking: NO_PARTITIONS }
     write(turn, [currentRecord(groupId, memberId, current)])
     stopTimeout(turn, member, 'revoke')

@@ -17,7 +17,7 @@ export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2 } as const
 export type PartitionEpochs = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 /** Partitions as requests and responses list them. */
-export type TopicPartitions = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
+export type PartitionList = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
 
 /** The identity, subscription and settings that a member has sent. */
 export interface MemberMetadata {
@@ -80,15 +80,15 @@ export const UNASSIGNED: CurrentAssignment = {
 /** Partitions by topic id, with or without epochs. */
 export type AnyPartitions = ReadonlyMap<string, { readonly size: number; keys(): Iterable<number> }>
 
-export function listOf(topics: AnyPartitions): { topicId: string; partitions: number[] }[] {
+export function listPartitions(topics: AnyPartitions): { topicId: string; partitions: number[] }[] {
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions: [...partitions.keys()] }))
 }
 
-export function withEpoch(topics: TopicPartitions, epoch: number): PartitionEpochs {
+export function withEpoch(topics: PartitionList, epoch: number): PartitionEpochs {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Map(partitions.map(index => [index, epoch]))]))
 }
 
-export function unionOf(a: PartitionEpochs, b: PartitionEpochs): PartitionEpochs {
+export function mergePartitions(a: PartitionEpochs, b: PartitionEpochs): PartitionEpochs {
   if (b.size === 0) return a
   const union = new Map(a)
   for (const [topicId, partitions] of b) union.set(topicId, new Map([...(a.get(topicId) ?? []), ...partitions]))

@@ -10,20 +10,20 @@ import type { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
   JOIN_EPOCH,
-  listOf,
+  listPartitions,
   type MemberMetadata,
   MemberState,
   NO_METADATA,
+  type PartitionList,
   sameCurrent,
   sameMetadata,
   sameNames,
-  type TopicPartitions,
 } from './member.js'
 import { nextAssignment } from './reconcile.js'
 import { currentRecord, memberRecord, memberTombstones, targetRecord } from './records.js'
 import { dropUnusedRegex } from './regex.js'
 import { metadataBytes, newTopicsBytes } from './state-bytes.js'
-import { assignorOf, updateEpoch } from './target.js'
+import { chooseAssignor, updateEpoch } from './target.js'
 
 export function requireCapacity(
   turn: GroupTurn,
@@ -68,7 +68,7 @@ export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpd
   const { memberId, before, metadata } = update
   const old = before?.metadata ?? NO_METADATA
   const stored = turn.groups.get(groupId) as ConsumerGroup | undefined
-  const assignor = assignorOf(turn.cluster, stored)
+  const assignor = chooseAssignor(turn.cluster, stored)
   if (update.isReplacement) replaceStatic(turn, stored!, before!, memberId)
   if (before === undefined || !sameMetadata(old, metadata)) write(turn, [memberRecord(groupId, memberId, metadata)])
   const group = turn.groups.get(groupId) as ConsumerGroup
@@ -81,7 +81,7 @@ export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpd
   // A regular expression that is not resolved yet does not raise the group epoch here. Its resolution will.
   const hasNewTopics = hasNewNames || (hasNewRegex && (metadata.regex === '' || group.resolved.has(metadata.regex)))
   const reason = `member ${memberId} has ${before === undefined ? 'joined' : 'changed its subscription or assignor'}`
-  updateEpoch(turn, group, hasNewTopics || assignor !== assignorOf(turn.cluster, group) ? reason : null)
+  updateEpoch(turn, group, hasNewTopics || assignor !== chooseAssignor(turn.cluster, group) ? reason : null)
   return hasNewNames || hasNewRegex
 }
 
@@ -92,7 +92,7 @@ function replaceStatic(turn: GroupTurn, group: ConsumerGroup, old: ConsumerMembe
   write(turn, [
     ...memberTombstones(groupId, old.memberId),
     memberRecord(groupId, memberId, old.metadata),
-    targetRecord(groupId, memberId, listOf(group.targets.get(old.memberId) ?? NO_ASSIGNMENT)),
+    targetRecord(groupId, memberId, listPartitions(group.targets.get(old.memberId) ?? NO_ASSIGNMENT)),
     currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),
   ])
   if (overwritten === undefined) return
@@ -106,7 +106,7 @@ export function reconcile(
   turn: GroupTurn,
   group: ConsumerGroup,
   member: ConsumerMember,
-  owned: TopicPartitions | null,
+  owned: PartitionList | null,
   hasResubscribed: boolean,
 ): void {
   const next = nextAssignment(group, member, turn.cluster.topics, owned, hasResubscribed)

@@ -12,7 +12,7 @@ import { capacityOf } from '../member-checks.js'
 import { groupRecord } from '../records.js'
 import { assignmentBytes, readEmbedded, withTopicIds } from './embedded-protocol.js'
 import { ConsumerGroup } from './group.js'
-import { type ConsumerMember, listOf, NO_METADATA, UNASSIGNED, withEpoch } from './member.js'
+import { type ConsumerMember, listPartitions, NO_METADATA, UNASSIGNED, withEpoch } from './member.js'
 import {
   currentRecord,
   epochRecord,
@@ -102,7 +102,7 @@ export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: Consume
       epoch,
       classic.isIn('Stable') ? turn.cluster.topics.metadataHash(planned.topicCounts.keys()) : 0n,
     ),
-    ...members.map(({ memberId, current }) => targetRecord(groupId, memberId, listOf(current.assigned))),
+    ...members.map(({ memberId, current }) => targetRecord(groupId, memberId, listPartitions(current.assigned))),
     targetEpochRecord(groupId, epoch, 0),
     ...members.map(({ memberId, current }) => currentRecord(groupId, memberId, current)),
   ])

@@ -13,10 +13,10 @@ import {
   type ConsumerMember,
   type CurrentAssignment,
   MemberState,
+  mergePartitions,
   NO_PARTITIONS,
   type PartitionEpochs,
-  type TopicPartitions,
-  unionOf,
+  type PartitionList,
 } from './member.js'
 
 type Partitions = Map<string, Map<number, number>>
@@ -26,7 +26,7 @@ export function nextAssignment(
   group: ConsumerGroup,
   member: ConsumerMember,
   topics: TopicView,
-  owned: TopicPartitions | null,
+  owned: PartitionList | null,
   hasResubscribed: boolean,
 ): CurrentAssignment {
   const { current } = member
@@ -39,7 +39,7 @@ function towardsTarget(
   group: ConsumerGroup,
   member: ConsumerMember,
   topics: TopicView,
-  owned: TopicPartitions | null,
+  owned: PartitionList | null,
 ): CurrentAssignment {
   const { current } = member
   // Drop topics that the member no longer subscribes to, because the target may be older than the subscription.
@@ -64,12 +64,12 @@ function withoutUnsubscribed(
   group: ConsumerGroup,
   member: ConsumerMember,
   topics: TopicView,
-  owned: TopicPartitions | null,
+  owned: PartitionList | null,
 ): CurrentAssignment {
   const { current } = member
   const { kept, lost } = split(current.assigned, topicId => group.subscribes(member, topics.byId(topicId)))
   if (lost.size === 0) return current
-  const revoking = unionOf(current.revoking, lost)
+  const revoking = mergePartitions(current.revoking, lost)
   if (ownsAny(owned, revoking)) return unrevoked(current, kept, revoking)
   return { ...current, previousEpoch: current.epoch, assigned: kept }
 }
@@ -91,7 +91,7 @@ function unrevoked(
   return { epoch, previousEpoch: epoch, state: MemberState.UNREVOKED, assigned, revoking }
 }
 
-function ownsAny(owned: TopicPartitions | null, topics: PartitionEpochs): boolean {
+function ownsAny(owned: PartitionList | null, topics: PartitionEpochs): boolean {
   if (owned === null) return topics.size > 0
   return owned.some(({ topicId, partitions }) => partitions.some(index => topics.get(topicId)?.has(index)))
 }

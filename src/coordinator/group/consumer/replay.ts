@@ -2,7 +2,7 @@
 import { keptBytes } from '../../kept-bytes.js'
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
-import { assignmentOf } from '../heartbeats.js'
+import { readAssignment } from '../heartbeats.js'
 import type { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
@@ -36,7 +36,7 @@ export function replay(tables: GroupTables, group: ConsumerGroup, { kind, key, v
       group.assignmentTimestampMs = value?.assignmentTimestamp ?? 0
       break
     case 'target':
-      group.setTarget(key.memberId, value === null ? undefined : assignmentOf(value.topicPartitions))
+      group.setTarget(key.memberId, value === null ? undefined : readAssignment(value.topicPartitions))
       break
     case 'regex':
       group.setResolved(
@@ -47,12 +47,12 @@ export function replay(tables: GroupTables, group: ConsumerGroup, { kind, key, v
       )
       break
     case 'current':
-      if (value !== null) group.setCurrent(key.memberId, currentOf(value))
+      if (value !== null) group.setCurrent(key.memberId, readCurrent(value))
       else if (group.members.has(key.memberId)) group.setCurrent(key.memberId, { ...UNASSIGNED, epoch: LEAVE_EPOCH })
       break
     case 'member': {
       const member = group.members.get(key.memberId)
-      if (value !== null) group.setMetadata(key.memberId, metadataOf(value))
+      if (value !== null) group.setMetadata(key.memberId, readMetadata(value))
       else if (member !== undefined) {
         clearAlarms(tables, member)
         group.remove(member)
@@ -66,7 +66,7 @@ export function clearAlarms({ deadlines }: GroupTables, member: ConsumerMember):
   for (const alarm of Object.values(member.alarms)) if (alarm !== null) deadlines.clear(alarm)
 }
 
-function metadataOf(value: ValueOf<'member'>): MemberMetadata {
+function readMetadata(value: ValueOf<'member'>): MemberMetadata {
   return {
     instanceId: value.instanceId,
     rackId: value.rackId,
@@ -76,11 +76,11 @@ function metadataOf(value: ValueOf<'member'>): MemberMetadata {
     regex: value.subscribedTopicRegex ?? '',
     rebalanceTimeoutMs: value.rebalanceTimeoutMs,
     serverAssignor: value.serverAssignor,
-    classic: classicOf(value.classicMemberMetadata),
+    classic: readClassic(value.classicMemberMetadata),
   }
 }
 
-function classicOf(value: ValueOf<'member'>['classicMemberMetadata']): MemberMetadata['classic'] {
+function readClassic(value: ValueOf<'member'>['classicMemberMetadata']): MemberMetadata['classic'] {
   if (value === null || value.supportedProtocols.length === 0) return null
   // Remove duplicates, because Kafka stores a protocol twice if the client has named it twice.
   const byName = new Map<string, Uint8Array>()
@@ -89,18 +89,18 @@ function classicOf(value: ValueOf<'member'>['classicMemberMetadata']): MemberMet
   return { sessionTimeoutMs: value.sessionTimeoutMs, protocols }
 }
 
-function currentOf(value: ValueOf<'current'>): CurrentAssignment {
+function readCurrent(value: ValueOf<'current'>): CurrentAssignment {
   return {
     epoch: value.memberEpoch,
     previousEpoch: value.previousMemberEpoch,
     state: value.state,
-    assigned: epochsOf(value.assignedPartitions, value.memberEpoch),
-    revoking: epochsOf(value.partitionsPendingRevocation, value.memberEpoch),
+    assigned: readEpochs(value.assignedPartitions, value.memberEpoch),
+    revoking: readEpochs(value.partitionsPendingRevocation, value.memberEpoch),
   }
 }
 
 /** Reads the epoch in which each partition was assigned. Older records lack it, so the member epoch is the default. */
-function epochsOf(topics: ValueOf<'current'>['assignedPartitions'], memberEpoch: number): PartitionEpochs {
+function readEpochs(topics: ValueOf<'current'>['assignedPartitions'], memberEpoch: number): PartitionEpochs {
   if (topics.length === 0) return NO_PARTITIONS
   return new Map(
     topics.map(({ topicId, partitions, assignmentEpochs }) => {

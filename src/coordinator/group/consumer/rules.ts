@@ -8,7 +8,7 @@ import { withTopicNames } from './embedded-protocol.js'
 import { removeMembers } from './fencing.js'
 import { ConsumerGroup } from './group.js'
 import { startSessions } from './heartbeat.js'
-import { type ConsumerMember, unionOf } from './member.js'
+import { type ConsumerMember, mergePartitions } from './member.js'
 import { type ConsumerContent, groupTombstones } from './records.js'
 import { clearAlarms, replay } from './replay.js'
 
@@ -28,7 +28,7 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
   member(group, memberId, topics) {
     const { metadata, current } = group.members.get(memberId)!
     const { instanceId } = metadata
-    const owned = withTopicNames(unionOf(current.assigned, current.revoking), topics)
+    const owned = withTopicNames(mergePartitions(current.assigned, current.revoking), topics)
     const partitions = new Map(owned.map(topic => [topic.topicName, topic.partitions]))
     return { instanceId, partitions }
   },

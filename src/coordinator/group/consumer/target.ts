@@ -7,9 +7,9 @@ import type { ClusterView } from '../cluster-view.js'
 import { type GroupTurn, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
-import { assignTargets, instanceIdsOf, stableLookup } from '../target-assignment.js'
+import { assignTargets, indexInstanceIds, stableLookup } from '../target-assignment.js'
 import type { ConsumerGroup } from './group.js'
-import { listOf } from './member.js'
+import { listPartitions } from './member.js'
 import { consumerRecords, epochRecord, targetEpochRecord, targetRecord } from './records.js'
 import { unassignedBytes } from './state-bytes.js'
 
@@ -23,7 +23,7 @@ export function assignorNames(cluster: ClusterView): AssignorName[] {
 }
 
 /** The assignor that most members ask for. As in Kafka, `range` wins a tie. */
-export function assignorOf(cluster: ClusterView, group: ConsumerGroup | undefined): AssignorName {
+export function chooseAssignor(cluster: ClusterView, group: ConsumerGroup | undefined): AssignorName {
   const uniform = group?.assignorCounts.get('uniform') ?? 0
   const range = group?.assignorCounts.get('range') ?? 0
   if (uniform + range === 0) return assignorNames(cluster)[0] ?? 'uniform'
@@ -60,8 +60,8 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
     regexTopicNames: group.resolved.get(metadata.regex)?.topics,
     assignment: group.targets.get(memberId) ?? NO_ASSIGNMENT,
   }))
-  const assignor = assignorOf(cluster, group)
-  const instanceIdOf = instanceIdsOf(members)
+  const assignor = chooseAssignor(cluster, group)
+  const instanceIdOf = indexInstanceIds(members)
   assignTargets(turn, group, {
     mayPause: options['consumer.assignor.offload.enable'],
     assignor: (assignor === 'range' ? assignRange : assignUniform)({
@@ -71,7 +71,7 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
       homogeneous: isHomogeneous(group),
       topic: stableLookup(name => cluster.topics.byName(name)),
     }),
-    recordOf: (memberId, target) => targetRecord(groupId, memberId, listOf(target)),
+    recordOf: (memberId, target) => targetRecord(groupId, memberId, listPartitions(target)),
     successorOf: memberId => group.staticMember(instanceIdOf(memberId))?.memberId,
     finish: later => {
       write(later, [targetEpochRecord(groupId, epoch, later.wallTimeMs)])

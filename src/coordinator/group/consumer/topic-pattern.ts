@@ -14,7 +14,7 @@ const TOO_LARGE = 'expression too large'
 
 /** Returns the pattern, or the reason why it is invalid. */
 export async function compileTopicPattern(regex: string): Promise<TopicPattern | string> {
-  if (compileCostOf(regex) > COST_MAX) return TOO_LARGE
+  if (estimateCompileCost(regex) > COST_MAX) return TOO_LARGE
   const { RE2JS, RE2JSException, RE2JSSyntaxException } = await import('re2js')
   try {
     const compiled = RE2JS.compile(regex)
@@ -30,7 +30,7 @@ export async function compileTopicPattern(regex: string): Promise<TopicPattern |
  * Estimates an upper bound for the cost of compiling an expression, because compiling cannot be interrupted. A repeated
  * group is counted as if the whole expression were repeated.
  */
-function compileCostOf(regex: string): number {
+function estimateCompileCost(regex: string): number {
   let size = regex.length
   let factor = 1
   for (const [, groupEnd, min, max] of regex.matchAll(/(\)|\\E)?\{(\d{1,4})(?:,(\d{0,4}))?\}/g)) {

@@ -5,7 +5,7 @@ import { NO_ASSIGNMENT } from '../assignors/assignment.js'
 import type { Assignment } from '../assignors/types.js'
 import type { GroupBase } from '../group-rules.js'
 import type { GroupDue, GroupTables } from '../group-turn.js'
-import { assignmentOf } from '../heartbeats.js'
+import { readAssignment } from '../heartbeats.js'
 import type { ShareContent } from './records.js'
 
 export interface ShareMember {
@@ -113,12 +113,12 @@ export class ShareGroup implements GroupBase {
       ...(before ?? newMember(memberId)),
       epoch: value?.memberEpoch ?? -1,
       previousEpoch: value?.previousMemberEpoch ?? -1,
-      assigned: assignmentOf(value?.assignedPartitions ?? []),
+      assigned: readAssignment(value?.assignedPartitions ?? []),
     })
   }
 
   #replayTarget(memberId: string, value: ValueOf<'target'>): void {
-    const target = value === null ? undefined : assignmentOf(value.topicPartitions)
+    const target = value === null ? undefined : readAssignment(value.topicPartitions)
     this.bytes += assignmentBytes(target) - assignmentBytes(this.targets.get(memberId))
     if (target === undefined) this.targets.delete(memberId)
     else this.targets.set(memberId, target)
@@ -127,8 +127,8 @@ export class ShareGroup implements GroupBase {
   #replayPartitions(value: ValueOf<'partitions'>): void {
     this.bytes -= partitionsBytes(this.partitions)
     this.partitions = value && {
-      initializing: assignmentOf(value.initializingTopics),
-      initialized: assignmentOf(value.initializedTopics),
+      initializing: readAssignment(value.initializingTopics),
+      initialized: readAssignment(value.initializedTopics),
       deleting: new Set(value.deletingTopics.map(({ topicId }) => topicId)),
       names: new Map(
         [...value.initializingTopics, ...value.initializedTopics, ...value.deletingTopics].map(topic => [

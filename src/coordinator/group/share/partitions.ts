@@ -134,16 +134,16 @@ export function beginGroupDeletion(turn: GroupTurn, groupId: string): Assignment
   if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
   if (group.partitions === null) return null
   // Share coordinators remove the state of deleted topics themselves.
-  const doomed = allPartitionsOf([...group.partitions.names.keys()].flatMap(id => turn.cluster.topics.byId(id) ?? []))
-  writePartitions(turn, group, { initializing: new Map(), initialized: new Map(), deleting: new Set(doomed.keys()) })
-  return doomed
+  const toDelete = allPartitionsOf([...group.partitions.names.keys()].flatMap(id => turn.cluster.topics.byId(id) ?? []))
+  writePartitions(turn, group, { initializing: new Map(), initialized: new Map(), deleting: new Set(toDelete.keys()) })
+  return toDelete
 }
 
 function markDeleting(turn: GroupTurn, group: ShareGroup, topics: readonly GroupTopic[]): Assignment {
-  const doomed = allPartitionsOf(topics)
-  const rest = withoutTopics(partitionsOf(group), new Set(doomed.keys()))
-  writePartitions(turn, group, { ...rest, deleting: new Set([...rest.deleting, ...doomed.keys()]) })
-  return doomed
+  const toDelete = allPartitionsOf(topics)
+  const rest = withoutTopics(partitionsOf(group), new Set(toDelete.keys()))
+  writePartitions(turn, group, { ...rest, deleting: new Set([...rest.deleting, ...toDelete.keys()]) })
+  return toDelete
 }
 
 /** Records that the share state of these topics has been deleted. */

@@ -12,7 +12,7 @@ import {
   ShareGroupTargetAssignmentMetadataKey,
   ShareGroupTargetAssignmentMetadataValue,
 } from '#protocol/internal/share-group-records.js'
-import { type ContentOf, RecordTable } from '../record-table.js'
+import { type RecordContent, RecordTable } from '../record-table.js'
 
 /** The records of share groups in `__consumer_offsets`. */
 export const shareRecords = new RecordTable('share', {
@@ -24,4 +24,4 @@ export const shareRecords = new RecordTable('share', {
   partitions: [ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue],
 })
 
-export type ShareContent = ContentOf<typeof shareRecords>
+export type ShareContent = RecordContent<typeof shareRecords>

@@ -92,10 +92,10 @@ export class ShareGroups {
   /** Deletes the share state of topics. Returns an error code by topic id, or null if the group never had state. */
   deleteOffsets(groupId: string, topics: readonly GroupTopic[]): Promise<ReadonlyMap<string, ErrorCode> | null> {
     return this.#inOrder(groupId, async () => {
-      const doomed = await this.#run(groupId, turn => beginDeletion(turn, groupId, topics))
-      if (doomed === null) return null
-      const errors = topicErrors(await callEach(groupId, doomed, key => this.#parts.state.delete(key)))
-      const done = new Set([...doomed.keys()].filter(topicId => errors.get(topicId) === ErrorCode.NONE))
+      const toDelete = await this.#run(groupId, turn => beginDeletion(turn, groupId, topics))
+      if (toDelete === null) return null
+      const errors = topicErrors(await callEach(groupId, toDelete, key => this.#parts.state.delete(key)))
+      const done = new Set([...toDelete.keys()].filter(topicId => errors.get(topicId) === ErrorCode.NONE))
       if (done.size > 0) await this.#run(groupId, turn => finishDeletion(turn, groupId, done))
       return errors
     })
@@ -104,8 +104,8 @@ export class ShareGroups {
   /** Deletes all state of a share group, which must precede the deletion of the group. */
   deleteState(groupId: string): Promise<ErrorCode> {
     return this.#inOrder(groupId, async () => {
-      const doomed = await this.#run(groupId, turn => beginGroupDeletion(turn, groupId))
-      const results = await callEach(groupId, doomed ?? NO_ASSIGNMENT, key => this.#parts.state.delete(key))
+      const toDelete = await this.#run(groupId, turn => beginGroupDeletion(turn, groupId))
+      const results = await callEach(groupId, toDelete ?? NO_ASSIGNMENT, key => this.#parts.state.delete(key))
       return firstError(topicErrors(results).values())
     }).catch(codeOf)
   }

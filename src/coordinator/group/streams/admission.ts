@@ -2,21 +2,27 @@
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
-import type { Tasks } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/types.js'
 import type { GroupTurn } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import { requireMember, requireVacancy, unreleasedInstance } from '../member-checks.js'
 import type { GroupRecord } from '../records.js'
 import { type ConfiguredTopology, configureTopology } from './configured-topology.js'
 import { sameEndpoint } from './endpoints.js'
-import { type Configuration, type MemberMetadata, NO_METADATA, type StreamsGroup, type StreamsMember } from './group.js'
+import { type Configuration, NO_METADATA, type StreamsGroup, type StreamsMember, type ThreadMetadata } from './group.js'
 import { malformed, requireDistinct, samePairs, sortedPairs } from './lists.js'
 import { requireGroup } from './members.js'
 import { bytesOf, GROUP_BYTES, MEMBER_BYTES, TASK_BYTES, topologyBytes } from './memory.js'
 import { memberRecord, topologyRecord } from './records.js'
-import { type HeartbeatClient, type HeartbeatRequest, invalidRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
-import { containsTasks, ROLES, type TaskNumbers, tasksOf } from './tasks.js'
-import { plainTopology, sameTopology, type Topology, type TopologyValue, topologyOf } from './topology.js'
+import {
+  type HeartbeatClient,
+  type HeartbeatRequest,
+  invalidRequest,
+  JOIN_EPOCH,
+  STATIC_LEAVE_EPOCH,
+} from './request.js'
+import { containsTasks, ROLES, readTasks, type TaskNumbers } from './tasks.js'
+import { indexTopology, plainTopology, sameTopology, type Topology, type TopologyValue } from './topology.js'
 
 export interface Admission {
   /** The existing group, or undefined if the heartbeat creates it. */
@@ -24,13 +30,13 @@ export interface Admission {
   /** The stored member: the sender, or the static member that it replaces. */
   readonly known: StreamsMember | undefined
   readonly isReplacement: boolean
-  readonly before: MemberMetadata
+  readonly before: ThreadMetadata
   /** The member's metadata after the heartbeat. It is the same object as `before` if nothing changes. */
-  readonly metadata: MemberMetadata
+  readonly metadata: ThreadMetadata
   /** The records to write for the member and the topology, if they are new or changed. */
   readonly records: readonly GroupRecord[]
   readonly configuration: Configuration
-  readonly owned: Tasks | null
+  readonly owned: TaskSet | null
   readonly taskOffsets: TaskNumbers | null
   readonly taskEndOffsets: TaskNumbers | null
   /** How much more memory the task offsets take. */
@@ -44,7 +50,7 @@ export function admit(turn: GroupTurn, request: HeartbeatRequest, client: Heartb
   const group = isJoining ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Streams group')
   const known = group && (isJoining ? joiningMember(turn, group, request) : requireMember(group, memberId, instanceId))
   const isReplacement = isJoining && instanceId !== null && known?.metadata.instanceId === instanceId
-  const owned = ownedTasksOf(request)
+  const owned = readOwnedTasks(request)
   if (!isJoining) checkEpoch(known!, request.memberEpoch, owned)
 
   const before = known?.metadata ?? NO_METADATA
@@ -54,11 +60,11 @@ export function admit(turn: GroupTurn, request: HeartbeatRequest, client: Heartb
   if (fresh !== null) records.push(topologyRecord(groupId, fresh))
   // Check the record size first, so that an oversized topology is refused before it is processed.
   requireRoom(turn, groupId, records, 0)
-  const configuration = configure(turn, group?.topology ?? topologyOf(fresh!), group?.configuration ?? null)
+  const configuration = configure(turn, group?.topology ?? indexTopology(fresh!), group?.configuration ?? null)
   if (owned !== null) checkTasks(configuration.topology, owned)
 
-  const taskOffsets = offsetsOf(request.taskOffsets)
-  const taskEndOffsets = offsetsOf(request.taskEndOffsets)
+  const taskOffsets = readTaskOffsets(request.taskOffsets)
+  const taskEndOffsets = readTaskOffsets(request.taskEndOffsets)
   const reporter = isReplacement ? undefined : known
   const offsetBytes = growth(reporter?.taskOffsets, taskOffsets) + growth(reporter?.taskEndOffsets, taskEndOffsets)
   let bytes = offsetBytes + growth(known?.metadata, metadata) + topologyBytes(fresh)
@@ -95,7 +101,7 @@ function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined
 
 function joiningMember(turn: GroupTurn, group: StreamsGroup, { memberId, instanceId }: HeartbeatRequest) {
   const owner = group.staticMember(instanceId)
-  if (owner !== undefined && owner.current.epoch !== PAUSE_EPOCH) {
+  if (owner !== undefined && owner.current.epoch !== STATIC_LEAVE_EPOCH) {
     throw unreleasedInstance(memberId, instanceId!, owner.memberId)
   }
   const member = owner ?? group.members.get(memberId)
@@ -103,16 +109,16 @@ function joiningMember(turn: GroupTurn, group: StreamsGroup, { memberId, instanc
   return member
 }
 
-function ownedTasksOf({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): Tasks | null {
+function readOwnedTasks({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): TaskSet | null {
   if (activeTasks === null || standbyTasks === null || warmupTasks === null) return null
   for (const list of [activeTasks, standbyTasks, warmupTasks]) {
     requireDistinct(list, ids => ids.subtopologyId, 'a subtopology')
   }
-  return tasksOf({ activeTasks, standbyTasks, warmupTasks })
+  return readTasks({ activeTasks, standbyTasks, warmupTasks })
 }
 
 /** Throws if a member's epoch is wrong. The previous epoch is accepted if the member runs only its assigned tasks. */
-function checkEpoch({ current }: StreamsMember, epoch: number, owned: Tasks | null): void {
+function checkEpoch({ current }: StreamsMember, epoch: number, owned: TaskSet | null): void {
   if (epoch === current.epoch) return
   if (epoch < current.epoch && epoch === current.previousEpoch && owned !== null) {
     const hasSubtopologies = ROLES.every(role => [...owned[role].keys()].every(id => current.assigned[role].has(id)))
@@ -127,7 +133,7 @@ function checkEpoch({ current }: StreamsMember, epoch: number, owned: Tasks | nu
 }
 
 /** Merges a heartbeat into the member's metadata. Fields that the heartbeat omits keep their old values. */
-function updatedMetadata(before: MemberMetadata, request: HeartbeatRequest, client: HeartbeatClient): MemberMetadata {
+function updatedMetadata(before: ThreadMetadata, request: HeartbeatRequest, client: HeartbeatClient): ThreadMetadata {
   const { clientTags, rebalanceTimeoutMs } = request
   if (clientTags !== null) requireDistinct(clientTags, tag => tag.key, 'a client tag')
   const endpoint = request.userEndpoint ?? (request.memberEpoch === JOIN_EPOCH ? null : before.userEndpoint)
@@ -143,7 +149,7 @@ function updatedMetadata(before: MemberMetadata, request: HeartbeatRequest, clie
     clientTags: clientTags === null ? before.clientTags : sortedPairs(clientTags),
   }
   const isSame =
-    samePlacement(before, after) &&
+    sameAssignorInput(before, after) &&
     sameEndpoint(before.userEndpoint, after.userEndpoint) &&
     before.instanceId === after.instanceId &&
     before.clientId === after.clientId &&
@@ -153,7 +159,7 @@ function updatedMetadata(before: MemberMetadata, request: HeartbeatRequest, clie
 }
 
 /** Compares the fields that an assignor may use. */
-export function samePlacement(a: MemberMetadata, b: MemberMetadata): boolean {
+export function sameAssignorInput(a: ThreadMetadata, b: ThreadMetadata): boolean {
   if (a.topologyEpoch !== b.topologyEpoch || a.rackId !== b.rackId || a.processId !== b.processId) return false
   return a.clientTags === b.clientTags || samePairs(a.clientTags, b.clientTags)
 }
@@ -179,7 +185,7 @@ function configure({ cluster: { topics } }: GroupTurn, topology: Topology, last:
   return { topicsVersion: topics.version, metadataHash, topology: configured }
 }
 
-function checkTasks({ problem, subtopologies }: ConfiguredTopology, owned: Tasks): void {
+function checkTasks({ problem, subtopologies }: ConfiguredTopology, owned: TaskSet): void {
   if (problem !== null) return
   for (const [id, partitions] of ROLES.flatMap(role => [...owned[role]])) {
     const count = subtopologies.get(id)?.taskCount
@@ -193,7 +199,7 @@ function checkTasks({ problem, subtopologies }: ConfiguredTopology, owned: Tasks
   }
 }
 
-function offsetsOf(reported: HeartbeatRequest['taskOffsets']): TaskNumbers | null {
+function readTaskOffsets(reported: HeartbeatRequest['taskOffsets']): TaskNumbers | null {
   if (reported === null) return null
   const offsets = new Map<string, Map<number, number>>()
   for (const { subtopologyId: id, partition, offset } of reported) {

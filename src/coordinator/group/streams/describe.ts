@@ -5,7 +5,7 @@ import { ascending, sortedBy } from '../../../base/lists.js'
 import type { GroupTurn } from '../group-turn.js'
 import type { StreamsGroup, StreamsMember } from './group.js'
 import { requireGroup } from './members.js'
-import { NO_TASKS, type TaskNumbers, taskListsOf } from './tasks.js'
+import { listTasks, NO_TASKS, type TaskNumbers } from './tasks.js'
 import { nameOf, type SubtopologyTopics } from './topology.js'
 
 export type DescribedStreamsGroup = StreamsGroupDescribeResponse['groups'][number]
@@ -58,8 +58,8 @@ function describeMember(group: StreamsGroup, member: StreamsMember) {
     clientTags: hashMapOrder(clientTags, ({ key }) => javaHash(key)),
     taskOffsets: offsetList(member.taskOffsets),
     taskEndOffsets: offsetList(member.taskEndOffsets),
-    assignment: taskListsOf(current.assigned),
-    targetAssignment: taskListsOf(group.targets.get(memberId) ?? NO_TASKS),
+    assignment: listTasks(current.assigned),
+    targetAssignment: listTasks(group.targets.get(memberId) ?? NO_TASKS),
     isClassic: false,
   }
 }

@@ -4,7 +4,7 @@ import { ascending } from '../../../base/lists.js'
 import type { Assignment } from '../assignors/types.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConfiguredTopology } from './configured-topology.js'
-import type { Endpoint, StreamsGroup, StreamsMember } from './group.js'
+import type { StreamsGroup, StreamsMember, UserEndpoint } from './group.js'
 import { inputsOf, type SubtopologyTopics } from './topology.js'
 
 interface TopicPartitions {
@@ -13,17 +13,17 @@ interface TopicPartitions {
 }
 
 export interface EndpointPartitions {
-  readonly userEndpoint: Endpoint
+  readonly userEndpoint: UserEndpoint
   readonly activePartitions: readonly TopicPartitions[]
   readonly standbyPartitions: readonly TopicPartitions[]
 }
 
-export function sameEndpoint(a: Endpoint | null, b: Endpoint | null): boolean {
+export function sameEndpoint(a: UserEndpoint | null, b: UserEndpoint | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
 }
 
 /** Lists the endpoint and the partitions of each member that has an endpoint. The member that asks comes last. */
-export function endpointsOf(
+export function listEndpoints(
   group: StreamsGroup,
   asking: StreamsMember,
   topology: ConfiguredTopology,

@@ -1,24 +1,24 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
-import type { Tasks } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/types.js'
 import type { GroupBase } from '../group-rules.js'
 import type { GroupDue } from '../group-turn.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { EndpointPartitions } from './endpoints.js'
 import type { KeyValue } from './lists.js'
-import { type CurrentAssignment, MemberState, UNASSIGNED } from './reconcile.js'
+import { type CurrentTasks, MemberState, UNASSIGNED } from './reconcile.js'
 import { TaskHolders } from './task-holders.js'
 import { NONE, type TaskNumbers } from './tasks.js'
 import type { Topology } from './topology.js'
 import type { TopologyDescription } from './topology-description.js'
 
-export interface Endpoint {
+export interface UserEndpoint {
   readonly host: string
   readonly port: number
 }
 
-export interface MemberMetadata {
+export interface ThreadMetadata {
   readonly instanceId: string | null
   readonly rackId: string | null
   readonly clientId: string
@@ -26,12 +26,12 @@ export interface MemberMetadata {
   readonly rebalanceTimeoutMs: Millis
   readonly topologyEpoch: number
   readonly processId: string
-  readonly userEndpoint: Endpoint | null
+  readonly userEndpoint: UserEndpoint | null
   /** The member's client tags, sorted by key. */
   readonly clientTags: readonly KeyValue[]
 }
 
-export const NO_METADATA: MemberMetadata = {
+export const NO_METADATA: ThreadMetadata = {
   instanceId: null,
   rackId: null,
   clientId: '',
@@ -57,7 +57,7 @@ export class StreamsMember {
   session: Alarm<GroupDue> | null = null
   revocation: Alarm<GroupDue> | null = null
   /** A target that is known to equal the assigned tasks, so that heartbeats need not compare them. */
-  reached: Tasks | null = null
+  reached: TaskSet | null = null
   served: { readonly topology: ConfiguredTopology; readonly partitions: EndpointPartitions } | null = null
 
   constructor(memberId: string) {
@@ -65,7 +65,7 @@ export class StreamsMember {
   }
 }
 
-export interface GroupMetadata {
+export interface StreamsMetadata {
   readonly epoch: number
   readonly metadataHash: bigint
   /** The topology epoch if all topics of the topology exist with the right partition counts, otherwise -1. */
@@ -75,7 +75,7 @@ export interface GroupMetadata {
   readonly failedDescriptionTopologyEpoch: number
 }
 
-const NEW_GROUP: GroupMetadata = {
+const NEW_GROUP: StreamsMetadata = {
   epoch: 1,
   metadataHash: 0n,
   validatedTopologyEpoch: -1,
@@ -103,7 +103,7 @@ export class StreamsGroup implements GroupBase {
   isAssigning = false
   assignmentTimestampMs: Millis = 0
   readonly members = new Map<string, StreamsMember>()
-  readonly targets = new Map<string, Tasks>()
+  readonly targets = new Map<string, TaskSet>()
 
   // Indexes of the members.
   readonly byInstanceId = new Map<string, StreamsMember>()
@@ -145,7 +145,7 @@ export class StreamsGroup implements GroupBase {
   }
 
   /** Adds or changes a member. */
-  put(member: StreamsMember, metadata: MemberMetadata, current: CurrentAssignment): void {
+  put(member: StreamsMember, metadata: ThreadMetadata, current: CurrentTasks): void {
     if (this.members.has(member.memberId)) this.#unindex(member)
     this.members.set(member.memberId, member)
     this.memberCountMax = Math.max(this.memberCountMax, this.members.size)
@@ -173,7 +173,7 @@ export class StreamsGroup implements GroupBase {
     this.#countStable(member.current, -1)
   }
 
-  #countStable({ state, epoch }: CurrentAssignment, change: number): void {
+  #countStable({ state, epoch }: CurrentTasks, change: number): void {
     if (state !== MemberState.STABLE) return
     const count = (this.#stableByEpoch.get(epoch) ?? 0) + change
     if (count === 0) this.#stableByEpoch.delete(epoch)

@@ -10,32 +10,32 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupHeartbeatResponse } from '#protocol/messages/streams-group-heartbeat.js'
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { Tasks } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/types.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { rejoinIfVanished } from '../heartbeats.js'
 import { expectFreeTasks } from '../invariants.js'
 import { requireMember } from '../member-checks.js'
 import { groupRecord } from '../records.js'
-import { type Admission, admit, samePlacement } from './admission.js'
-import { endpointsOf, sameEndpoint } from './endpoints.js'
+import { type Admission, admit, sameAssignorInput } from './admission.js'
+import { listEndpoints, sameEndpoint } from './endpoints.js'
 import { StreamsGroup, type StreamsMember } from './group.js'
 import { samePairs } from './lists.js'
 import { removeMember, requireGroup, startEpoch, watchRevocation, watchSession } from './members.js'
 import { grow, reserveTasks } from './memory.js'
 import { activeEpochs, isReconciled, reconcile } from './reconcile.js'
 import { currentRecord, memberRecord, memberTombstones, targetEpochRecord, targetRecord } from './records.js'
-import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, PAUSE_EPOCH } from './request.js'
+import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, STATIC_LEAVE_EPOCH } from './request.js'
 import { type Status, StatusCode, status } from './status.js'
 import { assignmentConfigsOf, startInitialDelay, updateTarget } from './target.js'
-import { NO_TASKS, sameTasks, taskListsOf } from './tasks.js'
+import { listTasks, NO_TASKS, sameTasks } from './tasks.js'
 import type { InternalTopic } from './topology.js'
 import { requestDescription } from './topology-description.js'
 
 /** Member ids in a status are cut to this length, so that the status fits into a protocol string. */
 const ID_LENGTH_SHOWN = 10_000
 
-export interface HeartbeatResult {
+export interface StreamsHeartbeatResult {
   readonly response: StreamsGroupHeartbeatResponse
   /** Internal topics that do not exist yet. The caller creates them with the permissions of the client. */
   readonly missingTopics: readonly InternalTopic[]
@@ -48,7 +48,7 @@ export function bareResponse(errorCode: ErrorCode, errorMessage: string | null =
 }
 
 /** Handles a StreamsGroupHeartbeat that `requestError` has accepted. Throws ApiError to refuse it. */
-export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): HeartbeatResult {
+export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): StreamsHeartbeatResult {
   rejoinIfVanished(turn, request.groupId, request.memberEpoch)
   if (request.memberEpoch < 0) return leave(turn, request)
   const { groupId, memberId } = request
@@ -81,7 +81,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
   const sendsTasks = hasNewTasks || request.memberEpoch === JOIN_EPOCH || hasMissedTasks(member, client, admission)
   member.connectionId = client.connectionId
   member.gotNewTasks = hasNewTasks
-  const tasks = sendsTasks ? taskListsOf(member.current.assigned, ids => hashMapOrder(ids, javaHash)) : null
+  const tasks = sendsTasks ? listTasks(member.current.assigned, ids => hashMapOrder(ids, javaHash)) : null
   const knowsEndpoints = endpointEpoch === request.endpointInformationEpoch
   const options = turn.cluster.optionsOf(groupId)
   const lag = options['streams.acceptable.recovery.lag']
@@ -91,7 +91,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     errorCode: ErrorCode.NONE,
     memberId,
     memberEpoch: member.current.epoch,
-    heartbeatIntervalMs: intervalMsOf(turn, group, topology.problem, options['streams.heartbeat.interval.ms']),
+    heartbeatIntervalMs: chooseIntervalMs(turn, group, topology.problem, options['streams.heartbeat.interval.ms']),
     taskOffsetIntervalMs: options['streams.task.offset.interval.ms'],
     acceptableRecoveryLag: Number.isSafeInteger(lag) ? lag : Infinity,
     status: [stale, delay, topology.problem, shutdownStatus(group), tags].filter(each => each !== null),
@@ -100,7 +100,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
     warmupTasks: tasks?.warmupTasks ?? null,
     topologyDescriptionRequired: client.apiVersion >= 1 && stale === null && requestDescription(turn, group),
     endpointInformationEpoch: isFirstRecord ? 0 : endpointEpoch,
-    partitionsByUserEndpoint: knowsEndpoints ? null : endpointsOf(group, member, topology, turn.cluster.topics),
+    partitionsByUserEndpoint: knowsEndpoints ? null : listEndpoints(group, member, topology, turn.cluster.topics),
   }
   return { response, missingTopics: topology.missingTopics }
 }
@@ -121,7 +121,7 @@ export function onResponseLost({ groups }: GroupTurn, groupId: string, memberId:
   if (member !== undefined) member.connectionId = null
 }
 
-function intervalMsOf(turn: GroupTurn, group: StreamsGroup, problem: Status | null, configuredMs: Millis): Millis {
+function chooseIntervalMs(turn: GroupTurn, group: StreamsGroup, problem: Status | null, configuredMs: Millis): Millis {
   // Kafka Streams fails if source topics are still missing after two heartbeat intervals, so the interval must not be
   // shortened in this case.
   if (problem?.statusCode === StatusCode.MISSING_SOURCE_TOPICS) return configuredMs
@@ -170,7 +170,7 @@ function updateGroupEpoch(
   const start = (reason: string) =>
     startEpoch(turn, group, reason, { metadataHash, validatedTopologyEpoch, lastAssignmentConfigs })
   // A changed member causes a rebalance. For a static member, only the fields that an assignor uses count.
-  if (metadata !== before && (instanceId === null || !samePlacement(before, metadata))) {
+  if (metadata !== before && (instanceId === null || !sameAssignorInput(before, metadata))) {
     start(`member ${member.memberId} has ${known === undefined ? 'joined' : 'changed'}`)
   } else if (metadataHash !== last.metadataHash || validatedTopologyEpoch !== last.validatedTopologyEpoch) {
     start('topics of the topology have changed')
@@ -190,7 +190,12 @@ function hasReachedTarget(group: StreamsGroup, member: StreamsMember): boolean {
 }
 
 /** Moves a member one step towards its target assignment. Returns whether its assigned tasks have changed. */
-function updateMemberEpoch(turn: GroupTurn, group: StreamsGroup, member: StreamsMember, owned: Tasks | null): boolean {
+function updateMemberEpoch(
+  turn: GroupTurn,
+  group: StreamsGroup,
+  member: StreamsMember,
+  owned: TaskSet | null,
+): boolean {
   const { memberId, current, metadata } = member
   const { assignmentEpoch: targetEpoch, holders } = group
   if (isReconciled(current, targetEpoch)) return false
@@ -203,16 +208,16 @@ function updateMemberEpoch(turn: GroupTurn, group: StreamsGroup, member: Streams
   return !sameTasks(current.assigned, next.assigned)
 }
 
-function leave(turn: GroupTurn, request: HeartbeatRequest): HeartbeatResult {
+function leave(turn: GroupTurn, request: HeartbeatRequest): StreamsHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
   const group = requireGroup(turn, groupId)
   // Even a member that was already removed can ask the others to shut down.
   if (request.shutdownApplication && group.members.size > 0) group.shutdownRequestedBy ??= memberId
   const member = requireMember(group, memberId, request.instanceId)
-  if (memberEpoch === PAUSE_EPOCH) {
+  if (memberEpoch === STATIC_LEAVE_EPOCH) {
     // Mark the tasks as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
     const activeSince = activeEpochs([member.current.assigned], () => JOIN_EPOCH)
-    const paused = { ...member.current, epoch: PAUSE_EPOCH, revoking: NO_TASKS, activeSince }
+    const paused = { ...member.current, epoch: STATIC_LEAVE_EPOCH, revoking: NO_TASKS, activeSince }
     write(turn, [currentRecord(groupId, memberId, paused)])
     watchRevocation(turn, group, member)
   } else removeMember(turn, group, member, 'has left')

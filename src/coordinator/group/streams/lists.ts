@@ -15,8 +15,8 @@ export function malformed(reason: string): ApiError {
   return new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, reason)
 }
 
-export function requireDistinct<T>(items: readonly T[], keyOf: (item: T) => string, what: string): void {
-  if (items.length > 1 && new Set(items.map(keyOf)).size < items.length) throw malformed(`${what} is listed twice`)
+export function requireDistinct<T>(items: readonly T[], getName: (item: T) => string, what: string): void {
+  if (items.length > 1 && new Set(items.map(getName)).size < items.length) throw malformed(`${what} is listed twice`)
 }
 
 /** Copies the pairs, sorted by key, and drops all fields except `key` and `value`. */

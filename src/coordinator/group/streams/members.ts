@@ -1,7 +1,7 @@
 /** Finds, watches and removes the members of streams groups. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { type GroupTables, type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
-import { type GroupMetadata, StreamsGroup, type StreamsMember } from './group.js'
+import { StreamsGroup, type StreamsMember, type StreamsMetadata } from './group.js'
 import { MemberState } from './reconcile.js'
 import { memberTombstones, metadataRecord, targetEpochRecord } from './records.js'
 
@@ -16,7 +16,7 @@ export function startEpoch(
   turn: GroupTurn,
   group: StreamsGroup,
   reason: string,
-  change?: Partial<GroupMetadata>,
+  change?: Partial<StreamsMetadata>,
 ): void {
   const { groupId, metadata } = group
   const epoch = metadata.epoch + 1

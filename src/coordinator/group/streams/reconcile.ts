@@ -9,7 +9,7 @@
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
-import type { Tasks } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/types.js'
 import type { TaskHolders } from './task-holders.js'
 import {
   addTask,
@@ -19,26 +19,26 @@ import {
   NONE,
   newTasks,
   ROLES,
-  type Role,
   sameTasks,
   someTask,
   type TaskNumbers,
+  type TaskRole,
 } from './tasks.js'
 
 /** The states of a member, with the codes that its record stores. */
 export const MemberState = { STABLE: 1, UNREVOKED: 2, UNRELEASED: 3 } as const
 
-export interface CurrentAssignment {
+export interface CurrentTasks {
   readonly epoch: number
   readonly previousEpoch: number
   readonly state: number
-  readonly assigned: Tasks
-  readonly revoking: Tasks
+  readonly assigned: TaskSet
+  readonly revoking: TaskSet
   /** The epoch in which each active task of `assigned` and `revoking` was given to the member. */
   readonly activeSince: TaskNumbers
 }
 
-export const UNASSIGNED: CurrentAssignment = {
+export const UNASSIGNED: CurrentTasks = {
   epoch: 0,
   previousEpoch: 0,
   state: MemberState.STABLE,
@@ -48,21 +48,21 @@ export const UNASSIGNED: CurrentAssignment = {
 }
 
 export interface Reconciliation {
-  readonly current: CurrentAssignment
+  readonly current: CurrentTasks
   readonly processId: string
-  readonly target: Tasks
+  readonly target: TaskSet
   readonly targetEpoch: number
   /** The tasks that the heartbeat reports, or null if it reports none. */
-  readonly owned: Tasks | null
+  readonly owned: TaskSet | null
   readonly holders: TaskHolders
 }
 
-export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
+export function isReconciled({ state, epoch }: CurrentTasks, targetEpoch: number): boolean {
   return state === MemberState.STABLE && epoch === targetEpoch
 }
 
 /** Computes a member's next assignment. Returns `current` itself if nothing changes. */
-export function reconcile(input: Reconciliation): CurrentAssignment {
+export function reconcile(input: Reconciliation): CurrentTasks {
   const { current, owned, targetEpoch } = input
   switch (current.state) {
     case MemberState.STABLE:
@@ -80,11 +80,11 @@ export function reconcile(input: Reconciliation): CurrentAssignment {
   }
 }
 
-function mayOwnAny(owned: Tasks | null, tasks: Tasks): boolean {
+function mayOwnAny(owned: TaskSet | null, tasks: TaskSet): boolean {
   return someTask(tasks, (role, id, partition) => owned === null || hasTask(owned[role], id, partition))
 }
 
-function advance(input: Reconciliation, epochWhileRevoking: number): CurrentAssignment {
+function advance(input: Reconciliation, epochWhileRevoking: number): CurrentTasks {
   const { current, target, targetEpoch } = input
   const { assigned, available, isWaiting } = splitTarget(input)
   const surplus = newTasks()
@@ -112,7 +112,7 @@ function advance(input: Reconciliation, epochWhileRevoking: number): CurrentAssi
   return { epoch, previousEpoch: current.epoch, state, assigned, revoking, activeSince }
 }
 
-function hasRole(tasks: Tasks, id: string, partition: number): boolean {
+function hasRole(tasks: TaskSet, id: string, partition: number): boolean {
   return ROLES.some(role => hasTask(tasks[role], id, partition))
 }
 
@@ -132,7 +132,7 @@ function splitTarget(input: Reconciliation) {
   return split
 }
 
-function isBlocked({ current, holders, processId }: Reconciliation, wanted: Role, id: string, partition: number) {
+function isBlocked({ current, holders, processId }: Reconciliation, wanted: TaskRole, id: string, partition: number) {
   return ROLES.some(held => {
     const processes = holders.processesOf(held, id, partition)
     if (held === 'active' && wanted === 'active') return processes.length > 0
@@ -142,7 +142,7 @@ function isBlocked({ current, holders, processId }: Reconciliation, wanted: Role
   })
 }
 
-export function activeEpochs(all: readonly Tasks[], epochOf: (id: string, partition: number) => number): TaskNumbers {
+export function activeEpochs(all: readonly TaskSet[], epochOf: (id: string, partition: number) => number): TaskNumbers {
   const epochs = new Map<string, Map<number, number>>()
   for (const [id, partitions] of all.flatMap(({ active }) => [...active])) {
     const byPartition = entryOf(epochs, id, () => new Map<number, number>())

@@ -2,12 +2,12 @@ import * as schemas from '#protocol/internal/streams-group-records.js'
 import type { ValueOf } from '#protocol/schema.js'
 import { entryOf } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { Tasks } from '../assignors/types.js'
-import { type ContentOf, RecordTable } from '../record-table.js'
+import type { TaskSet } from '../assignors/types.js'
+import { type RecordContent, RecordTable } from '../record-table.js'
 import type { GroupRecord } from '../records.js'
-import type { GroupMetadata, MemberMetadata } from './group.js'
-import type { CurrentAssignment } from './reconcile.js'
-import { type TaskIds, taskListsOf, tasksOf } from './tasks.js'
+import type { StreamsMetadata, ThreadMetadata } from './group.js'
+import type { CurrentTasks } from './reconcile.js'
+import { listTasks, readTasks, type TaskIds } from './tasks.js'
 import type { TopologyValue } from './topology.js'
 
 export const streamsRecords = new RecordTable('streams', {
@@ -19,13 +19,13 @@ export const streamsRecords = new RecordTable('streams', {
   current: [schemas.StreamsGroupCurrentMemberAssignmentKey, schemas.StreamsGroupCurrentMemberAssignmentValue],
 })
 
-export type StreamsContent = ContentOf<typeof streamsRecords>
+export type StreamsContent = RecordContent<typeof streamsRecords>
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> }
 /** Casts away `readonly`, as the types of record values require. That is safe, because records are never modified. */
 const asValue = <T>(value: T) => value as Mutable<T>
 
-export function metadataRecord(groupId: string, metadata: GroupMetadata): GroupRecord {
+export function metadataRecord(groupId: string, metadata: StreamsMetadata): GroupRecord {
   return streamsRecords.record('metadata', { groupId }, asValue(metadata))
 }
 
@@ -33,7 +33,7 @@ export function topologyRecord(groupId: string, topology: TopologyValue): GroupR
   return streamsRecords.record('topology', { groupId }, asValue(topology))
 }
 
-export function memberRecord(groupId: string, memberId: string, metadata: MemberMetadata): GroupRecord {
+export function memberRecord(groupId: string, memberId: string, metadata: ThreadMetadata): GroupRecord {
   return streamsRecords.record('member', { groupId, memberId }, asValue(metadata))
 }
 
@@ -41,13 +41,13 @@ export function targetEpochRecord(groupId: string, assignmentEpoch: number, assi
   return streamsRecords.record('targetEpoch', { groupId }, { assignmentEpoch, assignmentTimestamp })
 }
 
-export function targetRecord(groupId: string, memberId: string, target: Tasks): GroupRecord {
-  return streamsRecords.record('target', { groupId, memberId }, asValue(taskListsOf(target)))
+export function targetRecord(groupId: string, memberId: string, target: TaskSet): GroupRecord {
+  return streamsRecords.record('target', { groupId, memberId }, asValue(listTasks(target)))
 }
 
-export function currentRecord(groupId: string, memberId: string, current: CurrentAssignment): GroupRecord {
-  const assigned = taskListsOf(current.assigned)
-  const revoking = taskListsOf(current.revoking)
+export function currentRecord(groupId: string, memberId: string, current: CurrentTasks): GroupRecord {
+  const assigned = listTasks(current.assigned)
+  const revoking = listTasks(current.revoking)
   const copy = ({ subtopologyId, partitions }: TaskIds) => ({ subtopologyId, partitions, assignmentEpochs: [] })
   const active = ({ subtopologyId, partitions }: TaskIds) => {
     const since = current.activeSince.get(subtopologyId)!
@@ -67,7 +67,7 @@ export function currentRecord(groupId: string, memberId: string, current: Curren
   return streamsRecords.record('current', { groupId, memberId }, asValue(value))
 }
 
-export function currentOf(value: ValueOf<typeof schemas.StreamsGroupCurrentMemberAssignmentValue>): CurrentAssignment {
+export function readCurrent(value: ValueOf<typeof schemas.StreamsGroupCurrentMemberAssignmentValue>): CurrentTasks {
   const activeSince = new Map<string, Map<number, number>>()
   for (const ids of value.activeTasksPendingRevocation.concat(value.activeTasks)) {
     // Records of Kafka 4.1 have no assignment epochs, so the member epoch is the default.
@@ -79,8 +79,8 @@ export function currentOf(value: ValueOf<typeof schemas.StreamsGroupCurrentMembe
     epoch: value.memberEpoch,
     previousEpoch: value.previousMemberEpoch,
     state: value.state,
-    assigned: tasksOf(value),
-    revoking: tasksOf({
+    assigned: readTasks(value),
+    revoking: readTasks({
       activeTasks: value.activeTasksPendingRevocation,
       standbyTasks: value.standbyTasksPendingRevocation,
       warmupTasks: value.warmupTasksPendingRevocation,

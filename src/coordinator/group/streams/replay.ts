@@ -1,14 +1,14 @@
 /** Applies the records of a streams group. Compaction can remove any earlier record, so none depends on another. */
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
-import { type MemberMetadata, type StreamsGroup, StreamsMember } from './group.js'
+import { type StreamsGroup, StreamsMember, type ThreadMetadata } from './group.js'
 import { sortedPairs } from './lists.js'
 import { clearMemberDeadlines } from './members.js'
 import { bytesOf, grow, memberBytes, reserveTasks, topologyBytes } from './memory.js'
-import { type CurrentAssignment, UNASSIGNED } from './reconcile.js'
-import { currentOf, type StreamsContent } from './records.js'
-import { tasksOf } from './tasks.js'
-import { plainTopology, topologyOf } from './topology.js'
+import { type CurrentTasks, UNASSIGNED } from './reconcile.js'
+import { readCurrent, type StreamsContent } from './records.js'
+import { readTasks } from './tasks.js'
+import { indexTopology, plainTopology } from './topology.js'
 
 export function replay(tables: GroupTables, group: StreamsGroup, { kind, key, value }: StreamsContent): void {
   switch (kind) {
@@ -18,7 +18,7 @@ export function replay(tables: GroupTables, group: StreamsGroup, { kind, key, va
       break
     }
     case 'topology': {
-      const topology = value && topologyOf(plainTopology(value))
+      const topology = value && indexTopology(plainTopology(value))
       grow(tables, group, topologyBytes(topology) - topologyBytes(group.topology))
       group.topology = topology
       group.configuration = null
@@ -29,7 +29,7 @@ export function replay(tables: GroupTables, group: StreamsGroup, { kind, key, va
       group.assignmentTimestampMs = value?.assignmentTimestamp ?? 0
       break
     case 'target': {
-      const target = value && tasksOf(value)
+      const target = value && readTasks(value)
       grow(tables, group, bytesOf(target) - bytesOf(group.targets.get(key.memberId)))
       if (target === null) group.targets.delete(key.memberId)
       else group.targets.set(key.memberId, target)
@@ -44,7 +44,7 @@ export function replay(tables: GroupTables, group: StreamsGroup, { kind, key, va
       }
       break
     case 'current':
-      if (value !== null) putMember(tables, group, key.memberId, { current: currentOf(value) })
+      if (value !== null) putMember(tables, group, key.memberId, { current: readCurrent(value) })
       else if (group.members.has(key.memberId)) {
         putMember(tables, group, key.memberId, { current: { ...UNASSIGNED, epoch: -1, previousEpoch: -1 } })
       }
@@ -60,7 +60,7 @@ function putMember(
   tables: GroupTables,
   group: StreamsGroup,
   memberId: string,
-  change: { readonly metadata?: MemberMetadata; readonly current?: CurrentAssignment },
+  change: { readonly metadata?: ThreadMetadata; readonly current?: CurrentTasks },
 ): void {
   const stored = group.members.get(memberId)
   const before = stored === undefined ? 0 : memberBytes(stored)

@@ -17,7 +17,7 @@ export interface HeartbeatClient {
 
 export const JOIN_EPOCH = 0
 /** The epoch with which a static member leaves temporarily. Its tasks wait for its successor. */
-export const PAUSE_EPOCH = -2
+export const STATIC_LEAVE_EPOCH = -2
 export const SUBTOPOLOGIES_MAX = 10_000
 
 export function invalidRequest(message: string): ApiError {
@@ -35,8 +35,9 @@ export function requestError(request: HeartbeatRequest): ApiError | null {
   if (isBlank(request.instanceId)) return invalidRequest("InstanceId can't be empty.")
   if (isBlank(request.rackId)) return invalidRequest("RackId can't be empty.")
   if (memberEpoch === JOIN_EPOCH) return joinError(request)
-  if (memberEpoch === PAUSE_EPOCH && request.instanceId === null) return invalidRequest("InstanceId can't be null.")
-  if (memberEpoch < PAUSE_EPOCH) {
+  if (memberEpoch === STATIC_LEAVE_EPOCH && request.instanceId === null)
+    return invalidRequest("InstanceId can't be null.")
+  if (memberEpoch < STATIC_LEAVE_EPOCH) {
     return invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`)
   }
   const hasTasks = activeTasks !== null

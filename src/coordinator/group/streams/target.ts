@@ -1,12 +1,12 @@
 /** Decides when a streams group gets a new target assignment, and writes it. */
 
 import { assignStickyTasks } from '../assignors/sticky-tasks.js'
-import type { Membership } from '../assignors/types.js'
+import type { GroupMembers } from '../assignors/types.js'
 import type { GroupValues } from '../cluster-view.js'
 import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
-import { assignTargets, instanceIdsOf } from '../target-assignment.js'
+import { assignTargets, indexInstanceIds } from '../target-assignment.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup } from './group.js'
 import type { KeyValue } from './lists.js'
@@ -46,7 +46,7 @@ export function updateTarget(
   turn: GroupTurn,
   group: StreamsGroup,
   topology: ConfiguredTopology,
-  order: Omit<Membership<never>, 'members'> = group,
+  order: Omit<GroupMembers<never>, 'members'> = group,
 ): Status | null {
   const { groupId, metadata, targets } = group
   if (group.initialDelay !== null) return delayedBy('initial rebalance delay')
@@ -74,7 +74,7 @@ export function updateTarget(
     })),
     standbyReplicas: Number(metadata.lastAssignmentConfigs.find(({ key }) => key === STANDBY_REPLICAS)?.value ?? 0),
   })
-  const instanceIdOf = instanceIdsOf(members)
+  const instanceIdOf = indexInstanceIds(members)
   assignTargets(turn, group, {
     mayPause: options['streams.assignor.offload.enable'],
     assignor,

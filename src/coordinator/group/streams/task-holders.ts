@@ -1,6 +1,6 @@
 import { entryOf } from '../../../base/lists.js'
-import type { Tasks } from '../assignors/types.js'
-import { forEachTask, type Role } from './tasks.js'
+import type { TaskSet } from '../assignors/types.js'
+import { forEachTask, type TaskRole } from './tasks.js'
 
 const NOBODY: readonly string[] = []
 
@@ -9,17 +9,17 @@ const NOBODY: readonly string[] = []
  * members can hold the same active task, so each role has a list with one entry per member.
  */
 export class TaskHolders {
-  readonly #byRole: Record<Role, Map<string, Map<number, readonly string[]>>> = {
+  readonly #byRole: Record<TaskRole, Map<string, Map<number, readonly string[]>>> = {
     active: new Map(),
     standby: new Map(),
     warmup: new Map(),
   }
 
-  processesOf(role: Role, subtopologyId: string, partition: number): readonly string[] {
+  processesOf(role: TaskRole, subtopologyId: string, partition: number): readonly string[] {
     return this.#byRole[role].get(subtopologyId)?.get(partition) ?? NOBODY
   }
 
-  add(tasks: Tasks, processId: string): void {
+  add(tasks: TaskSet, processId: string): void {
     const alone = [processId]
     forEachTask(tasks, (role, id, partition) => {
       const byPartition = entryOf(this.#byRole[role], id, () => new Map<number, readonly string[]>())
@@ -28,7 +28,7 @@ export class TaskHolders {
   }
 
   /** Reverses an `add` with the same arguments. */
-  remove(tasks: Tasks, processId: string): void {
+  remove(tasks: TaskSet, processId: string): void {
     forEachTask(tasks, (role, id, partition) => {
       const byPartition = this.#byRole[role].get(id)!
       const processes = byPartition.get(partition)!

@@ -1,10 +1,10 @@
 /** A task is a partition number of a subtopology. A member runs it in one of three roles. */
 
 import { ascending, entryOf } from '../../../base/lists.js'
-import type { Assignment, Tasks } from '../assignors/types.js'
+import type { Assignment, TaskSet } from '../assignors/types.js'
 
 export const ROLES = ['active', 'standby', 'warmup'] as const
-export type Role = (typeof ROLES)[number]
+export type TaskRole = (typeof ROLES)[number]
 
 /** A number for each task, by subtopology id and partition. */
 export type TaskNumbers = ReadonlyMap<string, ReadonlyMap<number, number>>
@@ -22,9 +22,9 @@ export interface TaskLists<Ids extends TaskIds = TaskIds> {
 }
 
 export const NONE: ReadonlyMap<string, never> = new Map<string, never>()
-export const NO_TASKS: Tasks = { active: NONE, standby: NONE, warmup: NONE }
+export const NO_TASKS: TaskSet = { active: NONE, standby: NONE, warmup: NONE }
 
-export type GrowingTasks = Record<Role, Map<string, Set<number>>>
+export type GrowingTasks = Record<TaskRole, Map<string, Set<number>>>
 
 export function newTasks(): GrowingTasks {
   return { active: new Map(), standby: new Map(), warmup: new Map() }
@@ -38,9 +38,9 @@ export function hasTask(tasks: Assignment, subtopologyId: string, partition: num
   return tasks.get(subtopologyId)?.has(partition) === true
 }
 
-type Visit<Result> = (role: Role, subtopologyId: string, partition: number) => Result
+type Visit<Result> = (role: TaskRole, subtopologyId: string, partition: number) => Result
 
-export function someTask(tasks: Tasks, test: Visit<boolean>): boolean {
+export function someTask(tasks: TaskSet, test: Visit<boolean>): boolean {
   for (const role of ROLES) {
     for (const [id, partitions] of tasks[role]) {
       for (const partition of partitions) if (test(role, id, partition)) return true
@@ -49,18 +49,18 @@ export function someTask(tasks: Tasks, test: Visit<boolean>): boolean {
   return false
 }
 
-export function forEachTask(tasks: Tasks, visit: Visit<void>): void {
+export function forEachTask(tasks: TaskSet, visit: Visit<void>): void {
   someTask(tasks, (role, id, partition) => {
     visit(role, id, partition)
     return false
   })
 }
 
-export function containsTasks(all: Tasks, part: Tasks): boolean {
+export function containsTasks(all: TaskSet, part: TaskSet): boolean {
   return !someTask(part, (role, id, partition) => !hasTask(all[role], id, partition))
 }
 
-export function sameTasks(a: Tasks, b: Tasks): boolean {
+export function sameTasks(a: TaskSet, b: TaskSet): boolean {
   return a === b || (containsTasks(a, b) && containsTasks(b, a))
 }
 
@@ -69,12 +69,12 @@ function assignmentOf(list: readonly TaskIds[]): Assignment {
   return new Map(list.map(({ subtopologyId, partitions }) => [subtopologyId, new Set(partitions)]))
 }
 
-export function tasksOf({ activeTasks, standbyTasks, warmupTasks }: TaskLists): Tasks {
+export function readTasks({ activeTasks, standbyTasks, warmupTasks }: TaskLists): TaskSet {
   return { active: assignmentOf(activeTasks), standby: assignmentOf(standbyTasks), warmup: assignmentOf(warmupTasks) }
 }
 
 /** Converts tasks to the lists in messages and records, sorted by id and partition. `order` may reorder the ids. */
-export function taskListsOf(tasks: Tasks, order = (ids: string[]) => ids): TaskLists {
+export function listTasks(tasks: TaskSet, order = (ids: string[]) => ids): TaskLists {
   const listOf = (assignment: Assignment) =>
     order([...assignment.keys()].sort()).map(id => ({ subtopologyId: id, partitions: ascending(assignment.get(id)!) }))
   return { activeTasks: listOf(tasks.active), standbyTasks: listOf(tasks.standby), warmupTasks: listOf(tasks.warmup) }

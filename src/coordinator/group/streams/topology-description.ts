@@ -55,9 +55,12 @@ export function updateDescription(turn: GroupTurn, request: UpdateRequest): void
 
 function normalized({ subtopologies, globalStores }: TopologyDescription): TopologyDescription {
   return {
-    subtopologies: subtopologies.map(({ subtopologyId, nodes }) => ({ subtopologyId, nodes: nodes.map(nodeOf) })),
+    subtopologies: subtopologies.map(({ subtopologyId, nodes }) => ({
+      subtopologyId,
+      nodes: nodes.map(normalizeNode),
+    })),
     globalStores: globalStores.map(store => {
-      const [source, processor] = [nodeOf(store.source), nodeOf(store.processor)]
+      const [source, processor] = [normalizeNode(store.source), normalizeNode(store.processor)]
       if (source.nodeType === NodeType.SOURCE && processor.nodeType === NodeType.PROCESSOR) return { source, processor }
       throw invalidRequest('Global store must be composed of a source and a processor node.')
     }),
@@ -65,7 +68,7 @@ function normalized({ subtopologies, globalStores }: TopologyDescription): Topol
 }
 
 /** Copies a node of the graph, and clears the fields that do not apply to its type. */
-function nodeOf({ name, nodeType, sourceTopics, sinkTopic, stores, successors }: GraphNode): GraphNode {
+function normalizeNode({ name, nodeType, sourceTopics, sinkTopic, stores, successors }: GraphNode): GraphNode {
   if (!Object.values(NodeType).includes(nodeType)) throw invalidRequest(`Unknown topology node type: ${nodeType}`)
   return {
     name,

@@ -61,7 +61,7 @@ export function topicNamesOf(subtopologies: readonly SubtopologyTopics[]): strin
   return [...new Set(names)]
 }
 
-export function topologyOf(value: TopologyValue): Topology {
+export function indexTopology(value: TopologyValue): Topology {
   // Partition counts can depend on the order of the subtopologies, and must be the ones that Kafka would choose.
   const subtopologies = hashMapOrder(value.subtopologies, each => javaHash(each.subtopologyId))
   const readers = new Map(subtopologies.flatMap(each => inputsOf(each).map(name => [name, each.subtopologyId])))

@@ -3,7 +3,7 @@ import { SignJWT } from 'jose'
 import type { SaslPorts } from '../ports.js'
 import type { SaslSettings } from '../settings.js'
 import { readSmallFile } from '../small-file.js'
-import { isObject, type JsonObject, parseObject } from './claims.js'
+import { isObject, type JoseObject, parseObject } from './claims.js'
 
 const CLAIM_OPTIONS = {
   iss: 'sasl.oauthbearer.assertion.claim.iss',
@@ -55,7 +55,7 @@ export async function makeAssertion(settings: SaslSettings, { disk, clock }: Sas
   }
 }
 
-function parseTemplate(settings: SaslSettings, text: string): { header: JsonObject; payload: JsonObject } {
+function parseTemplate(settings: SaslSettings, text: string): { header: JoseObject; payload: JoseObject } {
   const template = parseObject(text)
   const { header = {}, payload = {} } = template ?? {}
   if (template !== null && isObject(header) && isObject(payload)) return { header, payload }

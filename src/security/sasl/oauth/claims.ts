@@ -1,17 +1,17 @@
 import { countOutsideStrings } from '../../../base/json-scanner.js'
 import type { Millis } from '../../../runtime/ports.js'
 
-export type JsonObject = Readonly<Record<string, unknown>>
+export type JoseObject = Readonly<Record<string, unknown>>
 
 /** A user name must fit into the strings of the protocol. */
 const USER_LENGTH_MAX = 4096
 
-export function isObject(value: unknown): value is JsonObject {
+export function isObject(value: unknown): value is JoseObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** Parses a JSON object, or returns null. The parser's error is dropped, because it could quote a secret. */
-export function parseObject(text: string): JsonObject | null {
+export function parseObject(text: string): JoseObject | null {
   try {
     const value: unknown = JSON.parse(text)
     return isObject(value) ? value : null
@@ -40,8 +40,8 @@ export function withoutTrailingCommas(text: string): string {
 }
 
 export interface DecodedToken {
-  readonly header: JsonObject
-  readonly claims: JsonObject
+  readonly header: JoseObject
+  readonly claims: JoseObject
   /** The JSON text of the header and of the claims. */
   readonly texts: readonly string[]
   readonly signature: string
@@ -72,7 +72,7 @@ export function trimmed(text: string): string {
 }
 
 /** Converts a time claim from seconds to milliseconds. Returns null unless the claim is a non-negative number. */
-export function timeOf(claim: unknown): Millis | null {
+export function readTimeClaim(claim: unknown): Millis | null {
   return typeof claim === 'number' && claim >= 0 ? Math.min(Math.round(claim * 1000), Number.MAX_SAFE_INTEGER) : null
 }
 
@@ -81,7 +81,7 @@ export function isUserName(claim: unknown): claim is string {
 }
 
 /** Lists the scopes in a claim, with '' for each non-string item. As in Kafka, a string is not split at spaces. */
-export function scopesOf(claim: unknown): readonly string[] {
+export function readScopes(claim: unknown): readonly string[] {
   if (typeof claim === 'string') return [trimmed(claim)]
   return Array.isArray(claim) ? claim.map(item => (typeof item === 'string' ? trimmed(item) : '')) : []
 }

@@ -30,7 +30,7 @@ const OPTIONS = {
   },
 } as const
 
-export interface Form extends Pick<WebRequest, 'headers' | 'body'> {
+export interface ProviderRequest extends Pick<WebRequest, 'headers' | 'body'> {
   /** The credentials in the request. They are removed from error messages, because a provider may repeat them. */
   readonly secrets: readonly string[]
 }
@@ -38,12 +38,12 @@ export interface Form extends Pick<WebRequest, 'headers' | 'body'> {
 type Attempt = { readonly text: string } | { readonly problem: string; readonly isRetriable: boolean }
 
 /** The URL at which an OAuth provider offers keys or tokens. It may name a file. */
-export class Endpoint {
+export class ProviderEndpoint {
   /** The name of the option that sets the URL. */
   readonly option: string
   /** The path of a `file:` URL, or null for other URLs. */
   readonly path: string | null
-  readonly #request: Omit<WebRequest, keyof Form>
+  readonly #request: Omit<WebRequest, keyof ProviderRequest>
   readonly #ports: SaslPorts
   readonly #backoffMs: Millis
   readonly #backoffMsMax: Millis
@@ -63,7 +63,7 @@ export class Endpoint {
     this.#backoffMsMax = settings.get(names.backoffMax)
     this.#request = {
       url,
-      tls: url.protocol === 'https:' ? tlsOf(settings, ports) : null,
+      tls: url.protocol === 'https:' ? loadTlsSettings(settings, ports) : null,
       connectTimeoutMs: settings.get('sasl.login.connect.timeout.ms') || TIMEOUT_MS,
       readTimeoutMs: settings.get('sasl.login.read.timeout.ms') || TIMEOUT_MS,
       bytesMax: RESPONSE_BYTES_MAX,
@@ -72,7 +72,9 @@ export class Endpoint {
   }
 
   /** Reads the file or requests the URL. A request is retried with doubling pauses for up to `#backoffMsMax`. */
-  async read(form: () => Form | Promise<Form> = () => ({ headers: {}, body: null, secrets: [] })): Promise<string> {
+  async read(
+    form: () => ProviderRequest | Promise<ProviderRequest> = () => ({ headers: {}, body: null, secrets: [] }),
+  ): Promise<string> {
     const { clock, disk, web } = this.#ports
     if (this.path !== null) return readSmallFile(disk, this.option, this.path)
     const { url, signal } = this.#request
@@ -90,7 +92,7 @@ export class Endpoint {
     }
   }
 
-  async #attempt({ headers, body, secrets }: Form): Promise<Attempt> {
+  async #attempt({ headers, body, secrets }: ProviderRequest): Promise<Attempt> {
     try {
       const request = { ...this.#request, headers: { accept: 'application/json', ...headers }, body }
       const { status, body: bytes } = await this.#ports.web.request(request)
@@ -127,7 +129,7 @@ export function providerError(text: string, secrets: readonly string[]): string 
  * Builds the TLS settings for requests to the provider. As in Kafka, they come from the `ssl.*` options of the login
  * module. If those name no trust store, the trust store in Java's system properties applies.
  */
-function tlsOf(settings: SaslSettings, { disk, logger, systemProperties }: SaslPorts): TlsSettings | null {
+function loadTlsSettings(settings: SaslSettings, { disk, logger, systemProperties }: SaslPorts): TlsSettings | null {
   const options = new Map([...settings.jaas].filter(([key]) => key.startsWith('ssl.')))
   // Kafka accepts any value of this option here. So ignore it unless it is empty, which turns the host check off.
   if (options.get(HOST_CHECK)) options.delete(HOST_CHECK)

@@ -15,12 +15,12 @@ const SEPARATOR = '\x01'
 const PAIR = /^[A-Za-z]+=[ -~\t\r\n]+$/
 const AUTH = /^auth=bearer +([\w~+/.-]+=*)$/i
 
-export type Verdict =
+export type TokenVerdict =
   | { readonly ok: true; readonly user: string; readonly expiresAt: Millis }
   | { readonly ok: false; readonly reason: string; readonly requiredScope?: readonly string[] }
 
 /** Checks a token. It does not throw. */
-export type TokenValidator = (token: string) => Verdict | Promise<Verdict>
+export type TokenValidator = (token: string) => TokenVerdict | Promise<TokenVerdict>
 
 export function beginOAuthLogin(validate: TokenValidator): ServerLogin {
   let refusal: LoginStep | null = null

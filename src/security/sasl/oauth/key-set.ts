@@ -3,8 +3,8 @@ import type { Millis, Timer } from '../../../runtime/ports.js'
 import { SaslConfigError } from '../config-error.js'
 import { quoted } from '../login-steps.js'
 import type { SaslPorts } from '../ports.js'
-import { hasRepeatedMember, isObject, type JsonObject, parseObject, withoutTrailingCommas } from './claims.js'
-import type { Endpoint } from './endpoint.js'
+import { hasRepeatedMember, isObject, type JoseObject, parseObject, withoutTrailingCommas } from './claims.js'
+import type { ProviderEndpoint } from './endpoint.js'
 import { type Algorithm, type ProviderKey, readKey, selectKey } from './keys.js'
 
 /** Tokens with unknown keys cause at most one refresh in this time, so that clients cannot flood the provider. */
@@ -20,7 +20,7 @@ const LOGGED_KEYS_MAX = 10
 
 /** The public keys of an OAuth provider (JWKS). If a refresh fails, the previous keys stay in use. */
 export class KeySet {
-  readonly #endpoint: Endpoint
+  readonly #endpoint: ProviderEndpoint
   readonly #refreshMs: Millis
   readonly #ports: SaslPorts
   readonly #signal: AbortSignal
@@ -32,7 +32,7 @@ export class KeySet {
   #lastProblem: string | null = null
 
   /** The keys are refreshed periodically until `signal` is aborted. */
-  constructor(endpoint: Endpoint, refreshMs: Millis, ports: SaslPorts, signal: AbortSignal) {
+  constructor(endpoint: ProviderEndpoint, refreshMs: Millis, ports: SaslPorts, signal: AbortSignal) {
     this.#endpoint = endpoint
     this.#refreshMs = endpoint.path === null ? Math.max(refreshMs, REFRESH_MS_MIN) : REFRESH_MS_MIN
     this.#ports = ports
@@ -47,7 +47,7 @@ export class KeySet {
   }
 
   /** Finds the key for a token, or null. An unknown key causes a refresh, because the provider may have added it. */
-  async keyFor(header: JsonObject, algorithm: Algorithm): Promise<ProviderKey | null> {
+  async keyFor(header: JoseObject, algorithm: Algorithm): Promise<ProviderKey | null> {
     const known = selectKey(this.#keys, header, algorithm)
     if (known !== null) return known
     const { clock } = this.#ports
@@ -100,7 +100,7 @@ export class KeySet {
   }
 
   /** Parses the keys of a key set. As in Kafka, an unusable key is skipped and does not affect the other keys. */
-  #usableKeys(items: readonly (JsonObject | null)[]): ProviderKey[] {
+  #usableKeys(items: readonly (JoseObject | null)[]): ProviderKey[] {
     const keys: ProviderKey[] = []
     for (const [index, item] of items.entries()) {
       try {

@@ -5,7 +5,7 @@
 import { constants, createHash, createPublicKey, type KeyObject, verify, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
 import { quoted } from '../login-steps.js'
-import { isAbsentOrText, isObject, type JsonObject } from './claims.js'
+import { isAbsentOrText, isObject, type JoseObject } from './claims.js'
 
 export interface Algorithm {
   readonly keyType: string
@@ -55,7 +55,7 @@ const TEXT_MEMBERS = ['kid', 'use', 'alg', 'x5t', 'x5t#S256', 'x5u']
 
 export interface ProviderKey {
   /** The fields of the JSON Web Key. Missing thumbprints are computed from its certificate. */
-  readonly members: JsonObject
+  readonly members: JoseObject
   readonly publicKey: KeyObject
 }
 
@@ -65,8 +65,8 @@ export function readKey(item: unknown): ProviderKey {
   const wrong = TEXT_MEMBERS.find(name => !isAbsentOrText(item[name]))
   if (wrong !== undefined) throw new Error(`"${wrong}" is not a string`)
   if (!Array.isArray(item.key_ops ?? [])) throw new Error('"key_ops" is not a list')
-  const publicKey = publicKeyOf(item)
-  const certificate = certificateOf(item)
+  const publicKey = parsePublicKey(item)
+  const certificate = parseCertificate(item)
   if (certificate === undefined) return { members: item, publicKey }
   if (!certificate.publicKey.equals(publicKey)) throw new Error('the certificate in "x5c" belongs to another key')
   const members = { ...item }
@@ -75,7 +75,7 @@ export function readKey(item: unknown): ProviderKey {
 }
 
 /** Builds the public key of a JSON Web Key. Accepts numbers with or without leading zeros, in base64 or base64url. */
-function publicKeyOf(item: JsonObject): KeyObject {
+function parsePublicKey(item: JoseObject): KeyObject {
   const bytesOf = (name: string): Buffer => {
     const text = item[name]
     if (typeof text !== 'string') throw new Error(`"${name}" is missing`)
@@ -102,7 +102,7 @@ function publicKeyOf(item: JsonObject): KeyObject {
 }
 
 /** The first certificate of the chain, which is the certificate of the key. */
-function certificateOf({ x5c = [] }: JsonObject): X509Certificate | undefined {
+function parseCertificate({ x5c = [] }: JoseObject): X509Certificate | undefined {
   try {
     return (x5c as string[]).map(text => new X509Certificate(Buffer.from(text, 'base64')))[0]
   } catch {
@@ -114,7 +114,7 @@ function certificateOf({ x5c = [] }: JsonObject): X509Certificate | undefined {
  * Selects the key for a token by key type, id, use and thumbprint. If several keys match, the algorithm and then the
  * curve narrow the choice. Returns the first remaining key, or null.
  */
-export function selectKey(keys: readonly ProviderKey[], header: JsonObject, algorithm: Algorithm): ProviderKey | null {
+export function selectKey(keys: readonly ProviderKey[], header: JoseObject, algorithm: Algorithm): ProviderKey | null {
   const { keyType, curves } = algorithm
   const agree = (a: unknown, b: unknown): boolean => (a ?? b) === (b ?? a) || (a ?? b ?? null) === null
   let fitting = keys.filter(

@@ -3,7 +3,7 @@ import type { SaslPorts } from '../ports.js'
 import type { SaslSettings } from '../settings.js'
 import { hasAssertion, makeAssertion } from './assertion.js'
 import { parseObject } from './claims.js'
-import { Endpoint, type Form, providerError } from './endpoint.js'
+import { ProviderEndpoint, type ProviderRequest, providerError } from './endpoint.js'
 import type { TokenSupply } from './exchange.js'
 import { TokenCache } from './token-cache.js'
 
@@ -21,7 +21,7 @@ export async function retrievedTokens(
   signal: AbortSignal,
 ): Promise<TokenSupply> {
   settings.oneOf('sasl.oauthbearer.jwt.validator.class', [defaultJwtValidator, brokerJwtValidator, clientJwtValidator])
-  const endpoint = new Endpoint('tokens', settings, ports, signal)
+  const endpoint = new ProviderEndpoint('tokens', settings, ports, signal)
   if (endpoint.path !== null) {
     settings.oneOf(RETRIEVER, [defaultRetriever, fileRetriever])
     const current = async (): Promise<string> => (await endpoint.read()).trim()
@@ -30,7 +30,7 @@ export async function retrievedTokens(
   }
   const retriever = settings.oneOf(RETRIEVER, [defaultRetriever, clientCredentialsRetriever, jwtBearerRetriever])
   let secrets: readonly string[] = []
-  const form = async (): Promise<Form> => {
+  const form = async (): Promise<ProviderRequest> => {
     const request = await tokenRequest(settings, ports, retriever === jwtBearerRetriever)
     secrets = request.secrets
     return request
@@ -46,7 +46,7 @@ export async function retrievedTokens(
   })
 }
 
-async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBearer: boolean): Promise<Form> {
+async function tokenRequest(settings: SaslSettings, ports: SaslPorts, isJwtBearer: boolean): Promise<ProviderRequest> {
   const setting = (name: string, jaasKey: string) => settings.text(name) ?? (settings.jaas.get(jaasKey)?.trim() || null)
   const clientId = setting('sasl.oauthbearer.client.credentials.client.id', 'clientId')
   const headers: Record<string, string> = { 'content-type': 'application/x-www-form-urlencoded' }

@@ -9,12 +9,12 @@ import {
   hasRepeatedMember,
   isAbsentOrText,
   isUserName,
-  type JsonObject,
-  scopesOf,
+  type JoseObject,
+  readScopes,
   trimmed,
 } from './claims.js'
-import { Endpoint } from './endpoint.js'
-import type { TokenValidator, Verdict } from './exchange.js'
+import { ProviderEndpoint } from './endpoint.js'
+import type { TokenValidator, TokenVerdict } from './exchange.js'
 import { KeySet } from './key-set.js'
 import { ALGORITHMS, signatureProblem } from './keys.js'
 
@@ -47,8 +47,8 @@ export async function signedValidator(
 ): Promise<TokenValidator> {
   const { defaultJwtValidator, brokerJwtValidator } = OAuthClass
   settings.oneOf('sasl.oauthbearer.jwt.validator.class', [defaultJwtValidator, brokerJwtValidator])
-  const endpoint = new Endpoint('keys', settings, ports, signal)
-  const expected = expectedOf(settings)
+  const endpoint = new ProviderEndpoint('keys', settings, ports, signal)
+  const expected = readExpected(settings)
   const keys = new KeySet(endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'), ports, signal)
   await keys.start()
   return async token => {
@@ -78,7 +78,7 @@ async function verificationProblem(token: string, { header }: DecodedToken, keys
   return `the key set has no applicable key${id} for ${alg}`
 }
 
-function expectedOf(settings: SaslSettings): Expected {
+function readExpected(settings: SaslSettings): Expected {
   for (const [claim, waiver] of WAIVERS) {
     const option = `sasl.oauthbearer.expected.${claim}`
     if (settings.text(option) === null && !settings.get(waiver)) {
@@ -94,7 +94,7 @@ function expectedOf(settings: SaslSettings): Expected {
   }
 }
 
-function checkClaims(claims: JsonObject, expected: Expected, now: Millis): Verdict {
+function checkClaims(claims: JoseObject, expected: Expected, now: Millis): TokenVerdict {
   const user = claims[expected.userClaim]
   if (!isUserName(user)) return { ok: false, reason: `no user name in the claim "${expected.userClaim}"` }
   const problem = timeProblem(claims, Math.floor(now / 1000), expected.skewSeconds) ?? contentProblem(claims, expected)
@@ -108,7 +108,7 @@ function secondsOf(claim: unknown): number | null {
   return typeof claim === 'number' && Math.abs(claim) < SECONDS_MAX ? Math.trunc(claim) : null
 }
 
-function timeProblem(claims: JsonObject, nowSeconds: number, skewSeconds: number): string | null {
+function timeProblem(claims: JoseObject, nowSeconds: number, skewSeconds: number): string | null {
   const expiry = secondsOf(claims.exp)
   const issue = secondsOf(claims.iat)
   const start = secondsOf(claims.nbf ?? 0)
@@ -121,7 +121,7 @@ function timeProblem(claims: JsonObject, nowSeconds: number, skewSeconds: number
   return null
 }
 
-function contentProblem(claims: JsonObject, { audiences, issuer, scopeClaim }: Expected): string | null {
+function contentProblem(claims: JoseObject, { audiences, issuer, scopeClaim }: Expected): string | null {
   const wrong = ['iss', 'sub', 'jti'].find(name => !isAbsentOrText(claims[name]))
   if (wrong !== undefined) return `the claim "${wrong}" is not a string`
   if (issuer !== null && claims.iss !== issuer) return `its issuer is not ${issuer}, but ${described([claims.iss])}`
@@ -132,7 +132,7 @@ function contentProblem(claims: JsonObject, { audiences, issuer, scopeClaim }: E
       return `its audience is not ${audiences.join(' or ')}, but ${described(named)}`
     }
   }
-  const scopes = scopesOf(claims[scopeClaim])
+  const scopes = readScopes(claims[scopeClaim])
   if (scopes.includes('') || new Set(scopes).size < scopes.length) {
     return `the claim "${scopeClaim}" has an empty or repeated item`
   }

@@ -2,7 +2,7 @@ import { pauseUntil } from '../../../runtime/pause.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { SaslPorts } from '../ports.js'
 import type { SaslSettings } from '../settings.js'
-import { decodeToken, timeOf } from './claims.js'
+import { decodeToken, readTimeClaim } from './claims.js'
 import type { TokenSupply } from './exchange.js'
 
 /** The pause before the provider is asked again, after it failed or a server refused its token. */
@@ -56,7 +56,7 @@ export class TokenCache implements TokenSupply {
     this.#askedAt = clock.wallTime()
     try {
       const token = await this.#retrieve()
-      const expiresAt = timeOf(decodeToken(token)?.claims.exp)
+      const expiresAt = readTimeClaim(decodeToken(token)?.claims.exp)
       if (expiresAt === null) throw new Error('the provider sent no JSON Web Token with the claim "exp"')
       const now = clock.wallTime()
       if (expiresAt <= now) throw new Error('the provider sent an expired token: check the clocks')

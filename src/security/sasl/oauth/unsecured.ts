@@ -1,7 +1,7 @@
 /** Tokens without a signature, Kafka's default for OAUTHBEARER. Anyone can make one, so they serve only for tests. */
 import type { Clock } from '../../../runtime/ports.js'
 import type { SaslSettings } from '../settings.js'
-import { decodeToken, isUserName, scopesOf, timeOf } from './claims.js'
+import { decodeToken, isUserName, readScopes, readTimeClaim } from './claims.js'
 import type { TokenSupply, TokenValidator } from './exchange.js'
 
 export function unsecuredValidator(settings: SaslSettings, clock: Clock): TokenValidator {
@@ -21,7 +21,7 @@ export function unsecuredValidator(settings: SaslSettings, clock: Clock): TokenV
     const user = claims[userClaim]
     if (!isUserName(user)) return { ok: false, reason: `no user name in the claim "${userClaim}"` }
     const now = clock.wallTime()
-    const expiresAt = timeOf(claims.exp)
+    const expiresAt = readTimeClaim(claims.exp)
     if (expiresAt === null) return { ok: false, reason: 'no time in the claim "exp"' }
     if (expiresAt <= now - skewMs) return { ok: false, reason: 'it has expired' }
     const { iat = 0 } = claims
@@ -30,7 +30,7 @@ export function unsecuredValidator(settings: SaslSettings, clock: Clock): TokenV
       return { ok: false, reason: 'the claim "iat" is no time in the past' }
     }
     if (typeof claims[scopeClaim] === 'number') return { ok: false, reason: `the claim "${scopeClaim}" is a number` }
-    const scopes = scopesOf(claims[scopeClaim])
+    const scopes = readScopes(claims[scopeClaim])
     if (requiredScope.every(scope => scopes.includes(scope))) return { ok: true, user, expiresAt }
     return { ok: false, reason: 'a required scope is missing', requiredScope }
   }

@@ -3,7 +3,7 @@ import type { MetadataRecord } from '../../../metadata/record.js'
 import { ScramState } from '../../../metadata/state/access-state.js'
 
 /** The metadata on this node's disk. */
-export interface StoredMetadata {
+export interface MetadataOnDisk {
   /** The records of the newest snapshot and of the log after it, committed or not. */
   storedRecords(): Iterable<MetadataRecord>
   /** The bootstrap records that were written when the storage was formatted. */
@@ -15,7 +15,7 @@ export interface StoredMetadata {
  * before any metadata is published. The bootstrap users apply only while the log is empty, so that a deleted user does
  * not come back.
  */
-export function readStoredUsers(stored: StoredMetadata): ScramImage {
+export function readStoredUsers(stored: MetadataOnDisk): ScramImage {
   return usersIn(stored.storedRecords()) ?? usersIn(stored.bootstrapRecords()) ?? new ScramState()
 }
 

@@ -1,10 +1,10 @@
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type {
-  Decision,
   EndCommand,
   IdentityResponse,
   InitializeCommand,
   TransactionCommand,
+  TransactionDecision,
   TransactionResponse,
 } from '#src/coordinator/transaction/transaction-commands.js'
 import type { TransactionConfig } from '#src/coordinator/transaction/transaction-config.js'
@@ -106,7 +106,7 @@ class RandomProducers {
     if (decision !== null) this.#complete(decision)
   }
 
-  #complete({ order: { transactionalId }, offset }: Decision): void {
+  #complete({ order: { transactionalId }, offset }: TransactionDecision): void {
     this.#submit({ type: 'complete', transactionalId, decisionOffset: offset })
     this.steps.push(untilState(transactionalId, this.#machine.transactions.get(transactionalId)!.metadata.state))
   }

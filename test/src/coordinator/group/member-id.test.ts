@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { clientHostOf, makeMemberId } from '#src/coordinator/group/member-id.js'
+import { formatClientHost, makeMemberId } from '#src/coordinator/group/member-id.js'
 import { CountingRandom } from '../support.js'
 
 test('a member id consists of the client id and a UUID', () => {
@@ -16,10 +16,10 @@ test('a member id that is too long for a record is refused', () => {
 })
 
 test('addresses have the format of Java', () => {
-  assert.equal(clientHostOf('127.0.0.1'), '/127.0.0.1')
-  assert.equal(clientHostOf('::1'), '/0:0:0:0:0:0:0:1')
-  assert.equal(clientHostOf('::'), '/0:0:0:0:0:0:0:0')
-  assert.equal(clientHostOf('::ffff:10.1.2.3'), '/10.1.2.3')
-  assert.equal(clientHostOf('fe80::0a1:2%eth0'), '/fe80:0:0:0:0:0:a1:2')
-  assert.equal(clientHostOf('2001:db8:1:2:3:4:5:6'), '/2001:db8:1:2:3:4:5:6')
+  assert.equal(formatClientHost('127.0.0.1'), '/127.0.0.1')
+  assert.equal(formatClientHost('::1'), '/0:0:0:0:0:0:0:1')
+  assert.equal(formatClientHost('::'), '/0:0:0:0:0:0:0:0')
+  assert.equal(formatClientHost('::ffff:10.1.2.3'), '/10.1.2.3')
+  assert.equal(formatClientHost('fe80::0a1:2%eth0'), '/fe80:0:0:0:0:0:a1:2')
+  assert.equal(formatClientHost('2001:db8:1:2:3:4:5:6'), '/2001:db8:1:2:3:4:5:6')
 })

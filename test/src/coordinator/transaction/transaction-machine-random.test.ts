@@ -8,10 +8,10 @@ import {
   transactionRecord,
 } from '#src/coordinator/transaction/records.js'
 import type {
-  Decision,
   IdentityResponse,
   SweepResponse,
   TransactionCommand,
+  TransactionDecision,
   TransactionResponse,
 } from '#src/coordinator/transaction/transaction-commands.js'
 import { NO_TIMEOUT_MS } from '#src/coordinator/transaction/transaction-config.js'
@@ -42,7 +42,7 @@ class World {
   readonly records: TransactionRecord[] = []
   /** The identities that producers have, some of them fenced. */
   readonly #identities = new Map<string, ProducerIdentity[]>(IDS.map(id => [id, []]))
-  readonly #decisions: Decision[] = []
+  readonly #decisions: TransactionDecision[] = []
   /** The highest epoch of each producer id. */
   readonly #epochs = new Map<number, number>()
   completed = 0

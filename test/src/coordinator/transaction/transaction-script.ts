@@ -10,18 +10,18 @@ import {
   transactionRecord,
 } from '#src/coordinator/transaction/records.js'
 import type {
-  Decision,
   IdentityResponse,
   SweepResponse,
   TransactionCommand,
+  TransactionDecision,
   TransactionResponse,
   VerifiedTopic,
 } from '#src/coordinator/transaction/transaction-commands.js'
 import { NO_TIMEOUT_MS, type TransactionConfig } from '#src/coordinator/transaction/transaction-config.js'
 import type {
-  DescribedTransaction,
   ListedTransaction,
   ProducerIdentity,
+  TransactionSummary,
 } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
 import type { TransactionEffect } from '#src/coordinator/transaction/transaction-turn.js'
@@ -58,7 +58,7 @@ class TransactionScript {
   #ids = FIRST_NEW_ID
   #showsLog = false
   /** The last decision about each transactional id. */
-  readonly #decisions = new Map<string, Decision>()
+  readonly #decisions = new Map<string, TransactionDecision>()
   readonly #records: TransactionRecord[] = []
   #lines: string[] = []
 
@@ -222,7 +222,7 @@ function recordText({ transactionalId, metadata, value }: TransactionRecord): st
   return `${head} ${topicsText(partitions.topics)} ${times} ${versions}`
 }
 
-function decisionText({ offset, order }: Decision): string {
+function decisionText({ offset, order }: TransactionDecision): string {
   const { transactionalId, producerId, producerEpoch, isCommit, topics } = order
   const coordinator = `coordinator=${order.coordinatorPartition}/${order.coordinatorEpoch}`
   const what = `${isCommit ? 'commit' : 'abort'} ${transactionalId} ${producerId}/${producerEpoch}`
@@ -234,7 +234,7 @@ function responseText(response: NonNullable<TransactionResponse>): string {
     const items = response as readonly (VerifiedTopic | ListedTransaction)[]
     return items.map(item => ('name' in item ? verifiedText(item) : listedText(item))).join(' ') || 'none'
   }
-  if ('transactionState' in response) return describedText(response as DescribedTransaction)
+  if ('transactionState' in response) return describedText(response as TransactionSummary)
   if ('decisions' in response) {
     const needed = response.producerIdsNeeded === 0 ? '' : `, needs ${response.producerIdsNeeded} producer ids`
     return `${response.decisions.length} decided${needed}`
@@ -253,7 +253,7 @@ function listedText({ transactionalId, producerId, transactionState }: ListedTra
   return `${transactionalId}:${producerId}:${transactionState}`
 }
 
-function describedText(described: DescribedTransaction): string {
+function describedText(described: TransactionSummary): string {
   const { errorCode, transactionalId, transactionState, producerId, producerEpoch, topics } = described
   if (errorCode !== 0) return `${transactionalId} ${errorName(errorCode)}`
   const times = `timeout=${described.transactionTimeoutMs} start=${sinceStart(described.transactionStartTimeMs)}`

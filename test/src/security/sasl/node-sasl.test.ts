@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OAuthClass } from '#src/security/sasl/classes.js'
-import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { openClientLogin } from '#src/security/sasl/client-mechanism.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { logIn, mapOf, PLAIN_MODULE, SaslRig, SCRAM_MODULE, saslConfig, userRecord } from './support.js'
 
@@ -37,7 +37,7 @@ test('the option comes before the section of the listener, and that before Kafka
     a.KafkaServer { ${PLAIN_MODULE} user_bob=b; }; KafkaClient { ${PLAIN_MODULE} username=bob password=b; };`
   rig.files.set('/jaas.conf', Buffer.from(`\ufeff${text}`, 'utf16le'))
   rig.systemProperties.set('java.security.auth.login.config', '/jaas.conf')
-  const bob = await clientMechanismOf(mapOf({ 'sasl.mechanism': 'PLAIN' }), rig)
+  const bob = await openClientLogin(mapOf({ 'sasl.mechanism': 'PLAIN' }), rig)
   const sasl = await rig.open({ 'sasl.enabled.mechanisms': 'PLAIN', ...saslController })
   assert.equal(await logIn(sasl, bob), 'bob')
   assert.equal(await logIn(sasl, sasl.controller!), 'unknown user "node"')
@@ -81,7 +81,7 @@ test('settings that cannot work are rejected with the alternative', async () => 
   ] as const) {
     await assert.rejects(new SaslRig().open(options), { name: 'SaslConfigError', message })
   }
-  await assert.rejects(clientMechanismOf(mapOf({ 'sasl.mechanism': 'PLAIN' }), new SaslRig()), /username and password/)
+  await assert.rejects(openClientLogin(mapOf({ 'sasl.mechanism': 'PLAIN' }), new SaslRig()), /username and password/)
 })
 
 test('dynamic options apply to later logins, and invalid ones let nobody in', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { openClientLogin } from '#src/security/sasl/client-mechanism.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { logIn, mapOf, OAUTH_MODULE, PLAIN_MODULE, SaslRig, SCRAM_MODULE } from './support.js'
 
@@ -37,14 +37,14 @@ test('a class that would decide about logins is refused', async () => {
     await assert.rejects(new SaslRig().open(options), { name: 'SaslConfigError', message: /com.example/ })
   }
   const client = mapOf({ 'sasl.mechanism': 'PLAIN', 'sasl.login.class': 'com.example.Login' })
-  await assert.rejects(clientMechanismOf(client, new SaslRig()), /cannot use the Java class/)
+  await assert.rejects(openClientLogin(client, new SaslRig()), /cannot use the Java class/)
 })
 
 test('username and password may stand in the module of another mechanism', async () => {
   const rig = new SaslRig()
   rig.files.set('/jaas', `KafkaClient { ${SCRAM_MODULE} username=alice password=secret; ${PLAIN_MODULE}; };`)
   rig.systemProperties.set('java.security.auth.login.config', '/jaas')
-  const client = await clientMechanismOf(mapOf({ 'sasl.mechanism': 'PLAIN' }), rig)
+  const client = await openClientLogin(mapOf({ 'sasl.mechanism': 'PLAIN' }), rig)
   assert.equal(await logIn(await rig.open(plain), client), 'alice')
 })
 

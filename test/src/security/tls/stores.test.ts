@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readElement } from '#src/runtime/x509/der.js'
-import { sslValuesOf } from '#src/security/tls/ssl-values.js'
+import { parseSslValues } from '#src/security/tls/ssl-values.js'
 import { matchesKey, openStores, type Stores } from '#src/security/tls/stores.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { damage, expectNoDefect, fixture } from './support.js'
@@ -9,7 +9,7 @@ import { damage, expectNoDefect, fixture } from './support.js'
 /** The names of the options lack their prefix 'ssl.'. */
 const open = (options: Record<string, string>, read = fixture) =>
   openStores(
-    sslValuesOf(name => options[name.slice(4)]),
+    parseSslValues(name => options[name.slice(4)]),
     read,
   )
 const keyStore = (file: string, password = 'store-secret') => ({
@@ -42,7 +42,7 @@ test('reads trust stores; JKS needs no password', () => {
 })
 
 test('a trust store that verifies nobody may lack its password', () => {
-  const values = sslValuesOf(name => (name === 'ssl.truststore.location' ? 'trust.p12' : undefined))
+  const values = parseSslValues(name => (name === 'ssl.truststore.location' ? 'trust.p12' : undefined))
   assert.deepEqual(openStores(values, fixture, false).trusted, [])
 })
 

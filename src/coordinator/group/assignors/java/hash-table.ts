@@ -36,7 +36,7 @@ export function capacityFor(size: number): number {
 }
 
 /** Builds a table by adding `keys` one by one. */
-export function tableOf<K>(type: KeyType<K>, keys: Iterable<K>, capacity?: number): HashTable<K> {
+export function buildTable<K>(type: KeyType<K>, keys: Iterable<K>, capacity?: number): HashTable<K> {
   const table = new HashTable(type, capacity)
   for (const key of keys) table.add(key)
   return table
@@ -44,7 +44,7 @@ export function tableOf<K>(type: KeyType<K>, keys: Iterable<K>, capacity?: numbe
 
 /** Builds the table that Java's `new HashSet<>(keys)` builds for a collection of `size` keys. */
 export function copiedSet<K>(type: KeyType<K>, keys: Iterable<K>, size: number): HashTable<K> {
-  return tableOf(type, keys, Math.max(DEFAULT_CAPACITY, capacityFor(size)))
+  return buildTable(type, keys, Math.max(DEFAULT_CAPACITY, capacityFor(size)))
 }
 
 export class HashTable<K> {

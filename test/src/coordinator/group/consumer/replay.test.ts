@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listOf } from '#src/coordinator/group/consumer/member.js'
+import { listPartitions } from '#src/coordinator/group/consumer/member.js'
 import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
 import { storeResolution } from '#src/coordinator/group/consumer/regex.js'
 import type { GroupRecord } from '#src/coordinator/group/records.js'
@@ -13,7 +13,7 @@ function stateOf(shard: TestShard) {
   const { group } = shard
   const members = new Map([...group.members].map(([id, { metadata, current }]) => [id, { metadata, current }]))
   const owned = [...members.values()]
-    .flatMap(({ current }) => [...listOf(current.assigned), ...listOf(current.revoking)])
+    .flatMap(({ current }) => [...listPartitions(current.assigned), ...listPartitions(current.revoking)])
     .flatMap(({ partitions }) => partitions)
   assert.deepEqual(
     owned.sort(),

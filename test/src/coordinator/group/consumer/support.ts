@@ -3,8 +3,12 @@ import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#proto
 import { type ErrorCode, errorName } from '#protocol/errors.js'
 import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
 import { ConsumerGroup } from '#src/coordinator/group/consumer/group.js'
-import { consumerHeartbeat, type HeartbeatResult, heartbeatError } from '#src/coordinator/group/consumer/heartbeat.js'
-import { assignedPartitionsOf } from '#src/coordinator/group/consumer-subscription.js'
+import {
+  type ConsumerHeartbeatResult,
+  consumerHeartbeat,
+  heartbeatError,
+} from '#src/coordinator/group/consumer/heartbeat.js'
+import { readAssignedPartitions } from '#src/coordinator/group/consumer-subscription.js'
 import type {
   GroupCommand,
   GroupOperation,
@@ -104,7 +108,7 @@ export class TestShard {
     return this.submit({ type: 'run', operation }) as GroupResponses['run']
   }
 
-  send(memberId: string, memberEpoch: number, more: Request = {}): HeartbeatResult {
+  send(memberId: string, memberEpoch: number, more: Request = {}): ConsumerHeartbeatResult {
     const unchanged = { instanceId: null, rackId: null, serverAssignor: null, topicPartitions: null }
     const subscription = { subscribedTopicNames: null, subscribedTopicRegex: null, rebalanceTimeoutMs: -1 }
     const request = { groupId: 'g', memberId, memberEpoch, ...unchanged, ...subscription }
@@ -115,7 +119,7 @@ export class TestShard {
     )
     return 'error' in outcome
       ? heartbeatError(outcome.error.code, outcome.error.message)
-      : (outcome.result as HeartbeatResult)
+      : (outcome.result as ConsumerHeartbeatResult)
   }
 
   /** The error, or the epoch and the partitions if they were sent: '3 [0,1]'. */
@@ -163,7 +167,7 @@ export class TestShard {
     const rest = { protocolType: null, protocolName: null, assignments: new Map(Object.entries(assigned)) }
     const { errorCode, assignment } = this.submit({ type: 'sync', ...IN_GROUP, memberId, generationId, ...rest })
     if (errorCode === undefined) return 'parked'
-    return errorCode === 0 ? `[${assignedPartitionsOf(assignment!)?.get('t') ?? ''}]` : errorName(errorCode)
+    return errorCode === 0 ? `[${readAssignedPartitions(assignment!)?.get('t') ?? ''}]` : errorName(errorCode)
   }
 
   classicBeat(memberId: string, generationId: number): string {

@@ -3,14 +3,14 @@ import { test } from 'node:test'
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import { configureTopology } from '#src/coordinator/group/streams/configured-topology.js'
 import { SUBTOPOLOGIES_MAX } from '#src/coordinator/group/streams/request.js'
-import { inputsOf, type Subtopology, topologyOf } from '#src/coordinator/group/streams/topology.js'
+import { indexTopology, inputsOf, type Subtopology } from '#src/coordinator/group/streams/topology.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { internal, joined, joining, randomSubtopologies, subtopology } from '../../../../support/streams-topologies.js'
 import { StreamsShard } from './streams-shard.js'
 
 const SOURCES = new Map(Object.entries({ two: 2, three: 3, huge: 200_000 }))
 const configure = (subtopologies: Subtopology[]) =>
-  configureTopology(topologyOf({ epoch: 0, subtopologies }), name => SOURCES.get(name))
+  configureTopology(indexTopology({ epoch: 0, subtopologies }), name => SOURCES.get(name))
 const countsOf = ({ missingTopics }: ReturnType<typeof configure>) =>
   Object.fromEntries(missingTopics.map(({ name, partitions }) => [name, partitions]))
 

@@ -3,9 +3,10 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { activeEpochs, MemberState, reconcile, UNASSIGNED } from '#src/coordinator/group/streams/reconcile.js'
 import { TaskHolders } from '#src/coordinator/group/streams/task-holders.js'
-import { NO_TASKS, type Role } from '#src/coordinator/group/streams/tasks.js'
+import { NO_TASKS, type TaskRole } from '#src/coordinator/group/streams/tasks.js'
 
-const as = (role: Role | null) => (role === null ? NO_TASKS : { ...NO_TASKS, [role]: new Map([['0', new Set([0])]]) })
+const as = (role: TaskRole | null) =>
+  role === null ? NO_TASKS : { ...NO_TASKS, [role]: new Map([['0', new Set([0])]]) }
 
 /** The role now, the target, another holder and its process; then the next role and state. */
 const CASES = [

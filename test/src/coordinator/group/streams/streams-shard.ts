@@ -13,7 +13,7 @@ import type { StreamsGroup } from '#src/coordinator/group/streams/group.js'
 import { heartbeat } from '#src/coordinator/group/streams/heartbeat.js'
 import { type HeartbeatRequest, requestError } from '#src/coordinator/group/streams/request.js'
 import { streamsRules } from '#src/coordinator/group/streams/rules.js'
-import { taskListsOf } from '#src/coordinator/group/streams/tasks.js'
+import { listTasks } from '#src/coordinator/group/streams/tasks.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { Ticket } from '#src/runtime/machine.js'
 import { internal, joining, subtopology } from '../../../../support/streams-topologies.js'
@@ -98,7 +98,7 @@ export class StreamsShard {
 
   /** A heartbeat that reports the assigned tasks. */
   confirm(memberId: string) {
-    return this.beat(memberId, taskListsOf(this.group.members.get(memberId)!.current.assigned))
+    return this.beat(memberId, listTasks(this.group.members.get(memberId)!.current.assigned))
   }
 
   settle(): void {

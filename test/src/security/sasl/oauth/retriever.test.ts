@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { jwtVerify } from 'jose'
 import { OAuthClass } from '#src/security/sasl/classes.js'
-import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { openClientLogin } from '#src/security/sasl/client-mechanism.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { mapOf, OAUTH_MODULE, type Options, SaslRig } from '../support.js'
 import { signingKey, unsignedToken } from './support.js'
@@ -17,7 +17,7 @@ async function open(options: Options, rig = new SaslRig()) {
     'sasl.oauthbearer.token.endpoint.url': 'https://provider.invalid/token',
     ...options,
   })
-  const client = await clientMechanismOf(properties, rig)
+  const client = await openClientLogin(properties, rig)
   return { rig, client, message: async () => String(await client.begin().step(null)) }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { clientMechanismOf } from '#src/security/sasl/client-mechanism.js'
+import { openClientLogin } from '#src/security/sasl/client-mechanism.js'
 import { converse, logIn, mapOf, OAUTH_MODULE, SaslRig } from '../support.js'
 import { bearer, unsignedToken } from './support.js'
 
@@ -12,7 +12,7 @@ const open = (jaas = '') =>
     'listener.name.a.oauthbearer.sasl.jaas.config': `${OAUTH_MODULE} ${jaas};`,
   })
 const client = (jaas: string) =>
-  clientMechanismOf(mapOf({ 'sasl.mechanism': 'OAUTHBEARER', 'sasl.jaas.config': `${OAUTH_MODULE} ${jaas};` }), rig)
+  openClientLogin(mapOf({ 'sasl.mechanism': 'OAUTHBEARER', 'sasl.jaas.config': `${OAUTH_MODULE} ${jaas};` }), rig)
 
 test('an unsecured token needs a user and valid times, and the listener warns', async () => {
   const sasl = await open()

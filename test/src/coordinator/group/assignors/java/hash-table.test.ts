@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HashTable, INTEGERS, tableOf } from '#src/coordinator/group/assignors/java/hash-table.js'
+import { buildTable, HashTable, INTEGERS } from '#src/coordinator/group/assignors/java/hash-table.js'
 import { tableAfter, times } from '../../../../../compat/assignors/cases.js'
 import { randomTable } from '../../../../../compat/assignors/random-cases.js'
 import { CASES, randomOf } from '../support.js'
@@ -15,7 +15,7 @@ test('a table has the keys of a set after the same operations', t => {
 })
 
 test('keys come by slot, and addFirst puts a key before the others of its slot', () => {
-  const table = tableOf(INTEGERS, [2, 17, 1])
+  const table = buildTable(INTEGERS, [2, 17, 1])
   table.addFirst(33)
   assert.deepEqual(table.keys(), [33, 17, 1, 2])
 })
