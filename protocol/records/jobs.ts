@@ -21,7 +21,7 @@ import {
  * plain data, so that they can go to another thread. A job runs the same functions as the event loop does for a small
  * batch, so it gives the same bytes and errors.
  *
- * A job is first tried with the memory of `INFLATED_AT_ONCE_BYTES_MAX`, which also limits its time. If that is not enough,
+ * A job is first limited to `INFLATED_AT_ONCE_BYTES_MAX`, which also limits its time. If that is not enough,
  * it is repeated as a huge job, which has no such limit and must not hold up the others.
  */
 

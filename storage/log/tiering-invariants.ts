@@ -1,3 +1,4 @@
+/** Invariants of a tiered log. They have their own file, because mutation tests turn them off. */
 import { strict as assert } from 'node:assert'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'

@@ -11,7 +11,7 @@ let fake: NextTick
  * Sockets and streams of Node.js call `process.nextTick`, which Sinon replaces by default. Puts the real function back
  * until the returned function is called.
  */
-export function useRealNextTick(): () => void {
+function useRealNextTick(): () => void {
   const real = realNextTick(process.nextTick)
   if (users === 0 && real === null) return () => {}
   if (users++ === 0) {
