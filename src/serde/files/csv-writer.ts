@@ -22,7 +22,7 @@ export class CsvWriter {
   readonly header: string
   readonly #paths: readonly FieldPath[] | null
 
-  /** `columns`: field paths instead of the default columns. Throws FormatError for an invalid one. */
+  /** Writes the field paths in `columns`, or else the default columns. Throws FormatError for an invalid path. */
   constructor(columns: readonly string[] = []) {
     this.#paths = columns.length === 0 ? null : columns.map(column => parseFieldPath(column))
     this.header = formatRow(columns.length === 0 ? RECORD_COLUMNS : columns)

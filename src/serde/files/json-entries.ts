@@ -1,4 +1,4 @@
-/** Input in JSON, where each value is the value of a record or describes a whole record. */
+/** Reads JSON input. Each JSON value either becomes the value of a record, or describes a whole record. */
 import { isUtf8 } from 'node:buffer'
 import { DocumentError } from '../../base/document.js'
 import { compact } from '../../base/json-scanner.js'

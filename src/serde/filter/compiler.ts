@@ -332,7 +332,7 @@ export class Compiler {
   }
 }
 
-/** `||` if `decisive` is true, otherwise `&&`. As in CEL, the order of the operands does not change the result. */
+/** Builds `||` if `decisive` is true, and otherwise `&&`. As in CEL, the order of the operands does not matter. */
 function logical(leftOf: Test, rightOf: Test, decisive: boolean): Evaluate {
   return () => {
     const left = leftOf()

@@ -1,4 +1,4 @@
-/** `a.b` and `a[b]`. Objects are Maps, so no name reaches a prototype. */
+/** Evaluates the member accesses `a.b` and `a[b]`. Objects are Maps, so a filter cannot reach a prototype. */
 import { closestName } from '../../config/closest-name.js'
 import { memberNamed } from '../fields.js'
 import { bufferOf } from '../plain.js'

@@ -48,7 +48,7 @@ export interface SchemaJob {
   readonly writer: JobSchema | undefined
 }
 
-/** `problem` is the message of a FormatError. */
+/** The result of a job, or the message of the FormatError that it threw. */
 export type SchemaOutcome = { readonly result: unknown } | { readonly problem: string }
 
 /** Runs jobs on the calling thread, and keeps the parsed schemas that were used last. */

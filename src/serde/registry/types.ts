@@ -28,7 +28,7 @@ export interface SubjectLevel {
 }
 
 export interface SubjectDetail extends SubjectLevel {
-  /** Oldest first. */
+  /** All versions, oldest first. */
   readonly versions: readonly { readonly version: number; readonly isDeleted: boolean }[]
 }
 
@@ -36,7 +36,7 @@ export interface Version extends SubjectVersion {
   readonly id: number
   readonly type: string
   readonly schema: string
-  /** `target` is the subject with its context. */
+  /** The references. `target` is the referenced subject, qualified with its context. */
   readonly references: readonly (SchemaReference & { readonly target: string })[]
   readonly metadata: unknown
   readonly ruleSet: unknown

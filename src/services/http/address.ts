@@ -1,9 +1,9 @@
 const PORT_MAX = 65_535
 
 export interface HttpAddress {
-  /** Empty for every interface. */
+  /** The host to listen on, or the empty string for every interface. */
   readonly host: string
-  /** 0 for any free port. */
+  /** The port, or 0 for any free port. */
   readonly port: number
 }
 

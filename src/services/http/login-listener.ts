@@ -12,7 +12,7 @@ const PROTECTIONS = ['PLAINTEXT', 'SSL none', 'SSL requested', 'SSL required', '
 /** The Kafka listener whose TLS and logins the registry and the console use. */
 export interface LoginListener extends Endpoint {
   readonly hasSasl: boolean
-  /** Null without TLS. */
+  /** The TLS settings, or null if the listener has no TLS. */
   readonly tls: ServerTls | null
 }
 

@@ -27,7 +27,7 @@ export interface Names {
 export interface TimelineSnapshot {
   /** When recording began. */
   readonly since: number
-  /** Oldest first. */
+  /** The recorded requests, oldest first. */
   readonly entries: readonly Readonly<TimelineEntry>[]
   /** The number of requests since recording began, including skipped ones. */
   readonly requests: number

@@ -67,7 +67,7 @@ class Resolution {
   reasons(reader: AvroType, writer: AvroType, path: string): readonly Reason[] {
     this.#budget.spend()
     if (writer.kind === 'union') {
-      // In Confluent's messages the path starts again at a union that only the writer has.
+      // If only the writer has a union here, the path is reset, as in Confluent's messages.
       return this.#gather(writer.branches, (branch, index) =>
         this.reasons(reader, branch, reader.kind === 'union' ? `${path}/${index}` : ''),
       )

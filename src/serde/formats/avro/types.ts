@@ -10,7 +10,7 @@ interface Annotated {
 
 export interface Name {
   readonly name: string
-  /** Empty for the null namespace. */
+  /** The namespace, or the empty string if the type has none. */
   readonly namespace: string
   readonly fullName: string
 }

@@ -214,7 +214,7 @@ class Examples {
 /** Zero, or the allowed number that is nearest to it. */
 function numberExample(rules: Rules, isInteger: boolean, variant: number): JsonNumber {
   const [minimums, maximums] = [rules.numbers('minimum'), rules.numbers('maximum')]
-  // In draft 4, a flag makes the ordinary limit exclusive.
+  // In draft 4, `exclusiveMinimum: true` makes `minimum` exclusive, and likewise for the maximum.
   const exclusive = (name: string, limits: number[]) => (rules.all(name).includes(true) ? limits : rules.numbers(name))
   const above = Math.max(...exclusive('exclusiveMinimum', minimums))
   const below = Math.min(...exclusive('exclusiveMaximum', maximums))

@@ -48,7 +48,7 @@ function readFile(text: string, references: Files, spend: Spend): ProtoFile {
   const file = withFormatErrors('Invalid options in the descriptor', () =>
     fromDescriptor(descriptor, (typeName, bytes) => options.decode(typeName, bytes)),
   )
-  // Only the text is stored. Parsing it gives the same tree as after a restart.
+  // Print and parse again, so that the tree equals the one that the stored text gives after a restart.
   return parseProto(printProto(file), spend)
 }
 

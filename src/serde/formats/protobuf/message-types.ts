@@ -19,7 +19,7 @@ import { FormatError } from '../format.js'
 import { NAME_LENGTH_MAX } from './limits.js'
 import { wireTypeOf } from './wire.js'
 
-/** In the limit for payloads, this many characters of a name count as one value. */
+/** This many characters of a name count as one value against PAYLOAD_VALUES_MAX. */
 const CHARACTERS_PER_VALUE = 32
 /** The member of a JSON object that has the bytes of the fields which the schema lacks. */
 export const UNKNOWN_FIELDS = '@unknown'

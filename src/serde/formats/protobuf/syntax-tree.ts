@@ -36,11 +36,11 @@ export interface MessageNode extends Container {
 
 export interface FieldNode {
   label: 'optional' | 'required' | 'repeated' | undefined
-  /** For a map, the type of its values. */
+  /** The name of the field's type. For a map, it is the type of the values. */
   type: string
   name: string
   number: number
-  /** Includes `default` and `json_name`. */
+  /** The options of the field, including `default` and `json_name`. */
   options: OptionNode[]
   mapKey?: string
   group?: MessageNode

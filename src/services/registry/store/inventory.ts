@@ -19,7 +19,7 @@ export class Inventory {
   /** Contexts that need a USED_ID record, because compaction may remove all records with their highest id. */
   readonly #unsaved = new Set<string>()
 
-  /** Notes a record of the log. */
+  /** Updates the inventory with a replayed record. */
   add(record: RegistryRecord, key: string, valueBytes: number): void {
     if (record.type === 'USED_ID') {
       const context = prefixOf(record.subject)

@@ -18,7 +18,7 @@ export const WRITE_HEADER = 'ottla.write'
 export class ReplayedLog<S extends ReplayedState> {
   readonly state: S
   readonly inventory = new Inventory()
-  /** Null if there is no topic. */
+  /** The id of the schemas topic, or null if it does not exist. */
   readonly topicId: string | null
   offset = 0
   /** The leader epoch of the last batch. */

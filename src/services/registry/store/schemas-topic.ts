@@ -24,7 +24,7 @@ const FETCH_LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 102
  * log anyway.
  */
 const APPEND_WAIT_MS: Millis = 250
-/** For this long, confirmed metadata counts as current. Controllers take longer to replace a silent leader. */
+/** How long a confirmed leader is trusted. Controllers take longer than this to replace an unresponsive one. */
 const METADATA_LEASE_MS: Millis = 1000
 
 /** Every write is synced, because the id in a lost record would be given to another schema. */

@@ -15,7 +15,7 @@ export interface ReaderOptions<S> {
   readonly createState: () => S
   readonly clock: Clock
   readonly logger: Logger
-  /** `registry.max.bytes`. */
+  /** The value of `registry.max.bytes`. */
   readonly bytesMax: number
 }
 
