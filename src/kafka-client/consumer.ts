@@ -5,7 +5,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { groupBy, sortedBy } from '../base/lists.js'
 import { Deadline, type Retry } from '../base/retry.js'
 import { Failure, refusal } from './failure.js'
-import { type FetchOutcome, fetchedBatches, fetchFromLeader } from './leader-requests.js'
+import { fetchedBatches, fetchFromLeader, type LeaderFetch } from './leader-requests.js'
 import { listRanges } from './offsets.js'
 import { findTopics, nameOf, type Topic, type TopicPartition } from './partitions.js'
 import type { Transport } from './transport.js'
@@ -42,7 +42,7 @@ interface Reply {
   readonly leader: number | null
   readonly asked: readonly PartitionCursor[]
   /** One result for each cursor of `asked`, or none if the request has failed. */
-  readonly results: readonly FetchOutcome[]
+  readonly results: readonly LeaderFetch[]
 }
 
 /** Reads partitions without joining a group. Each leader has one request at a time, so an idle one delays no other. */
@@ -163,7 +163,7 @@ export class Consumer {
 async function* readVisibleBatches(
   cursor: PartitionCursor,
   bytes: Uint8Array,
-  aborted: FetchOutcome['abortedTransactions'],
+  aborted: LeaderFetch['abortedTransactions'],
 ) {
   for (const { position, batch, isVisible } of fetchedBatches(bytes, aborted)) {
     if (cursor.offset >= cursor.end) return

@@ -111,7 +111,7 @@ export interface FetchLimits {
   readonly responseBytes?: number
 }
 
-export interface FetchOutcome extends ApiOutcome {
+export interface LeaderFetch extends ApiOutcome {
   /** Batches, of which the last one may be cut off. */
   readonly records: Uint8Array
   readonly abortedTransactions: readonly AbortedTransaction[] | null
@@ -126,7 +126,7 @@ export async function fetchFromLeader(
   transport: LeaderTransport,
   positions: readonly FetchPosition[],
   { isCommitted, waitMs, partitionBytes, responseBytes = partitionBytes }: FetchLimits,
-): Promise<FetchOutcome[]> {
+): Promise<LeaderFetch[]> {
   const ids = new TopicIds(positions)
   const topics = byTopic(positions, ({ partition, offset, leaderEpoch = UNKNOWN, lastFetchedEpoch = UNKNOWN }) => ({
     partition,
@@ -142,7 +142,7 @@ export async function fetchFromLeader(
     isolationLevel: Number(isCommitted),
     topics: topics.map(({ name, partitions }) => ({ topic: name, topicId: ids.of(name), partitions })),
   })
-  const results = new Map<string, FetchOutcome>()
+  const results = new Map<string, LeaderFetch>()
   for (const { topic, topicId, partitions } of response.responses) {
     for (const { partitionIndex, records, divergingEpoch, ...rest } of partitions) {
       const fetched = { ...rest, records: records ?? new Uint8Array(), hasDiverged: divergingEpoch.endOffset >= 0 }
@@ -153,7 +153,7 @@ export async function fetchFromLeader(
   return positions.map(position => results.get(nameOf(position)) ?? nothingFetched(errorCode))
 }
 
-function nothingFetched(errorCode: number): FetchOutcome {
+function nothingFetched(errorCode: number): LeaderFetch {
   const offsets = { highWatermark: UNKNOWN, lastStableOffset: UNKNOWN }
   return { errorCode, records: new Uint8Array(), abortedTransactions: null, ...offsets, hasDiverged: false }
 }

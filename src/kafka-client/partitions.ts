@@ -10,7 +10,7 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-export interface Partition extends TopicPartition {
+export interface PartitionInfo extends TopicPartition {
   readonly leader: number | null
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
@@ -21,7 +21,7 @@ export interface Topic {
   readonly id: string
   readonly isInternal: boolean
   /** The partitions, indexed by their number. */
-  readonly partitions: readonly Partition[]
+  readonly partitions: readonly PartitionInfo[]
 }
 
 /** The name of a partition, such as 'orders-0'. Maps use it as their key. */
@@ -73,7 +73,7 @@ export async function choosePartitions(transport: Transport, names: readonly str
   return (await findTopics(transport, null)).flatMap(({ partitions }) => partitions)
 }
 
-export function partitionOf({ name, partitions }: Topic, number: number): Partition {
+export function partitionOf({ name, partitions }: Topic, number: number): PartitionInfo {
   const partition = partitions[number]
   if (partition !== undefined) return partition
   throw new Failure(`topic '${name}' has no partition ${number}; its last one is ${partitions.length - 1}`)

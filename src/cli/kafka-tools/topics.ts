@@ -4,7 +4,7 @@ import { topicConfigs } from '../../kafka-client/admin/configs.js'
 import { createTopic, untilLed } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import { findTopics, type Partition, type Topic } from '../../kafka-client/partitions.js'
+import { findTopics, type PartitionInfo, type Topic } from '../../kafka-client/partitions.js'
 import { printable } from '../../runtime/text.js'
 import { positiveNumber, type ToolArguments } from './arguments.js'
 import type { Tool, ToolTask } from './tool.js'
@@ -12,7 +12,7 @@ import type { Tool, ToolTask } from './tool.js'
 const REPLICATION_FACTOR_MAX = 32767
 
 /** The options of --describe that show only some partitions. */
-const FILTERS: Readonly<Record<string, (partition: Partition) => boolean>> = {
+const FILTERS: Readonly<Record<string, (partition: PartitionInfo) => boolean>> = {
   'under-replicated-partitions': ({ replicas, isr }) => isr.length < replicas.length,
   'unavailable-partitions': ({ leader }) => leader === null,
 }
@@ -99,8 +99,8 @@ function describe(args: ToolArguments): ToolTask {
   return { run }
 }
 
-function partitionLine({ topic, partition, leader, replicas, isr }: Partition): string {
-  return `\t${columns({ Topic: topic, Partition: partition, Leader: leader ?? 'none', Replicas: replicas, Isr: isr })}`
+function partitionLine({ topic, partition, leader, replicas, isr }: PartitionInfo): string {
+  return `\t${columns({ Topic: topic, PartitionInfo: partition, Leader: leader ?? 'none', Replicas: replicas, Isr: isr })}`
 }
 
 function columns(values: Readonly<Record<string, unknown>>): string {

@@ -6,7 +6,7 @@ import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { addressText } from '../address.js'
 import type { ClusterMetadata } from '../client.js'
 import { checked } from '../failure.js'
-import type { Partition } from '../partitions.js'
+import type { PartitionInfo } from '../partitions.js'
 import type { Survey } from './survey.js'
 
 type LogDir = ResponseOutputOf<typeof DescribeLogDirs>['results'][number]
@@ -14,7 +14,7 @@ type LogDir = ResponseOutputOf<typeof DescribeLogDirs>['results'][number]
 /** Returns one row for each broker that is running, hosts one of the partitions, or is in `registered`. */
 export function summarizeBrokers(
   metadata: ClusterMetadata,
-  partitions: readonly Partition[],
+  partitions: readonly PartitionInfo[],
   registered: readonly number[] = [],
 ) {
   const leaders = groupBy(partitions, ({ leader }) => leader)

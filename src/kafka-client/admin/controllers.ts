@@ -17,7 +17,7 @@ const BROKER = 4
 const CONTROLLER_ENDPOINTS = 2
 const ALL_INTERFACES = ['', '0.0.0.0', '::']
 
-export interface ControllerRole {
+export interface VoterOptions {
   readonly isController: boolean
   /** Whether controller.quorum.auto.join.enable is set. */
   readonly joinsByItself: boolean
@@ -26,11 +26,11 @@ export interface ControllerRole {
 }
 
 /** Reads a node's controller settings. Returns null if it does not respond or the user may not read them. */
-export async function readControllerRole(
+export async function readVoterOptions(
   client: Client,
   quorum: WatchedQuorum,
   node: number,
-): Promise<ControllerRole | null> {
+): Promise<VoterOptions | null> {
   const broker = (await client.metadata([])).brokers.find(({ nodeId }) => nodeId === node)
   const address = broker ?? votersOf(quorum).find(one => one.node === node && one.isRunning)?.endpoints[0]
   const resources = [{ resourceType: BROKER, resourceName: String(node), configurationKeys: null }]

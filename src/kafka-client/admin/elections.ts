@@ -3,16 +3,16 @@ import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { batches } from '../../base/lists.js'
 import type { Client } from '../client.js'
 import type { ApiOutcome } from '../failure.js'
-import { byTopic, nameOf, type Partition, type TopicPartition } from '../partitions.js'
+import { byTopic, nameOf, type PartitionInfo, type TopicPartition } from '../partitions.js'
 
-/** The outcomes of the partitions for which a request has failed, by partition name. */
-export type Refusals = Map<string, ApiOutcome>
+/** The errors of the partitions whose election has failed, by partition name. */
+export type ElectionErrors = Map<string, ApiOutcome>
 
 const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const
 /** Keeps a request below the 10,000 records that a controller writes at once. */
 const PARTITIONS_PER_REQUEST = 5000
 
-export function lacksPreferredLeader({ leader, replicas }: Partition): boolean {
+export function lacksPreferredLeader({ leader, replicas }: PartitionInfo): boolean {
   return leader !== replicas[0]
 }
 
@@ -21,7 +21,7 @@ export async function runElection(
   client: Client,
   type: keyof typeof ELECTION_TYPES,
   partitions: readonly TopicPartition[],
-): Promise<Refusals> {
+): Promise<ElectionErrors> {
   const failures = new Map<string, ApiOutcome>()
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {
     const topicPartitions = byTopic(batch, one => one.partition).map(one => ({ ...one, topic: one.name }))

@@ -24,7 +24,7 @@ import type { Client, ClusterMetadata } from '../client.js'
 import { checked, Failure, fallback, refusal } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
 import { findAcls } from './acls.js'
-import { type DescribedTransaction, STATE_TOPIC, transactionsOn } from './transactions.js'
+import { type FoundTransaction, STATE_TOPIC, transactionsOn } from './transactions.js'
 
 /** A transaction as the leader of one partition knows it. */
 export interface PartitionTransaction extends TopicPartition {
@@ -40,7 +40,7 @@ export interface PartitionTransaction extends TopicPartition {
 
 export interface JudgedTransaction extends PartitionTransaction {
   /** The producer's transaction as its coordinator describes it, or null if no coordinator knows it. */
-  readonly known: DescribedTransaction | null
+  readonly known: FoundTransaction | null
   readonly isHanging: boolean
 }
 
@@ -116,7 +116,7 @@ async function checkWithCoordinators(
  * Lists the transactions of these producers from all coordinators. A coordinator that moves meanwhile could make the
  * list incomplete, so the attempt fails if the leaders or epochs of the state topic change.
  */
-async function listFromCoordinators(client: Client, producerIds: readonly number[]): Promise<DescribedTransaction[]> {
+async function listFromCoordinators(client: Client, producerIds: readonly number[]): Promise<FoundTransaction[]> {
   const expected = coordinatorsOf(await client.metadata([STATE_TOPIC]))
   const unavailable = (errorMessage: string) =>
     refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }, 'cannot tell which transactions hang')

@@ -2,7 +2,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
 import { type ReportedTier, TIER_TAG } from '../../replication/private-tags.js'
-import { byLeader, byTopic, nameOf, type Partition } from '../partitions.js'
+import { byLeader, byTopic, nameOf, type PartitionInfo } from '../partitions.js'
 import type { Survey } from './survey.js'
 
 const PARTITIONS_PER_REQUEST = 2000
@@ -17,9 +17,12 @@ export interface LeaderLog {
 }
 
 /** Describes each partition's log on its leader, by partition name. Unreported logs are left out. */
-export async function leaderLogs(survey: Survey, partitions: readonly Partition[]): Promise<Map<string, LeaderLog>> {
+export async function leaderLogs(
+  survey: Survey,
+  partitions: readonly PartitionInfo[],
+): Promise<Map<string, LeaderLog>> {
   const found = new Map<string, LeaderLog>()
-  const askLeader = async (led: readonly Partition[]) => {
+  const askLeader = async (led: readonly PartitionInfo[]) => {
     const { leader } = led[0]!
     if (leader === null) return
     for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {

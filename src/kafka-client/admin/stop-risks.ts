@@ -3,7 +3,7 @@
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
-import { nameOf, type Partition } from '../partitions.js'
+import { nameOf, type PartitionInfo } from '../partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
 
 export interface Risk {
@@ -21,7 +21,7 @@ export interface Risk {
   readonly partitions?: readonly string[]
 }
 
-export interface StopPartition extends Partition {
+export interface StopPartition extends PartitionInfo {
   readonly minIsr: number
   /** The running replicas that are outside the ISR, except those on failed disks or added by a reassignment. */
   readonly catchingUp: readonly number[]

@@ -7,7 +7,7 @@ import type { Client } from '../client.js'
 import { Failure, hasCode, isOutage, Status } from '../failure.js'
 import { listFromLeader } from '../leader-requests.js'
 import type { Offsets } from '../offsets.js'
-import { byLeader, nameOf, type Partition } from '../partitions.js'
+import { byLeader, nameOf, type PartitionInfo } from '../partitions.js'
 
 const WAIT_MS = 3000
 const PARTITIONS_PER_REQUEST = 2000
@@ -80,9 +80,9 @@ export class Survey {
   }
 
   /** Lists the offsets of distinct partitions. Partitions whose leader fails to answer are left out. */
-  async offsets(partitions: readonly Partition[], timestamp: number): Promise<Offsets> {
+  async offsets(partitions: readonly PartitionInfo[], timestamp: number): Promise<Offsets> {
     const offsets = new Map<string, number>()
-    const askLeader = async (led: readonly Partition[]) => {
+    const askLeader = async (led: readonly PartitionInfo[]) => {
       const { leader } = led[0]!
       if (leader === null) return this.addGap('Some partitions have no leader.')
       for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {

@@ -6,7 +6,7 @@
  */
 import { sum } from '../../base/lists.js'
 import { EARLIEST_LOCAL, LATEST_TIERED } from '../leader-requests.js'
-import { nameOf, type Partition } from '../partitions.js'
+import { nameOf, type PartitionInfo } from '../partitions.js'
 import type { LeaderLog } from './leader-logs.js'
 import type { Survey } from './survey.js'
 
@@ -29,7 +29,7 @@ export type TierTotals = Omit<Tiers, 'localStart' | 'uploadedEnd'>
 /** Reads the local and remote extent of tiered partitions, keyed by partition name. */
 export async function surveyTiers(
   survey: Survey,
-  partitions: readonly Partition[],
+  partitions: readonly PartitionInfo[],
   logs: ReadonlyMap<string, LeaderLog>,
 ): Promise<Map<string, Tiers>> {
   const localStarts = await survey.offsets(partitions, EARLIEST_LOCAL)

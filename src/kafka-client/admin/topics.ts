@@ -7,7 +7,7 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import type { Client } from '../client.js'
 import { Failure, hasCode } from '../failure.js'
 import { LATEST, listOffsets } from '../offsets.js'
-import type { Partition, Topic } from '../partitions.js'
+import type { PartitionInfo, Topic } from '../partitions.js'
 import type { ConfigEntry } from './configs.js'
 import { withOptionHint } from './configs.js'
 
@@ -75,7 +75,7 @@ export type ReplicationHealth = (typeof HEALTHS)[number]
 
 /** Classifies a partition by its leader and ISR. `configs` has the options of each topic. */
 export function healthOf(
-  { topic, leader, replicas, isr }: Partition,
+  { topic, leader, replicas, isr }: PartitionInfo,
   configs: ReadonlyMap<string, readonly ConfigEntry[]>,
 ): ReplicationHealth {
   if (leader === null) return 'offline'

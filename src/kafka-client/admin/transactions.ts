@@ -13,7 +13,7 @@ import { inOrder, type TopicPartition } from '../partitions.js'
 import type { Survey } from './survey.js'
 import { OPEN_STATES } from './transaction-states.js'
 
-export interface DescribedTransaction {
+export interface FoundTransaction {
   readonly transactionalId: string
   readonly state: string
   readonly producerId: number
@@ -37,7 +37,7 @@ const TRANSACTION_KEY = 1
 const IDS_PER_REQUEST = 1000
 
 /** The transactions of all coordinators that respond, sorted. */
-export async function listTransactions(survey: Survey, filter: TransactionFilter): Promise<DescribedTransaction[]> {
+export async function listTransactions(survey: Survey, filter: TransactionFilter): Promise<FoundTransaction[]> {
   const { client } = survey
   const { brokers, topics } = await client.metadata([STATE_TOPIC])
   if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
@@ -59,13 +59,13 @@ export async function transactionsOn(client: Client, broker: number, filter: Tra
   const request = { stateFilters: filter.states ?? [], producerIdFilters: filter.producerIds ?? [] }
   const listed = checked(await client.toBroker(broker, ListTransactions, request), `broker ${broker}`)
   const ids = listed.transactionStates.map(({ transactionalId }) => transactionalId)
-  const found: DescribedTransaction[] = []
+  const found: FoundTransaction[] = []
   for (const batch of batches(ids, IDS_PER_REQUEST)) found.push(...(await describeOn(client, broker, batch)))
   return found
 }
 
 /** Describes the transaction with this id. Returns null if the cluster does not know it. */
-export async function findTransaction(client: Client, transactionalId: string): Promise<DescribedTransaction | null> {
+export async function findTransaction(client: Client, transactionalId: string): Promise<FoundTransaction | null> {
   // Check that the state topic exists first, because FindCoordinator would create it.
   const { topics } = await client.metadata([STATE_TOPIC])
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
@@ -83,7 +83,7 @@ export async function findTransaction(client: Client, transactionalId: string): 
  *
  * The request is not repeated once it may have taken effect, because it could then fence the next producer.
  */
-export async function fenceProducer(client: Client, { transactionalId, coordinator, timeoutMs }: DescribedTransaction) {
+export async function fenceProducer(client: Client, { transactionalId, coordinator, timeoutMs }: FoundTransaction) {
   const subject = subjectOf(transactionalId)
   const request = { transactionalId, transactionTimeoutMs: timeoutMs }
   const response = await client.toBroker(coordinator, InitProducerId, request)
@@ -116,7 +116,7 @@ async function describeOn(client: Client, broker: number, transactionalIds: read
 function transactionOf(
   described: ResponseOutputOf<typeof DescribeTransactions>['transactionStates'][number],
   coordinator: number,
-): DescribedTransaction {
+): FoundTransaction {
   const { transactionalId, transactionState: state, producerId, producerEpoch, topics } = described
   return {
     transactionalId,

@@ -13,8 +13,8 @@ import { LAST_EPOCH_TAG } from '../../replication/private-tags.js'
 import type { Client } from '../client.js'
 import { type ApiOutcome, checked, hasCode } from '../failure.js'
 import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'
-import { nameOf, type Partition, type TopicPartition } from '../partitions.js'
-import { type Refusals, runElection } from './elections.js'
+import { nameOf, type PartitionInfo, type TopicPartition } from '../partitions.js'
+import { type ElectionErrors, runElection } from './elections.js'
 import { moving, reassign } from './reassignments.js'
 import type { Survey } from './survey.js'
 
@@ -41,7 +41,7 @@ const REPORTS_MS_MAX = 10_000
 const POLL_MS = 200
 
 /** Finds the surviving replicas of leaderless partitions, and how complete their logs are. */
-export async function examineLeaderless(survey: Survey, partitions: readonly Partition[]): Promise<Leaderless[]> {
+export async function examineLeaderless(survey: Survey, partitions: readonly PartitionInfo[]): Promise<Leaderless[]> {
   const { client } = survey
   const names = unique(partitions.map(({ topic }) => topic))
   const { brokers, topics } = await client.metadata(names)
@@ -134,7 +134,7 @@ async function eligibleReplicas(client: Client, names: readonly string[]): Promi
 }
 
 /** Requests an unclean election, and retries while the controller waits for the replicas' log reports. */
-async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<Refusals> {
+async function electWhenReported(client: Client, partitions: readonly TopicPartition[]): Promise<ElectionErrors> {
   let failures = new Map<string, ApiOutcome>()
   let waiting = partitions
   await poll(Math.min(client.timeoutMs, REPORTS_MS_MAX), POLL_MS, async () => {
@@ -146,7 +146,7 @@ async function electWhenReported(client: Client, partitions: readonly TopicParti
 }
 
 /** Elects the first survivor of each partition. Resolves with the failures, keyed by partition name. */
-export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<Refusals> {
+export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<ElectionErrors> {
   const failures = new Map<string, ApiOutcome>()
   const removing = new Map((await moving(client)).map(one => [nameOf(one), one.removing]))
   for (const batch of batches(partitions, PARTITIONS_PER_REQUEST)) {

@@ -217,7 +217,7 @@ const SLICE_BYTES = 128 * 1024
 const turns = new Limiter(1)
 
 /** The header Content-MD5, with which the server checks an upload. It is the one checksum that all servers know. */
-export async function contentMd5(body: Buffer, signal: AbortSignal): Promise<string> {
+async function contentMd5(body: Buffer, signal: AbortSignal): Promise<string> {
   const hash = createHash('md5')
   if (body.length <= SLICE_BYTES) return hash.update(body).digest('base64')
   return turns.runUnlessAborted(signal, async () => {

@@ -2,11 +2,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ascending, entryOf, unique } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
-import type { Partition } from '../../kafka-client/partitions.js'
+import type { PartitionInfo } from '../../kafka-client/partitions.js'
 import type { Goal, Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { nodesText } from '../../runtime/text.js'
-import { type AsyncPlanner, type CarryOptions, planInSlices, sliced } from './carry-out.js'
+import { type CarryOptions, type MakePlanAsync, planInSlices, sliced } from './carry-out.js'
 import { isAnyHidden } from './drain.js'
 import { findImbalanceReasons } from './imbalance.js'
 import type { ClusterLayout } from './read-layout.js'
@@ -22,7 +22,7 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const withFreedSpace = countingFreedSpace()
-  const planOf: AsyncPlanner = layout => {
+  const planOf: MakePlanAsync = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // A node that is down and empty, such as a drained one, does not matter.
     const onDownNodes = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
@@ -33,7 +33,7 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
     const message = `${nodesText(down)} ${is} down, and the cluster would not stay balanced. ${remedy}`
     throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
   }
-  const elects = ({ topic }: Partition) => topics?.includes(topic) ?? true
+  const elects = ({ topic }: PartitionInfo) => topics?.includes(topic) ?? true
   const explainImbalance = async (client: Client, layout: ClusterLayout, plan: Plan) => {
     const unseen = topics === undefined ? unique(layout.unlistedLogs.map(({ topic }) => topic)) : []
     const hidden = (await isAnyHidden(client, unseen)) ? [HIDDEN] : []
@@ -47,7 +47,7 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
  * only after `file.delete.delay.ms`, so the next plan would find the disk still full and move too much. The correction
  * caps the bytes that belong to no replica at the lowest value seen so far.
  */
-export function countingFreedSpace(): (layout: ClusterLayout) => Layout {
+function countingFreedSpace(): (layout: ClusterLayout) => Layout {
   const leastOther = new Map<string, number>()
   return ({ nodes, partitions }) => {
     const logs = new Map<string, { bytes: number }>()

@@ -11,7 +11,7 @@ import { inSlices } from '../../base/slices.js'
 import { runElection } from '../../kafka-client/admin/elections.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
-import { findTopics, nameOf, type Partition } from '../../kafka-client/partitions.js'
+import { findTopics, nameOf, type PartitionInfo } from '../../kafka-client/partitions.js'
 import type { Goal, Location, Move, MoveBlocker, Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { copiedBytes } from '../../planner/outcome.js'
@@ -32,9 +32,9 @@ import { describeBlockers, partitionsText } from './texts.js'
  * Computes the next plan. `carryOut` calls it after each round of moves, until the plan is empty. If it throws
  * BROKER_NOT_AVAILABLE after the work has begun, `carryOut` waits for the node.
  */
-export type Planner = (layout: ClusterLayout) => Plan
-/** A `Planner` that may return a promise. */
-export type AsyncPlanner = (layout: ClusterLayout) => Plan | Promise<Plan>
+export type MakePlan = (layout: ClusterLayout) => Plan
+/** A `MakePlan` function that may return a promise. */
+export type MakePlanAsync = (layout: ClusterLayout) => Plan | Promise<Plan>
 
 export interface CarryOptions {
   /** Bytes per second for each node; null for no limit. */
@@ -52,7 +52,7 @@ export interface CarryOptions {
   /** Whether to succeed even if moves remain after a few plans, as when balancing under a changing load. */
   readonly isOptional?: boolean | undefined
   /** The partitions that get their preferred leaders at the end, besides those that have moved. */
-  readonly elects?: ((partition: Partition) => boolean) | undefined
+  readonly elects?: ((partition: PartitionInfo) => boolean) | undefined
   /** How long to wait while moves are blocked, for example by a node that is down. */
   readonly patienceMs?: Millis | undefined
   /** How far the metadata of a broker may be behind the controller's. */
@@ -76,7 +76,7 @@ const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
 
-export async function carryOut(client: Client, planOf: AsyncPlanner, options: CarryOptions = {}): Promise<MoveTotals> {
+export async function carryOut(client: Client, planOf: MakePlanAsync, options: CarryOptions = {}): Promise<MoveTotals> {
   const { throttle = DEFAULT_THROTTLE, parallel = DEFAULT_PARALLEL, signal, onProgress = () => {} } = options
   const { patienceMs = PATIENCE_MS, graceMs = GRACE_MS } = options
   const noted = new Map<string, Millis>()
@@ -122,7 +122,7 @@ async function leave(client: Client, claim: Claim, mover: Mover, note: (sentence
 type Settled = CarryOptions & Required<{ [K in 'agreed' | 'patienceMs' | 'graceMs' | 'onNote']: CarryOptions[K] & {} }>
 
 /** Plans and moves until the plan is empty. Resolves with the number of moves that are left. */
-async function converge(client: Client, planOf: AsyncPlanner, mover: Mover, options: Settled): Promise<number> {
+async function converge(client: Client, planOf: MakePlanAsync, mover: Mover, options: Settled): Promise<number> {
   const { signal, isOptional, onNote: note } = options
   let advancedAt = now()
   let budget: Budget | undefined
@@ -167,7 +167,7 @@ async function converge(client: Client, planOf: AsyncPlanner, mover: Mover, opti
   }
 }
 
-async function planOrAbsence(planOf: AsyncPlanner, layout: ClusterLayout): Promise<Plan | Failure> {
+async function planOrAbsence(planOf: MakePlanAsync, layout: ClusterLayout): Promise<Plan | Failure> {
   try {
     return await planOf(layout)
   } catch (error) {
@@ -225,14 +225,14 @@ async function cancelMovesToLeaving(
   return moving.filter(state => !names.has(nameOf(state)))
 }
 
-export function isElectable({ leader, replicas, isr }: Partition): boolean {
+export function isElectable({ leader, replicas, isr }: PartitionInfo): boolean {
   return leader !== replicas[0] && isr.includes(replicas[0]!)
 }
 
 /** Elects preferred leaders and returns their number. Failed elections are left to the controller. */
 async function elect(client: Client, done: readonly Move[], elects: CarryOptions['elects'], graceMs: Millis) {
   const moved = new Set(done.map(nameOf))
-  const find = async (isWanted: (partition: Partition) => boolean) =>
+  const find = async (isWanted: (partition: PartitionInfo) => boolean) =>
     (await findTopics(client, null)).flatMap(({ partitions }) => partitions.filter(isElectable).filter(isWanted))
   const wanted = await find(one => moved.has(nameOf(one)) || elects?.(one) === true)
   if (wanted.length === 0) return 0

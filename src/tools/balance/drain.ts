@@ -8,12 +8,12 @@ import type { Goal, Location } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { plan } from '../../planner/plan.js'
 import {
-  type AsyncPlanner,
   type CarryOptions,
   carryOut,
   expectNoBlockers,
+  type MakePlan,
+  type MakePlanAsync,
   type MoveTotals,
-  type Planner,
   planInSlices,
 } from './carry-out.js'
 import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
@@ -24,7 +24,7 @@ import { partitionsText } from './texts.js'
 const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
-export function drainPlan(places: readonly Location[]): Planner {
+export function drainPlan(places: readonly Location[]): MakePlan {
   return layout => plan(layout, drainGoal(layout, places))
 }
 
@@ -45,7 +45,7 @@ export async function drain(
 ): Promise<MoveTotals> {
   const layout = await readLayout(client)
   const leaving = knownPlaces(layout, given)
-  const planOf: AsyncPlanner = current => planInSlices(current, drainGoal(current, leaving), options.signal)
+  const planOf: MakePlanAsync = current => planInSlices(current, drainGoal(current, leaving), options.signal)
   await expectAllVisible(client, layout, leaving)
   const agreed = options.agreed ?? expectNoBlockers(await planOf(layout))
   for (const place of leaving) {
@@ -106,7 +106,7 @@ export async function isAnyHidden(client: Client, names: readonly string[]): Pro
 async function isEmpty(
   client: Client,
   places: readonly Location[],
-  planOf: AsyncPlanner,
+  planOf: MakePlanAsync,
   signal: AbortSignal | undefined,
 ) {
   let left: ClusterLayout['unlistedLogs'] = []

@@ -190,7 +190,7 @@ const USES = new Map([
 ])
 
 /** A sentence to append that names the features stopped by blocked internal topics, or '' if there are none. */
-export function stoppedUsesText(blocked: readonly PartitionState[]): string {
+function stoppedUsesText(blocked: readonly PartitionState[]): string {
   const uses = [...USES].filter(([name]) => blocked.some(({ topic }) => topic === name)).map(([, use]) => use)
   return uses.length === 0 ? '' : ` That stops ${uses.join(', ')}.`
 }
@@ -199,12 +199,12 @@ export function stoppedUsesText(blocked: readonly PartitionState[]): string {
  * Builds commands that lower min.insync.replicas for all blocked internal topics and a few others. They change each
  * topic, because topics may override the cluster's default, and changing that default clears all ELRs.
  */
-export function loweringCommands(blocked: readonly PartitionState[]): string[] {
+function loweringCommands(blocked: readonly PartitionState[]): string[] {
   const topics = [...groupBy(blocked, ({ topic }) => topic)]
   const named = [...topics.filter(([name]) => USES.has(name)), ...firstFew(topics.filter(([name]) => !USES.has(name)))]
   return named.map(([name, some]) => `ottla configs set --topic ${name} min.insync.replicas=${fewestInSync(some)}`)
 }
 
-export function fewestInSync(blocked: readonly PartitionState[]): number {
+function fewestInSync(blocked: readonly PartitionState[]): number {
   return blocked.reduce((least, { isr }) => Math.min(least, isr.length), Infinity)
 }

@@ -3,12 +3,12 @@
 import { groupBy, sum, unique } from '../../base/lists.js'
 import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
 import { savesSpace, type TopicTiering } from '../../kafka-client/admin/tier-options.js'
-import { nameOf, type Partition } from '../../kafka-client/partitions.js'
+import { nameOf, type PartitionInfo } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 
-export interface TieredPartition extends Partition {
+export interface TieredPartition extends PartitionInfo {
   readonly tiering: TopicTiering
   readonly log: LeaderLog | null
   /** The boundaries of the tiers (see `Tiers`), or null if the leader does not report all of them. */

@@ -5,10 +5,10 @@ import type { Plan } from '../../../planner/goal.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { assignmentText } from '../../../tools/balance/assignment-file.js'
 import {
-  type AsyncPlanner,
   type CarryOptions,
   carryOut,
   expectNoBlockers,
+  type MakePlanAsync,
   type MoveTotals,
 } from '../../../tools/balance/carry-out.js'
 import { isClaimed, removeRates, unlessDenied } from '../../../tools/balance/claim.js'
@@ -27,7 +27,7 @@ export interface Job {
   readonly action: string
   /** The message on success, such as "Node 3 is empty.". It is also printed if there is nothing to do. */
   readonly done: string
-  readonly planOf: AsyncPlanner
+  readonly planOf: MakePlanAsync
   /** Describes the job's remaining changes other than moves, such as a cordon. Throws Failure to refuse the job. */
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
   /** Returns warnings about the first plan. It may refuse the job with a Failure. */

@@ -8,11 +8,7 @@ import { ascending, sortedBy, unique } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
 import type { Address } from '../../../kafka-client/address.js'
 import { clearOptions, clearThroughOther } from '../../../kafka-client/admin/clear-options.js'
-import {
-  type ControllerRole,
-  readControllerRole,
-  registeredControllers,
-} from '../../../kafka-client/admin/controllers.js'
+import { readVoterOptions, registeredControllers, type VoterOptions } from '../../../kafka-client/admin/controllers.js'
 import { currentQuorum, votersOf, type WatchedQuorum } from '../../../kafka-client/admin/quorum.js'
 import { registeredBrokers, unregisterBroker, unregisterController } from '../../../kafka-client/admin/registrations.js'
 import { expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../../../kafka-client/admin/voters.js'
@@ -42,7 +38,7 @@ interface Leaver {
   readonly hasTraces: boolean
   /** The node's address, if it is a running, unfenced broker. */
   readonly address: Address | undefined
-  readonly options: ControllerRole | null
+  readonly options: VoterOptions | null
 }
 
 export async function remove(session: Session, flags: MoveFlags, given: readonly number[]): Promise<void> {
@@ -93,7 +89,7 @@ async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly nu
     const hasTraces =
       !isKnown &&
       ((await clearThroughOther(client, id, true)) || (await registeredControllers(client, quorum))?.has(id) === true)
-    const options = isRunning ? await readControllerRole(client, quorum, id) : null
+    const options = isRunning ? await readVoterOptions(client, quorum, id) : null
     const address = isRunning && !broker?.isFenced ? broker : undefined
     leavers.push({ id, isBroker: broker !== undefined, isVoter, isRunning, hasTraces, address, options })
   }

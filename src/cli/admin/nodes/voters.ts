@@ -2,7 +2,7 @@
 
 import { ascending } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
-import { endpointText, readControllerRole, registeredControllers } from '../../../kafka-client/admin/controllers.js'
+import { endpointText, readVoterOptions, registeredControllers } from '../../../kafka-client/admin/controllers.js'
 import { currentQuorum, votersOf, type WatchedMember, type WatchedQuorum } from '../../../kafka-client/admin/quorum.js'
 import {
   addVoter,
@@ -27,7 +27,7 @@ interface AddOptions {
 export async function add(session: Session, options: AddOptions, node: number): Promise<void> {
   const { client } = session
   const { quorum, member } = await untilCaughtUp(session, node, options.directoryId)
-  const own = await readControllerRole(client, quorum, node)
+  const own = await readVoterOptions(client, quorum, node)
   if (own?.isController === false) {
     throw new Failure(`node ${node} is only a broker. A voter needs 'controller' in process.roles`)
   }
@@ -77,7 +77,7 @@ export async function remove(session: Session, _options: unknown, node: number):
   }
   expectMajority(others)
   expectUpgradable(quorum, [node])
-  if ((await readControllerRole(client, quorum, node))?.joinsByItself) throw new Failure(rejoinText(node))
+  if ((await readVoterOptions(client, quorum, node))?.joinsByItself) throw new Failure(rejoinText(node))
   const data = { node, voters, changed: true, makesDynamic: quorum.isStatic }
   const lines = [...upgradeLines(quorum), removalLine(quorum, node), ...countWarnings(voters)]
   if (!(await session.confirm(`remove node ${node} from the voters`, data, lines))) return

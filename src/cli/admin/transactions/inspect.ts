@@ -3,11 +3,7 @@
 import { abortCommandOf, findHanging } from '../../../kafka-client/admin/hanging-transactions.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
 import { OPEN_STATES } from '../../../kafka-client/admin/transaction-states.js'
-import {
-  type DescribedTransaction,
-  findTransaction,
-  listTransactions,
-} from '../../../kafka-client/admin/transactions.js'
+import { type FoundTransaction, findTransaction, listTransactions } from '../../../kafka-client/admin/transactions.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, missing, Status } from '../../../kafka-client/failure.js'
 import { choosePartitions } from '../../../kafka-client/partitions.js'
@@ -47,7 +43,7 @@ export async function describe(session: Session, _options: unknown, ids: readonl
 }
 
 /** Describes the transaction of a transactional id. Rejects if the cluster does not know the id. */
-export async function getTransaction(client: Client, id: string): Promise<DescribedTransaction> {
+export async function getTransaction(client: Client, id: string): Promise<FoundTransaction> {
   if (id === '') throw new Failure('a transactional id must not be empty', Status.USAGE)
   const transaction = await findTransaction(client, id)
   if (transaction !== null) return transaction

@@ -1,11 +1,11 @@
 import type { JudgedTransaction } from '../../../kafka-client/admin/hanging-transactions.js'
-import type { DescribedTransaction } from '../../../kafka-client/admin/transactions.js'
+import type { FoundTransaction } from '../../../kafka-client/admin/transactions.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { durationText, instantText, table } from '../table.js'
 
 /** Adds `openMs`, the transaction's age. It is only accurate if this machine's clock matches the coordinator's. */
-export function withAge(transaction: DescribedTransaction) {
+export function withAge(transaction: FoundTransaction) {
   const { startedAt } = transaction
   return { ...transaction, openMs: startedAt === null ? null : Math.max(wallTime() - startedAt, 0) }
 }

@@ -6,9 +6,9 @@ import type { NodeParts } from '../../../broker/node-parts.js'
 import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
 import {
   EARLIEST,
-  type FetchOutcome,
   fetchFromLeader,
   LATEST,
+  type LeaderFetch,
   type ListedOffset,
   listFromLeader,
   produceToLeader,
@@ -159,7 +159,7 @@ export class SchemasTopic {
   }
 
   /** Fetches records without waiting. Returns null if the leader's log has diverged or lacks the offset. */
-  async fetch(leader: SchemasLeader, offset: number, lastFetchedEpoch: number): Promise<FetchOutcome | null> {
+  async fetch(leader: SchemasLeader, offset: number, lastFetchedEpoch: number): Promise<LeaderFetch | null> {
     const position = { ...this.#ledBy(leader), offset, lastFetchedEpoch }
     const result = (await fetchFromLeader(this.#transport, [position], FETCH_LIMITS))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.hasDiverged) return null

@@ -1,7 +1,7 @@
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { yieldToOthers } from '../../../base/concurrency.js'
-import type { FetchOutcome } from '../../../kafka-client/leader-requests.js'
+import type { LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { fetchedBatches } from '../../../kafka-client/leader-requests.js'
 import { NotYet } from './operation.js'
 import type { PartitionRequests } from './partition-requests.js'
@@ -41,7 +41,7 @@ export class PartitionReader {
     }
   }
 
-  async *#batchesOf({ records: bytes, abortedTransactions }: FetchOutcome): AsyncGenerator<StoredRecord[]> {
+  async *#batchesOf({ records: bytes, abortedTransactions }: LeaderFetch): AsyncGenerator<StoredRecord[]> {
     for (const { position, batch, isVisible } of fetchedBatches(bytes, abortedTransactions)) {
       const from = this.#offset
       this.#offset = Math.max(from, batch.lastOffset + 1)

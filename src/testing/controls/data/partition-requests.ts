@@ -2,9 +2,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
-  type FetchOutcome,
   fetchFromLeader,
   LATEST,
+  type LeaderFetch,
   listFromLeader,
   type Produced,
   produceToLeader,
@@ -43,7 +43,7 @@ export class PartitionRequests {
   }
 
   /** Fetches from an offset without waiting for new records. Returns null if the offset is out of range. */
-  async fetch(offset: number, uncommitted: boolean): Promise<FetchOutcome | null> {
+  async fetch(offset: number, uncommitted: boolean): Promise<LeaderFetch | null> {
     const limits = { isCommitted: !uncommitted, waitMs: 0, partitionBytes: FETCH_BYTES_MAX }
     const result = (await fetchFromLeader(this.operation, [{ ...this.led, offset }], limits))[0]!
     if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return null

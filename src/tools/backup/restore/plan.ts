@@ -71,7 +71,7 @@ export function planRestore(source: Source, node: BrokerConfig, choices: PlanCho
     ...draft.topics.map(one => [one.name, one.replicationFactor, one.partitions.length, [...one.options]]),
   ])
   const contents = planContents(source, broker, choices, seededRandom(`${seed} ${choices.salt ?? ''}`))
-  const topics = placed(contents.topics, brokers, seededRandom(seed))
+  const topics = placeReplicas(contents.topics, brokers, seededRandom(seed))
   const records = [...contents.records, ...topics.flatMap(topic => topicRecords(topic, broker))]
   const clusterId =
     choices.clusterId ?? hashAll([seed, ...topics.flatMap(one => topicRecords({ ...one, id: '' }, broker))])
@@ -164,7 +164,7 @@ function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly Met
 }
 
 /** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */
-export function placed(
+function placeReplicas(
   topics: readonly UnplacedTopic[],
   brokers: readonly RestoredBroker[],
   random: Random,

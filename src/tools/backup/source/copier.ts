@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { Failure, refusal } from '../../../kafka-client/failure.js'
-import { EARLIEST, type FetchOutcome, fetchFromLeader, LATEST } from '../../../kafka-client/leader-requests.js'
+import { EARLIEST, fetchFromLeader, LATEST, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
 import { type CopiedBatches, LogCopy } from '../log-copy.js'
@@ -218,7 +218,7 @@ export class Copier {
     )
   }
 
-  #take(log: LogCopy, fetched: FetchOutcome, sentMs: number, isFirst: boolean): CopiedBatches[] {
+  #take(log: LogCopy, fetched: LeaderFetch, sentMs: number, isFirst: boolean): CopiedBatches[] {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return []
     if (fetched.errorCode !== ErrorCode.NONE) throw refusal(fetched, log.name)
     const { fetchOffset } = log
@@ -231,7 +231,7 @@ export class Copier {
     return []
   }
 
-  #gotNothing(log: LogCopy, { highWatermark, records }: FetchOutcome): OtherHistory | null {
+  #gotNothing(log: LogCopy, { highWatermark, records }: LeaderFetch): OtherHistory | null {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null

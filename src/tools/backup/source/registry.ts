@@ -29,7 +29,7 @@ export async function saveRegistry(
   writer: ObjectWriter,
   timeMs: number,
 ): Promise<SavedTopic> {
-  const records = await recordsOf(registry)
+  const records = await readRegistry(registry)
   const bytes = Buffer.concat(
     records.map((record, baseOffset) => {
       return buildBatch({ baseOffset, partitionLeaderEpoch: 0, records: [{ timestamp: 0, ...encodeRecord(record) }] })
@@ -54,14 +54,14 @@ export async function saveRegistry(
   }
 }
 
-async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
+async function readRegistry(registry: RegistryAccess): Promise<RegistryRecord[]> {
   // List twice: the prefix :*: selects all contexts, but not every registry supports it.
   const lists = ['', '&subjectPrefix=%3A*%3A'].map(query => getList<string>(registry, `/subjects?deleted=true${query}`))
   const [plain, all] = await Promise.all([lists[0]!, lists[1]!.catch(nullFor(400, 404, 422))])
   const subjects = [...new Set([...plain, ...(all ?? [])].map(String))].sort()
   const contexts = new Set(subjects.flatMap(subject => /^:(\.[^:]+):/.exec(subject)?.[1] ?? []))
-  const versions = (await mapInGroups(subjects, subject => schemasOf(registry, subject))).flat()
-  const settings = await mapInGroups([null, ...subjects], subject => settingsOf(registry, subject))
+  const versions = (await mapInGroups(subjects, subject => readSchemas(registry, subject))).flat()
+  const settings = await mapInGroups([null, ...subjects], subject => readSettings(registry, subject))
   return [
     ...[...contexts].map(context => ({ type: 'CONTEXT', context, exists: true }) as const),
     // Sort by id, so that each schema comes after those that it refers to.
@@ -70,7 +70,7 @@ async function recordsOf(registry: RegistryAccess): Promise<RegistryRecord[]> {
   ]
 }
 
-async function schemasOf(registry: RegistryAccess, subject: string) {
+async function readSchemas(registry: RegistryAccess, subject: string) {
   const live = new Set(await listVersions(registry, subject, false).catch(nullFor(404)))
   const found: { readonly id: number; readonly record: RegistryRecord }[] = []
   for (const version of (await listVersions(registry, subject, true).catch(nullFor(404))) ?? []) {
@@ -83,7 +83,7 @@ async function schemasOf(registry: RegistryAccess, subject: string) {
   return found
 }
 
-async function settingsOf(registry: RegistryAccess, subject: string | null): Promise<RegistryRecord[]> {
+async function readSettings(registry: RegistryAccess, subject: string | null): Promise<RegistryRecord[]> {
   const config = await callRegistry<object | null>(registry, 'GET', configPath(subject)).catch(nullFor(404))
   return config === null ? [] : [recordOf({ keytype: 'CONFIG', subject, magic: 0 }, { ...config, subject })]
 }

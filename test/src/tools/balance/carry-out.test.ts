@@ -4,7 +4,7 @@ import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
 import { cancelAll } from '#src/tools/balance/cancel.js'
-import { type CarryOptions, carryOut, type Planner } from '#src/tools/balance/carry-out.js'
+import { type CarryOptions, carryOut, type MakePlan } from '#src/tools/balance/carry-out.js'
 import { eventually } from '../../../support/wait.js'
 import { CRAWL, gate, intercept, movingCluster, towards, WAIT_MS } from './support.js'
 
@@ -12,7 +12,7 @@ const CHANGES = /^(Alter|Incremental|Elect)/
 const onNode1 = (count: number) => Array.from({ length: count }, () => [1])
 
 /** Starts slow moves, and resolves when they have copied something. `ended` has the message of a failure. */
-async function crawling(client: Client, planOf: Planner, options: CarryOptions = {}) {
+async function crawling(client: Client, planOf: MakePlan, options: CarryOptions = {}) {
   const { open, opened } = gate()
   const notes: string[] = []
   const ended = carryOut(client, planOf, {
@@ -141,7 +141,7 @@ test('a move to a node that stops is cancelled in the end, and the plan takes an
   const { kafka, client, create, fill, replicas, ok } = await movingCluster(context)
   await create('t', onNode1(1))
   await fill('t')
-  const planOf: Planner = layout => towards('t', [layout.nodes[1]!.isUp ? 2 : 3])(layout)
+  const planOf: MakePlan = layout => towards('t', [layout.nodes[1]!.isUp ? 2 : 3])(layout)
   const { ended, notes } = await crawling(client, planOf, { patienceMs: 500 })
   await kafka.nodes[1]!.stop()
   for (const [id, side] of [
@@ -180,11 +180,11 @@ test('plans that never get empty, or that grow beyond the agreed one, end the ru
   const { client, create } = await movingCluster(context)
   await create('t', [[1]])
   await carryOut(client, towards('t', [1, 2]))
-  const restless: Planner = layout => towards('t', layout.partitions[0]!.replicas.toReversed())(layout)
+  const restless: MakePlan = layout => towards('t', layout.partitions[0]!.replicas.toReversed())(layout)
   const { moves, leftMoves, elections } = await carryOut(client, restless, { isOptional: true })
   assert.deepEqual({ moves, leftMoves, elections }, { moves: 3, leftMoves: 1, elections: 1 })
   await assert.rejects(carryOut(client, restless), /has changed a lot/)
-  const huge: Planner = layout => {
+  const huge: MakePlan = layout => {
     return { blockers: [], moves: towards('t', [1, 3])(layout).moves.map(move => ({ ...move, bytes: 2 ** 30 })) }
   }
   await assert.rejects(carryOut(client, huge, { agreed: { moves: [], blockers: [] } }), /has changed a lot/)

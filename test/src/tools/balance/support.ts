@@ -9,7 +9,7 @@ import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
 import { topicNames } from '#src/kafka-client/partitions.js'
 import { LIST_OPTIONS, RATE_OPTIONS } from '#src/planner/throttles.js'
-import type { Planner } from '#src/tools/balance/carry-out.js'
+import type { MakePlan } from '#src/tools/balance/carry-out.js'
 import { readOptions } from '#src/tools/balance/options.js'
 import { readLayout } from '#src/tools/balance/read-layout.js'
 import { eventually } from '../../../support/wait.js'
@@ -91,7 +91,7 @@ async function throttlesOf(client: Client): Promise<string[]> {
 }
 
 /** A plan that brings all partitions of a topic to these nodes. */
-export function towards(topic: string, to: readonly number[], directory: string | null = null): Planner {
+export function towards(topic: string, to: readonly number[], directory: string | null = null): MakePlan {
   return ({ partitions }) => ({
     blockers: [],
     moves: partitions

@@ -8,11 +8,11 @@ import {
   EARLIEST,
   EARLIEST_LOCAL,
   type FetchLimits,
-  type FetchOutcome,
   type FetchPosition,
   fetchedBatches,
   fetchFromLeader,
   LATEST,
+  type LeaderFetch,
   listFromLeader,
 } from '../../../../kafka-client/leader-requests.js'
 import { byLeader, findTopics, nameOf, type Topic } from '../../../../kafka-client/partitions.js'
@@ -135,7 +135,7 @@ export class BrowsedTopic {
   }
 
   /** While a leader waits for its object store, it responds with neither records nor an error. */
-  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<FetchOutcome> {
+  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<LeaderFetch> {
     const deadline = new Deadline(REMOTE_MS_MAX)
     for (;;) {
       const fetched = (await fetchFromLeader(this.#client, [position], limits))[0]!

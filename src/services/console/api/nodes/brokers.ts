@@ -8,7 +8,7 @@ import { lacksPreferredLeader } from '../../../../kafka-client/admin/elections.j
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { hasCode } from '../../../../kafka-client/failure.js'
-import { findTopics, type Partition } from '../../../../kafka-client/partitions.js'
+import { findTopics, type PartitionInfo } from '../../../../kafka-client/partitions.js'
 import type { BrokerListing, BrokerRow } from './types.js'
 
 export async function brokerListing(client: Client): Promise<BrokerListing> {
@@ -38,12 +38,12 @@ export async function brokerListing(client: Client): Promise<BrokerListing> {
   return { brokers, electable: partitions.filter(isElectable).length, gaps: survey.gaps }
 }
 
-export function isElectable(partition: Partition): boolean {
+export function isElectable(partition: PartitionInfo): boolean {
   return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
 }
 
 /** `topics`: null for all. */
-export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<Partition[]> {
+export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<PartitionInfo[]> {
   return (await findTopics(client, topics)).flatMap(({ partitions }) => partitions)
 }
 

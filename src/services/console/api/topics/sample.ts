@@ -12,7 +12,7 @@ import { surveyTiers } from '../../../../kafka-client/admin/tiers.js'
 import { healthOf } from '../../../../kafka-client/admin/topics.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { EARLIEST, LATEST } from '../../../../kafka-client/offsets.js'
-import { nameOf, type Partition, type Topic } from '../../../../kafka-client/partitions.js'
+import { nameOf, type PartitionInfo, type Topic } from '../../../../kafka-client/partitions.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import type { PartitionRow, TopicGroup } from './types.js'
@@ -61,7 +61,7 @@ export async function takeSample(client: Client, topics: readonly Topic[]): Prom
   const configs = await topicConfigs(client, weakened, ['min.insync.replicas'])
   const lags = groups.flatMap(({ group, state, topics: read }) => read.map(one => ({ group, state, ...one })))
   const groupsByTopic = groupBy(lags, ({ topic }) => topic)
-  const rowOf = (one: Partition): PartitionRow => {
+  const rowOf = (one: PartitionInfo): PartitionRow => {
     const { partition, leader, replicas, isr } = one
     const name = nameOf(one)
     const [start = null, end = null, bytes = null] = [starts.get(name), ends.get(name), logs.get(name)?.bytes]
