@@ -1,9 +1,6 @@
 /** Polling for tests that have no event to wait for. It uses real time, even while a test fakes the timers. */
 import { inspect } from 'node:util'
-import { createNodeClock } from '#src/runtime/node/clock.js'
-import { pauseUntil } from '#src/runtime/pause.js'
-
-const clock = createNodeClock()
+import { now, pause as pauseFor } from '#src/runtime/node/real-time.js'
 
 interface WaitOptions {
   /** Names the expected state in the error. */
@@ -21,7 +18,7 @@ export async function until<T>(
   isDone: (value: T) => boolean = Boolean,
   { what, timeoutMs = 60_000, pause = 1, isTemporary = () => false }: WaitOptions = {},
 ): Promise<T> {
-  const deadline = clock.now() + timeoutMs
+  const deadline = now() + timeoutMs
   for (;;) {
     let last: unknown
     try {
@@ -29,13 +26,13 @@ export async function until<T>(
       if (isDone(value)) return value
       last = value
     } catch (error) {
-      if (!isTemporary(error) || (what === undefined && clock.now() > deadline)) throw error
+      if (!isTemporary(error) || (what === undefined && now() > deadline)) throw error
       last = error
     }
-    if (clock.now() > deadline) {
+    if (now() > deadline) {
       throw new Error(`timed out after ${timeoutMs} ms waiting for ${what ?? read}: ${inspect(last, { depth: 6 })}`)
     }
-    await (typeof pause === 'number' ? pauseUntil(clock, clock.now() + pause) : pause())
+    await (typeof pause === 'number' ? pauseFor(pause) : pause())
   }
 }
 
