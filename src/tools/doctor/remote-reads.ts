@@ -53,8 +53,8 @@ export async function remoteReadFindings(client: Client, partitions: readonly Ti
       newError('remote-unreadable', {
         problem: `Records in the object store cannot be read: ${abridged(failed)}.`,
         fix:
-          "The broker's log has the cause. All brokers need the same bucket and prefix, or the same folder on a shared " +
-          'file system, and permission to read it. Nothing else may delete objects, not even a lifecycle rule.',
+          "The broker's log has the cause. All brokers need the same bucket and prefix, or the same folder on a " +
+          'shared file system, and permission to read it. Nothing else may delete objects, not even a lifecycle rule.',
       }),
     )
   }
