@@ -56,17 +56,17 @@ export interface FindJob {
 
 export type BatchJob = CheckJob | InflateJob | DeflateJob | FindJob
 
-export type JobResult<Job extends BatchJob> = Job extends CheckJob
+export type BatchJobResult<Job extends BatchJob> = Job extends CheckJob
   ? CheckedRecords
   : Job extends FindJob
     ? FoundRecord | null
     : Uint8Array
 
 /** Runs a job, whose bytes must not change until it ends. Rejects with InvalidRecordError for invalid data. */
-export type RunBatchJob = <Job extends BatchJob>(job: Job) => Promise<JobResult<Job>>
+export type RunBatchJob = <Job extends BatchJob>(job: Job) => Promise<BatchJobResult<Job>>
 
 export type JobOutcome =
-  | { readonly is: 'done'; readonly result: JobResult<BatchJob> }
+  | { readonly is: 'done'; readonly result: BatchJobResult<BatchJob> }
   | { readonly is: 'huge' }
   | {
       readonly is: 'invalid'
@@ -121,10 +121,10 @@ function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: b
 export async function completeJob<Job extends BatchJob>(
   job: Job,
   attempt: (job: BatchJob, isHuge: boolean) => Promise<JobOutcome>,
-): Promise<JobResult<Job>> {
+): Promise<BatchJobResult<Job>> {
   let outcome = await attempt(job, false)
   if (outcome.is === 'huge') outcome = await attempt(job, true)
   if (outcome.is === 'huge') throw new Error('a huge job has no limit that it could exceed')
   if (outcome.is === 'invalid') throw new InvalidRecordError(outcome.kind, outcome.message, outcome.recordErrors)
-  return outcome.result as JobResult<Job>
+  return outcome.result as BatchJobResult<Job>
 }

@@ -9,7 +9,7 @@
 /** A sequence of instructions. */
 export type Code = readonly number[]
 /** An operand: either instructions that push one value, or a constant. */
-export type Operand = Code | number
+export type WasmValue = Code | number
 
 function unsigned(value: number): number[] {
   const bytes = []
@@ -25,13 +25,13 @@ function signed(value: number): number[] {
   return bytes
 }
 
-const push = (value: Operand): Code => (typeof value === 'number' ? [0x41, ...signed(value)] : value)
+const push = (value: WasmValue): Code => (typeof value === 'number' ? [0x41, ...signed(value)] : value)
 
-function binary(...opcode: number[]): (left: Operand, right: Operand) => Code {
+function binary(...opcode: number[]): (left: WasmValue, right: WasmValue) => Code {
   return (left, right) => [...push(left), ...push(right), ...opcode]
 }
 
-function loadOf(...opcode: number[]): (address: Operand, offset?: number) => Code {
+function loadOf(...opcode: number[]): (address: WasmValue, offset?: number) => Code {
   return (address, offset = 0) => [...push(address), ...opcode, 0x00, ...unsigned(offset)]
 }
 
@@ -39,14 +39,14 @@ const GET_LOCAL = 0x20
 const SET_LOCAL = 0x21
 const NO_RESULT = 0x40
 const END = 0x0b
-const set = (local: Code, value: Operand): Code => [...push(value), SET_LOCAL, local[1]!]
+const set = (local: Code, value: WasmValue): Code => [...push(value), SET_LOCAL, local[1]!]
 
 /** The instructions. Comparisons are signed and give 0 or 1. */
 export const op = {
   /** The parameter or local variable with this index. Parameters come first. */
   local: (index: number): Code => [GET_LOCAL, index],
   set,
-  advance: (local: Code, by: Operand): Code => set(local, op.add(local, by)),
+  advance: (local: Code, by: WasmValue): Code => set(local, op.add(local, by)),
   add: binary(0x6a),
   subtract: binary(0x6b),
   and: binary(0x71),
@@ -59,13 +59,13 @@ export const op = {
   atLeast: binary(0x4e),
   atLeastUnsigned: binary(0x4f),
   /** Chooses a value without a branch. Both values are evaluated. */
-  select: (condition: Code, yes: Operand, no: Operand): Code => [...push(yes), ...push(no), ...condition, 0x1b],
+  select: (condition: Code, yes: WasmValue, no: WasmValue): Code => [...push(yes), ...push(no), ...condition, 0x1b],
   /** Loads are little-endian and read at `address + offset`. The offset cannot be negative. */
   load8: loadOf(0x2d),
   load16: loadOf(0x2f),
   load32: loadOf(0x28),
   loadVector: loadOf(0xfd, 0x00),
-  storeVector: (address: Operand, offset: number, vector: Code): Code => [
+  storeVector: (address: WasmValue, offset: number, vector: Code): Code => [
     ...[...push(address), ...vector],
     ...[0xfd, 0x0b, 0x00, ...unsigned(offset)],
   ],
@@ -75,11 +75,11 @@ export const op = {
   when: (condition: Code, ...body: Code[]): Code => [...condition, 0x04, NO_RESULT, ...body.flat(), END],
   either: (condition: Code, yes: Code, no: Code): Code => [...condition, 0x04, NO_RESULT, ...yes, 0x05, ...no, END],
   /** Emits a do-while loop: runs `body`, and repeats it while `condition` holds. */
-  repeat: (body: readonly Code[], condition: Operand): Code => [
+  repeat: (body: readonly Code[], condition: WasmValue): Code => [
     ...[0x03, NO_RESULT, ...body.flat()],
     ...[...push(condition), 0x0d, 0x00, END],
   ],
-  return: (value: Operand): Code => [...push(value), 0x0f],
+  return: (value: WasmValue): Code => [...push(value), 0x0f],
 }
 
 /** A function of a module. */

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { Millis } from '../ports.js'
 import { printable } from '../text.js'
-import { childOf, childrenOf, type Element, integerOf, isTrue, octetsOf, oidOf, readElement, TAG } from './der.js'
+import { childOf, childrenOf, type DerElement, integerOf, isTrue, octetsOf, oidOf, readElement, TAG } from './der.js'
 import { canonicalName, distinguishedName } from './distinguished-name.js'
 import { decodeTime } from './validity.js'
 
@@ -32,13 +32,13 @@ export function parseCertificate(der: Buffer): X509Certificate {
 }
 
 /** The signed fields: serial number, algorithm, issuer, validity, subject, public key, optional ones. */
-function fieldsOf(der: Buffer): Element[] {
+function fieldsOf(der: Buffer): DerElement[] {
   const fields = childrenOf(childOf(readElement(der), 0)).filter(({ tag }) => tag !== TAG.explicit)
   if (fields.length < 6) throw new Error('a certificate is damaged')
   return fields
 }
 
-export function subjectOf(der: Buffer): Element {
+export function subjectOf(der: Buffer): DerElement {
   return fieldsOf(der)[4]!
 }
 
@@ -59,10 +59,10 @@ export interface Certificate {
   /** The X.509 version. Versions 1 and 2 have no extensions. */
   readonly version: number
   readonly serialNumber: Buffer
-  readonly signatureAlgorithm: Element
-  readonly issuer: Element
-  readonly subject: Element
-  readonly keyAlgorithm: Element
+  readonly signatureAlgorithm: DerElement
+  readonly issuer: DerElement
+  readonly subject: DerElement
+  readonly keyAlgorithm: DerElement
   readonly extensions: ReadonlyMap<string, CertificateExtension>
 }
 
@@ -101,13 +101,13 @@ export function isSelfIssued({ issuer, subject }: Certificate): boolean {
 }
 
 /** The value of an extension, or null. */
-export function extensionOf({ extensions }: Certificate, oid: string): Element | null {
+export function extensionOf({ extensions }: Certificate, oid: string): DerElement | null {
   const found = extensions.get(oid)
   return found === undefined ? null : readElement(found.bytes)
 }
 
 /** The entries of an extension that is a list. A missing extension has none. */
-export function entriesOf(certificate: Certificate, oid: string): Element[] {
+export function entriesOf(certificate: Certificate, oid: string): DerElement[] {
   const value = extensionOf(certificate, oid)
   return value === null ? [] : childrenOf(value)
 }
@@ -126,7 +126,7 @@ export function nameOf({ raw }: { readonly raw: Buffer }): string {
   return nameText(subjectOf(raw))
 }
 
-export function nameText(name: Element): string {
+export function nameText(name: DerElement): string {
   return printable(distinguishedName(name).slice(0, NAME_LENGTH_MAX))
 }
 

@@ -22,7 +22,7 @@ const CONSTRUCTED = 0x20
 const OPEN_LENGTH = 0x80
 const DEPTH_MAX = 32
 
-export interface Element {
+export interface DerElement {
   readonly tag: number
   readonly content: Buffer
   /** The whole element, including its tag and length. */
@@ -34,7 +34,7 @@ function damaged(): never {
 }
 
 /** The element at the start of `bytes`. */
-export function readElement(bytes: Buffer, depth = 0): Element {
+export function readElement(bytes: Buffer, depth = 0): DerElement {
   const [tag, first] = bytes
   if (tag === undefined || first === undefined || depth > DEPTH_MAX) damaged()
   if (first === OPEN_LENGTH) {
@@ -50,38 +50,38 @@ export function readElement(bytes: Buffer, depth = 0): Element {
   return { tag, content: bytes.subarray(start, end), encoded: bytes.subarray(0, end) }
 }
 
-export function childrenOf(element: Element | undefined): Element[] {
+export function childrenOf(element: DerElement | undefined): DerElement[] {
   if (element === undefined || (element.tag & CONSTRUCTED) === 0) damaged()
-  const children: Element[] = []
+  const children: DerElement[] = []
   for (let at = 0; at < element.content.length; at += children.at(-1)!.encoded.length) {
     children.push(readElement(element.content.subarray(at)))
   }
   return children
 }
 
-export function childOf(element: Element | undefined, index: number): Element {
+export function childOf(element: DerElement | undefined, index: number): DerElement {
   return childrenOf(element)[index] ?? damaged()
 }
 
 /** The bytes of an octet string, which BER may split into parts. */
-export function octetsOf(element: Element | undefined): Buffer {
+export function octetsOf(element: DerElement | undefined): Buffer {
   if (element === undefined) damaged()
   if ((element.tag & CONSTRUCTED) === 0) return element.content
   return Buffer.concat(childrenOf(element).map(part => part.content))
 }
 
 /** An integer that is not negative and has at most 48 bits. */
-export function integerOf(element: Element | undefined, tag: number = TAG.integer): number {
+export function integerOf(element: DerElement | undefined, tag: number = TAG.integer): number {
   if (element?.tag !== tag || element.content.length < 1 || element.content.length > 6) damaged()
   return element.content.readUIntBE(0, element.content.length)
 }
 
-export function isTrue(element: Element | undefined): boolean {
+export function isTrue(element: DerElement | undefined): boolean {
   return element?.tag === TAG.boolean && element.content.some(byte => byte !== 0)
 }
 
 /** An object identifier as '2.5.4.3'. */
-export function oidOf(element: Element | undefined): string {
+export function oidOf(element: DerElement | undefined): string {
   if (element?.tag !== TAG.oid || element.content.length > 256) damaged()
   const numbers: bigint[] = []
   let number = 0n

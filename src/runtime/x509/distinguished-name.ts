@@ -1,4 +1,4 @@
-import { childOf, childrenOf, type Element, oidOf, TAG } from './der.js'
+import { childOf, childrenOf, type DerElement, oidOf, TAG } from './der.js'
 
 /** The attributes that RFC 2253 names. All others appear as an object identifier and hexadecimal DER. */
 const KEYWORDS = new Map([
@@ -17,14 +17,14 @@ const KEYWORDS = new Map([
 const TEXT_TAGS = [0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]
 
 /** A name as Java's `X500Principal.getName()` prints it. ACLs and mapping rules depend on every character. */
-export function distinguishedName(name: Element): string {
+export function distinguishedName(name: DerElement): string {
   return childrenOf(name)
     .reverse()
     .map(part => childrenOf(part).map(attributeText).join('+'))
     .join(',')
 }
 
-function attributeText(attribute: Element): string {
+function attributeText(attribute: DerElement): string {
   const oid = oidOf(childOf(attribute, 0))
   const { tag, content, encoded } = childOf(attribute, 1)
   const keyword = KEYWORDS.get(oid)
@@ -40,16 +40,16 @@ function attributeText(attribute: Element): string {
 }
 
 /** Normalizes a name for comparison as Java does: case, extra spaces and the usual string types do not matter. */
-export function canonicalName(name: Element): string {
+export function canonicalName(name: DerElement): string {
   return canonicalParts(name).join()
 }
 
 /** The parts of `canonicalName`, the most general one first. */
-export function canonicalParts(name: Element): string[] {
+export function canonicalParts(name: DerElement): string[] {
   return childrenOf(name).map(part => JSON.stringify(childrenOf(part).map(canonicalAttribute).sort()))
 }
 
-function canonicalAttribute(attribute: Element): string {
+function canonicalAttribute(attribute: DerElement): string {
   const oid = oidOf(childOf(attribute, 0))
   const { tag, content, encoded } = childOf(attribute, 1)
   if (!KEYWORDS.has(oid) || (tag !== TAG.utf8 && tag !== TAG.printable)) return `${oid}#${encoded.toString('hex')}`

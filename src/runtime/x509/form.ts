@@ -3,10 +3,10 @@
  * in this folder skip what they do not need, so neither would notice.
  */
 import { type Certificate, CertificateRefusal, EXTENSION, nameOf } from './certificate.js'
-import { childrenOf, type Element, readElement, TAG } from './der.js'
+import { childrenOf, type DerElement, readElement, TAG } from './der.js'
 
 /** Checks the ASN.1 structure of an element. For a mismatch, it returns false or throws. */
-type Form = (element: Element) => boolean
+type Form = (element: DerElement) => boolean
 
 /** The tags of the kinds of GeneralName. */
 export const NAME = { other: 0xa0, mail: 0x81, dns: 0x82, directory: 0xa4, uri: 0x86, ip: 0x87, id: 0x88 } as const

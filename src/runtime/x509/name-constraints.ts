@@ -3,12 +3,12 @@
  * names, and its verdict may be about another path.
  */
 import { type Certificate, CertificateRefusal, EXTENSION, entriesOf, isSelfIssued, nameOf } from './certificate.js'
-import { childOf, childrenOf, type Element, oidOf, readElement, TAG } from './der.js'
+import { childOf, childrenOf, type DerElement, oidOf, readElement, TAG } from './der.js'
 import { canonicalParts } from './distinguished-name.js'
 import { isMalformed, NAME } from './form.js'
 import { addressBytes, commonNameOf } from './host-name.js'
 
-type Name = Pick<Element, 'tag' | 'content'>
+type Name = Pick<DerElement, 'tag' | 'content'>
 
 const MAIL_ADDRESS = '1.2.840.113549.1.9.1'
 const HOST_NAME = /^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i

@@ -1,5 +1,5 @@
 import type { Millis } from '../ports.js'
-import { type Element, encode, TAG } from './der.js'
+import { type DerElement, encode, TAG } from './der.js'
 
 /* The times in certificates. Test libraries replace the global date class, so this module has its own calendar. */
 
@@ -25,7 +25,7 @@ export function encodeTime(time: Millis): Buffer {
   return year < 2050 ? encode(TAG.utcTime, Buffer.from(text.slice(2))) : encode(TAG.generalizedTime, Buffer.from(text))
 }
 
-export function decodeTime({ tag, content }: Element): Millis {
+export function decodeTime({ tag, content }: DerElement): Millis {
   const text = content.toString('latin1')
   const century = tag !== TAG.utcTime ? '' : text < '50' ? '20' : '19'
   const match = /^(\d{4})(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])([01]\d|2[0-3])([0-5]\d)([0-5]\d)Z$/.exec(century + text)

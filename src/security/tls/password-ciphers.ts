@@ -11,7 +11,7 @@ import {
 import pbe from 'node-forge/lib/pbe.js'
 import rc2 from 'node-forge/lib/rc2.js'
 import util from 'node-forge/lib/util.js'
-import { childOf, childrenOf, type Element, integerOf, octetsOf, oidOf, TAG } from '../../runtime/x509/der.js'
+import { childOf, childrenOf, type DerElement, integerOf, octetsOf, oidOf, TAG } from '../../runtime/x509/der.js'
 
 /*
  * The password protection of PKCS #12 stores and PKCS #8 keys. Java still opens the old ciphers, which OpenSSL 3 has
@@ -70,12 +70,12 @@ function unsupported(oid: string): never {
   throw new UnsupportedAlgorithm(`the algorithm ${oid} is not supported`)
 }
 
-function lookUp<T>(table: ReadonlyMap<string, T>, algorithm: Element): T {
+function lookUp<T>(table: ReadonlyMap<string, T>, algorithm: DerElement): T {
   const oid = oidOf(childOf(algorithm, 0))
   return table.get(oid) ?? unsupported(oid)
 }
 
-function iterationsOf(element: Element | undefined): number {
+function iterationsOf(element: DerElement | undefined): number {
   const count = element === undefined ? 1 : integerOf(element)
   if (count < 1 || count > ITERATIONS_MAX) {
     throw new UnsupportedAlgorithm(`${count} iterations: allowed is 1 to ${ITERATIONS_MAX}`)
@@ -84,7 +84,7 @@ function iterationsOf(element: Element | undefined): number {
 }
 
 /** Derives a key as PKCS #12 does. `parameters` has the salt and iterations. `length` defaults to the hash size. */
-function derive(password: string, parameters: Element[], hash: string, purpose: number, length?: number): Buffer {
+function derive(password: string, parameters: DerElement[], hash: string, purpose: number, length?: number): Buffer {
   let input = ''
   const digestLength = createHash(hash).digest().length
   const digest = {
@@ -106,7 +106,7 @@ function derive(password: string, parameters: Element[], hash: string, purpose: 
   return Buffer.from(key.getBytes(), 'latin1')
 }
 
-export function verifyMac(macData: Element, content: Buffer, password: string): void {
+export function verifyMac(macData: DerElement, content: Buffer, password: string): void {
   const [mac, ...parameters] = childrenOf(macData)
   const hash = lookUp(DIGESTS, childOf(mac, 0))
   const key = derive(password, parameters, hash, PURPOSE.mac)
@@ -115,7 +115,7 @@ export function verifyMac(macData: Element, content: Buffer, password: string): 
 }
 
 /** Opens an EncryptedPrivateKeyInfo of PKCS #8. */
-export function decryptKey(info: Element, password: string): KeyObject {
+export function decryptKey(info: DerElement, password: string): KeyObject {
   const [algorithm, encrypted] = [childOf(info, 0), octetsOf(childOf(info, 1))]
   try {
     return createPrivateKey({ key: decrypt(algorithm, encrypted, password), format: 'der', type: 'pkcs8' })
@@ -124,7 +124,7 @@ export function decryptKey(info: Element, password: string): KeyObject {
   }
 }
 
-export function decrypt(algorithm: Element, encrypted: Buffer, password: string): Buffer {
+export function decrypt(algorithm: DerElement, encrypted: Buffer, password: string): Buffer {
   const parameters = childOf(algorithm, 1)
   const oid = oidOf(childOf(algorithm, 0))
   if (oid === PBES2) return decryptPbes2(parameters, encrypted, password)
@@ -135,7 +135,7 @@ export function decrypt(algorithm: Element, encrypted: Buffer, password: string)
   return decipherOld(cipher, key, iv, encrypted)
 }
 
-function decryptPbes1(algorithm: Element, encrypted: Buffer, password: string): Buffer {
+function decryptPbes1(algorithm: DerElement, encrypted: Buffer, password: string): Buffer {
   const { cipher, hash } = lookUp(PBES1_CIPHERS, algorithm)
   const [salt, iterations] = childrenOf(childOf(algorithm, 1))
   let derived = Buffer.concat([Buffer.from(password), octetsOf(salt)])
@@ -174,7 +174,7 @@ function rc4(key: Buffer, encrypted: Buffer): Buffer {
   return Buffer.from(encrypted.map((byte, index) => byte ^ swap((index + 1) % 256, 0)))
 }
 
-function decryptPbes2(parameters: Element, encrypted: Buffer, password: string): Buffer {
+function decryptPbes2(parameters: DerElement, encrypted: Buffer, password: string): Buffer {
   const [derivation, scheme] = [childOf(parameters, 0), childOf(parameters, 1)]
   const oid = oidOf(childOf(derivation, 0))
   if (oid !== PBKDF2) unsupported(oid)

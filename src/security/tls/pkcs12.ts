@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
 import { buildChain, parseCertificate } from '../../runtime/x509/certificate.js'
-import { childOf, childrenOf, type Element, octetsOf, oidOf, readElement } from '../../runtime/x509/der.js'
+import { childOf, childrenOf, type DerElement, octetsOf, oidOf, readElement } from '../../runtime/x509/der.js'
 import { decrypt, decryptKey, verifyMac } from './password-ciphers.js'
 import type { KeyEntry, Store } from './stores.js'
 
@@ -23,7 +23,7 @@ export class LockedCertificates extends Error {}
 
 interface Bag {
   readonly type: string
-  readonly value: Element
+  readonly value: DerElement
   readonly alias: string | null
   /** An id that a key and its certificate have in common. */
   readonly keyId: string | null
@@ -55,11 +55,11 @@ export function readPkcs12(bytes: Buffer, password: string | null): Store {
 }
 
 /** Returns the value of an ASN.1 sequence that consists of a type OID and a tagged value. */
-function contentOf(pair: Element | undefined): Element {
+function contentOf(pair: DerElement | undefined): DerElement {
   return childOf(childOf(pair, 1), 0)
 }
 
-function readBags(part: Element, password: string | null): Bag[] {
+function readBags(part: DerElement, password: string | null): Bag[] {
   const content = contentOf(part)
   if (oidOf(childOf(part, 0)) === OID.data) return childrenOf(readElement(octetsOf(content))).map(readBag)
   if (password === null) {
@@ -69,7 +69,7 @@ function readBags(part: Element, password: string | null): Bag[] {
   return childrenOf(readElement(decrypt(childOf(encrypted, 1), octetsOf(childOf(encrypted, 2)), password))).map(readBag)
 }
 
-function readBag(element: Element): Bag {
+function readBag(element: DerElement): Bag {
   const [type, , list] = childrenOf(element)
   const pairs = list === undefined ? [] : childrenOf(list)
   const attributes = new Map(pairs.map(pair => [oidOf(childOf(pair, 0)), childrenOf(childOf(pair, 1))[0]?.content]))
