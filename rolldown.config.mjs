@@ -39,7 +39,7 @@ const brokerModules =
   /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|replication\/tiered|serde|services|telemetry|testing|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/node\/tls)/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
-const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|say|signals)\.js/
+const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|output|signals)\.js/
 
 /** Small modules that each start needs, but that other scripts use too. */
 const startModules = /dist\/src\/(cli\/node\/(exposure|first-format)|kafka-client\/address|services\/node-servers)\.js/

@@ -42,7 +42,7 @@ export type {
   SchemaInput,
   SubjectDefinition,
 } from './testing/controls/schemas/schema-types.js'
-export type { ConsoleLogger } from './testing/logger-of.js'
+export type { ConsoleLogger } from './testing/logger.js'
 export type { BrokerOptions, OptionValue } from './testing/option-texts.js'
 export type { ClientCertificate, EmbeddedTls, SecurityOptions } from './testing/security-options.js'
 export type { EmbeddedBroker, StartBrokerOptions } from './testing/start-broker.js'

@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.js'
-import { REMOTE_METADATA_TOPIC } from '../config/tiering-settings.js'
+import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
 import { type TopicConfig, topicConfigOf } from '../config/topic-config.js'
 import { changeWarnings } from '../config/warnings.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { decodeText } from '../config/text-file.js'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { CertificateAuthority } from '../security/tls/certificate-authority.js'
-import { say } from './say.js'
+import { say } from './output.js'
 
 export interface CertificatesOptions {
   readonly out: string

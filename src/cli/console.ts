@@ -8,10 +8,10 @@ import { remoteRegistry } from '../serde/registry/remote-registry.js'
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type Identity, User } from '../services/console/user.js'
 import { isLoopback, parseAddress } from '../services/http/address.js'
+import { targetOf, withoutVariablesIfNamed } from './connection/target.js'
 import { createLogger } from './node/logger.js'
-import { say } from './say.js'
+import { say } from './output.js'
 import { onSignals } from './signals.js'
-import { targetOf, withoutVariablesIfNamed } from './target.js'
 
 export interface ConsoleFlags {
   readonly listen: string

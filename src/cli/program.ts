@@ -8,9 +8,9 @@ import type { DoctorOptions } from './doctor/doctor.js'
 import type { ClusterOptions } from './local-cluster/cluster.js'
 import type { FormatOptions } from './node/format.js'
 import type { StartOptions } from './node/start.js'
+import { say } from './output.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
 import type { RestoreFlags } from './restore/restore.js'
-import { say } from './say.js'
 import { complainOfUsage, USAGE_STATUS } from './usage.js'
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
@@ -216,7 +216,7 @@ function addContainer(program: Command): void {
 
   // In the container image, kafka-topics.sh and Kafka's other scripts are links that call this command.
   program.command('kafka-tool <name> [words...]', { hidden: true }).action(async (name: string, words: string[]) => {
-    const { runTool } = await import('./kafka-tools/run-tool.js')
+    const { runTool } = await import('./container/kafka-tools/run-tool.js')
     process.exitCode = await runTool(name, words, process)
   })
 

@@ -6,8 +6,8 @@ import { bareSecurityNames, type ConfigMap, overlay, perBrokerNames, readOnlyNam
 import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { clientMessage } from './problem.js'
 import { optionWithVariable } from './providers.js'
-import { retentionChangeProblem } from './remote-retention.js'
 import { readNode } from './start.js'
+import { retentionChangeProblem } from './tiering/remote-retention.js'
 import { isKnownClass, parseValue, splitList } from './values.js'
 
 /**

@@ -5,7 +5,7 @@ import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityPro
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
 import { type ProviderSources, resolveVariables } from './providers.js'
-import { tieringProblems } from './tiering-settings.js'
+import { tieringProblems } from './tiering/tiering-settings.js'
 import { type HostPort, parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
 

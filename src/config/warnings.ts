@@ -5,7 +5,7 @@ import { whyInapplicable } from './inapplicable.js'
 import type { ConfigMap } from './layers.js'
 import type { OptionScope } from './option.js'
 import { brokerOptionOf, brokerOptions, findOption, listenerBaseName } from './options.js'
-import { isTieringOption, tieringWarning } from './tiering-settings.js'
+import { isTieringOption, tieringWarning } from './tiering/tiering-settings.js'
 import { parseValue } from './values.js'
 
 /** Options of earlier Kafka versions, and why they are gone. */

@@ -1,4 +1,4 @@
-import { parseStoreUrl, type StoreLocation } from '../config/store-url.js'
+import { parseStoreUrl, type StoreLocation } from '../config/tiering/store-url.js'
 import type { ObjectStore } from './object-store.js'
 
 /**

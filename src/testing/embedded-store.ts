@@ -1,4 +1,4 @@
-import { storeOptionsOf } from '../config/tiering-settings.js'
+import { storeOptionsOf } from '../config/tiering/tiering-settings.js'
 import { folderCallsEnded } from '../runtime/node/folder-calls.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 

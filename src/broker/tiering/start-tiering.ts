@@ -1,4 +1,4 @@
-import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../config/tiering-settings.js'
+import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../config/tiering/tiering-settings.js'
 import type { TopicMaker } from '../../controller/internal-topics.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import { OWN_CLIENT_ID } from '../../peers/broker-clients.js'

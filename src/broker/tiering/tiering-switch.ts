@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { tieringSettingsOf } from '../../config/tiering-settings.js'
+import { tieringSettingsOf } from '../../config/tiering/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { ObjectStore } from '../../object-store/object-store.js'

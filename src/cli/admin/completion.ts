@@ -6,9 +6,9 @@ import { Client } from '../../kafka-client/client.js'
 import { topicNames } from '../../kafka-client/partitions.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { subjectNames } from '../../serde/registry/subjects.js'
-import { Profiles } from '../profile-store.js'
-import { say } from '../say.js'
-import { type Environment, type Target, targetOf } from '../target.js'
+import { Profiles } from '../connection/profile-store.js'
+import { type Environment, type Target, targetOf } from '../connection/target.js'
+import { say } from '../output.js'
 import { type Stdio, Terminal } from './terminal.js'
 
 const SCRIPTS = {

@@ -3,9 +3,9 @@ import { resolve } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
 import { addressText } from '../../kafka-client/address.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
-import { settingsOf } from '../client-settings.js'
-import type { Profiles } from '../profile-store.js'
-import { registryOf } from '../registry-settings.js'
+import { settingsOf } from '../connection/client-settings.js'
+import type { Profiles } from '../connection/profile-store.js'
+import { registryOf } from '../connection/registry-settings.js'
 import { table } from './table.js'
 
 /** The output of a command: `data` is printed with --json, and `lines` otherwise. */

@@ -7,8 +7,8 @@ import { printable } from '../../runtime/text.js'
 import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
-import { say } from '../say.js'
-import { targetOf, withoutVariablesIfNamed } from '../target.js'
+import { targetOf, withoutVariablesIfNamed } from '../connection/target.js'
+import { say } from '../output.js'
 import { reportJson, reportText } from './report.js'
 
 export interface DoctorOptions {

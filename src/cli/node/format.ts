@@ -6,8 +6,8 @@ import { FormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
-import { advertisedHostName } from '../container/host-name.js'
-import { say } from '../say.js'
+import { say } from '../output.js'
+import { advertisedHostName } from './host-name.js'
 import { loadConfig } from './load-config.js'
 
 export interface QuorumFlags {

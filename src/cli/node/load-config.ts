@@ -6,7 +6,7 @@ import { singleNodeOptions } from '../../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../../config/sources.js'
 import { brokerConfigFrom, type StartInput } from '../../config/start.js'
 import { decodeText } from '../../config/text-file.js'
-import { storeOptionsOf } from '../../config/tiering-settings.js'
+import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { isLocal } from '../../kafka-client/address.js'
 import { nodeProviderSources } from '../../runtime/node/system-properties.js'
 

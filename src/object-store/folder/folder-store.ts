@@ -5,7 +5,7 @@ import { isDiskError } from '#storage/disk.js'
 import { addLanes } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { mapConcurrently } from '../../base/concurrency.js'
-import type { FolderLocation } from '../../config/store-url.js'
+import type { FolderLocation } from '../../config/tiering/store-url.js'
 import type { Millis } from '../../runtime/ports.js'
 import { expectKey, isKey } from '../keys.js'
 import {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { type BucketLocation, expectEndpoint, expectRegion, StoreUrlError } from '../../config/store-url.js'
+import { type BucketLocation, expectEndpoint, expectRegion, StoreUrlError } from '../../config/tiering/store-url.js'
 import { Proxies } from './proxies.js'
 import { S3Error } from './s3-error.js'
 

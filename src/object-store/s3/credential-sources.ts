@@ -1,5 +1,5 @@
 import { AwsV4Signer } from 'aws4fetch'
-import { type AccessKey, expectEndpoint } from '../../config/store-url.js'
+import { type AccessKey, expectEndpoint } from '../../config/tiering/store-url.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import {

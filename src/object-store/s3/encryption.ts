@@ -1,4 +1,4 @@
-import type { BucketLocation } from '../../config/store-url.js'
+import type { BucketLocation } from '../../config/tiering/store-url.js'
 import type { HttpAnswer } from './http-client.js'
 import { S3Error } from './s3-error.js'
 

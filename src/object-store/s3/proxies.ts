@@ -6,7 +6,7 @@
  */
 import { BlockList, isIP } from 'node:net'
 import { unescape as percentDecoded } from 'node:querystring'
-import type { BucketLocation } from '../../config/store-url.js'
+import type { BucketLocation } from '../../config/tiering/store-url.js'
 import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'

@@ -1,4 +1,4 @@
-import type { BucketLocation } from '../../config/store-url.js'
+import type { BucketLocation } from '../../config/tiering/store-url.js'
 import { expectKey, isKey } from '../keys.js'
 import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
 import { StoreFailure } from '../object-store.js'

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { Limiter } from '#storage/queue/limiter.js'
 import { allFinished } from '../../base/concurrency.js'
-import type { BucketLocation } from '../../config/store-url.js'
+import type { BucketLocation } from '../../config/tiering/store-url.js'
 import type { ObjectContent } from '../object-store.js'
 import { type BucketClient, parseDocument, type S3Request } from './bucket-client.js'
 import { Encryption } from './encryption.js'

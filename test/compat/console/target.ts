@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
+import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-url.js'
 import { startBroker } from '#src/index.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { childrenOf, parseXml, textAt } from '#src/object-store/s3/xml.js'

@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
-import { type BucketLocation, parseStoreUrl } from '#src/config/store-url.js'
+import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-url.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'

@@ -1,5 +1,5 @@
 import { sum } from '../../../base/lists.js'
-import { StoreUrlError } from '../../../config/store-url.js'
+import { StoreUrlError } from '../../../config/tiering/store-url.js'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { StoreFailure } from '../../../object-store/object-store.js'

@@ -1,8 +1,8 @@
 /** `ottla pod backup`: the pod of the chart's CronJob makes one backup as the user admin. */
 import { readFileSync } from 'node:fs'
 import { writeCommandConfig } from './node-options.js'
-import { runOwnCommand } from './own-command.js'
 import type { Pod } from './settings.js'
+import { runOwnCommand } from './subcommands.js'
 
 /** Builds the backup command. Its arguments come from a file, because Kubernetes expands `$(NAME)` in `args`. */
 export function backupCommandOf(pod: Pod): string[] {

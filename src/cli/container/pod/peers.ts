@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { Client } from '../../../kafka-client/client.js'
-import { settingsOf } from '../../client-settings.js'
+import { settingsOf } from '../../connection/client-settings.js'
 
 const HTTP_TIMEOUT_MS = 3000
 const KAFKA_TIMEOUT_MS = 5000

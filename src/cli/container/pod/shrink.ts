@@ -6,11 +6,11 @@
  */
 import { ascending } from '../../../base/lists.js'
 import { registeredBrokers } from '../../../kafka-client/admin/registrations.js'
-import { say } from '../../say.js'
+import { say } from '../../output.js'
 import { writeCommandConfig } from './node-options.js'
-import { runOwnCommand } from './own-command.js'
 import { isGone, withClient } from './peers.js'
 import { CONTROLLERS, hostOf, type Pod, type PodSettings } from './settings.js'
+import { runOwnCommand } from './subcommands.js'
 
 export interface ShrinkSteps {
   /** The registered brokers, fenced ones included. Rejects if the cluster does not respond. */

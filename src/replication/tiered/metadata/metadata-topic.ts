@@ -4,7 +4,7 @@ import { isCompressionLoaded, loadCompression } from '#protocol/records/compress
 import { describeBatch } from '#protocol/records/reader.js'
 import { groupBy } from '../../../base/lists.js'
 import { Deadline, Retry } from '../../../base/retry.js'
-import { REMOTE_METADATA_TOPIC } from '../../../config/tiering-settings.js'
+import { REMOTE_METADATA_TOPIC } from '../../../config/tiering/tiering-settings.js'
 import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
 import type { BrokerClients } from '../../../peers/broker-clients.js'
 import { PeerError } from '../../../peers/peer.js'

@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
-import { runTool } from '#src/cli/kafka-tools/run-tool.js'
+import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
 import { freePort } from '../../../support/spawned-broker.js'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadImageConfig, loadRunningConfig } from '#src/cli/container/image-config.js'
-import { tieringSettingsOf } from '#src/config/tiering-settings.js'
+import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
 
 function load(environment: Readonly<Record<string, string>>) {
   const read = loadImageConfig(environment, [])

@@ -1,7 +1,7 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'

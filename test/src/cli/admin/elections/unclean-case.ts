@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
 import { eventually } from '../../../../support/wait.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { judge, openTransactions } from '#src/kafka-client/admin/hanging-transactions.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { BrowsedTopic, existingTopic } from '#src/services/console/api/messages/browsed-topic.js'

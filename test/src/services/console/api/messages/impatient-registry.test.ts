@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import { startConsole } from '#src/services/console/server.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/client-settings.js'
+import { settingsOf } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'

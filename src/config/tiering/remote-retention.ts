@@ -1,10 +1,10 @@
 /** Kafka's rules for the local retention and the copy lag, of a topic and of the defaults of a broker. */
 import type { LogTiering } from '#storage/log/tiering-types.js'
-import { retentionMsOf } from './durations.js'
-import { longText } from './option.js'
-import type { BrokerValues, TopicValues } from './options.js'
-import { type Problem, problem } from './problem.js'
-import { invalidValue } from './values.js'
+import { retentionMsOf } from '../durations.js'
+import { longText } from '../option.js'
+import type { BrokerValues, TopicValues } from '../options.js'
+import { type Problem, problem } from '../problem.js'
+import { invalidValue } from '../values.js'
 
 type Unit = 'ms' | 'bytes'
 

@@ -1,10 +1,10 @@
 /** The stand-in for Kafka's script kafka-get-offsets. */
-import { sortedBy } from '../../base/lists.js'
-import type { Client } from '../../kafka-client/client.js'
-import { Failure, usage } from '../../kafka-client/failure.js'
-import { listOffsets } from '../../kafka-client/offsets.js'
-import { nameOf } from '../../kafka-client/partitions.js'
-import { printable } from '../../runtime/text.js'
+import { sortedBy } from '../../../base/lists.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
+import { listOffsets } from '../../../kafka-client/offsets.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { printable } from '../../../runtime/text.js'
 import type { Tool } from './tool.js'
 import { selectionOf } from './topics.js'
 

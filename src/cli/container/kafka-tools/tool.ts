@@ -1,4 +1,4 @@
-import type { Client } from '../../kafka-client/client.js'
+import type { Client } from '../../../kafka-client/client.js'
 import type { OptionKinds, ToolArguments } from './arguments.js'
 
 /** The work that a tool's command line asks for. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RunDisk } from '#src/testing/controls/lifecycle/run-disk.js'
+import { RunDisk } from '#src/testing/controls/lifecycle/killable-disk.js'
 import type { Disk, File } from '#storage/disk.js'
 
 test('disk operations of a killed node end before its next start, and no new ones begin', async () => {

@@ -1,8 +1,8 @@
 /** These tests only read settings. They connect to nothing. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Environment, type TargetFlags, targetOf, withoutVariablesIfNamed } from '#src/cli/target.js'
-import { testFolder } from './admin/folder.js'
+import { type Environment, type TargetFlags, targetOf, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
+import { testFolder } from '../admin/folder.js'
 
 const { path, file } = testFolder()
 const properties = (host: string) => `bootstrap.servers=${host}:1,${host}:2

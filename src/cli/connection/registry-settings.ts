@@ -1,10 +1,10 @@
 /** The address and the login of a schema registry, from the properties that Confluent's serializers use. */
 
-import type { Credentials } from '../base/http.js'
-import type { ConfigMap } from '../config/layers.js'
-import { loadTlsSettings } from '../kafka-client/dial-security.js'
-import { usage } from '../kafka-client/failure.js'
-import type { RemoteRegistry } from '../serde/registry/remote-registry.js'
+import type { Credentials } from '../../base/http.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { loadTlsSettings } from '../../kafka-client/dial-security.js'
+import { usage } from '../../kafka-client/failure.js'
+import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
 
 const PREFIX = 'schema.registry.'
 

@@ -6,7 +6,7 @@ import { singleNodeProfile } from '#src/config/profiles.js'
 import { validateTopicConfigs } from '#src/config/resource-checks.js'
 import { environmentSource } from '#src/config/sources.js'
 import { brokerConfigFrom } from '#src/config/start.js'
-import { tieringSettingsOf } from '#src/config/tiering-settings.js'
+import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
 import { topicConfigOf } from '#src/config/topic-config.js'
 
 type Options = Readonly<Record<string, string>>

@@ -1,4 +1,4 @@
-import type { ConfigMap } from './layers.js'
+import type { ConfigMap } from '../layers.js'
 
 /** An option that keeps tiered storage from working. The message is printed after the option's name. */
 export class UnusableOption extends Error {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
-import { runTool } from '#src/cli/kafka-tools/run-tool.js'
+import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { startBroker } from '#src/index.js'
-import { fillUntilRemote, storeOptions, TIERED, temporaryStore } from '../../../support/tiered-topic.js'
+import { fillUntilRemote, storeOptions, TIERED, temporaryStore } from '../../../../support/tiered-topic.js'
 
 test('kafka-get-offsets knows the offsets of both tiers', async () => {
   const topics = { events: { config: TIERED }, plain: { partitions: 2 } }

@@ -1,4 +1,4 @@
-import { usage } from '../../kafka-client/failure.js'
+import { usage } from '../../../kafka-client/failure.js'
 
 /** Maps the name of each option, without dashes, to whether it takes a value. */
 export type OptionKinds = Readonly<Record<string, 'flag' | 'value'>>

@@ -8,11 +8,11 @@
  *
  * A profile is used as a whole or not at all, so its credentials reach only its own brokers and its own registry.
  */
-import type { ConfigMap } from '../config/layers.js'
-import { addressText } from '../kafka-client/address.js'
-import type { ClientSettings } from '../kafka-client/connections.js'
-import { usage } from '../kafka-client/failure.js'
-import type { RemoteRegistry } from '../serde/registry/remote-registry.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { addressText } from '../../kafka-client/address.js'
+import type { ClientSettings } from '../../kafka-client/connections.js'
+import { usage } from '../../kafka-client/failure.js'
+import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
 import { settingsOf } from './client-settings.js'
 import { Profiles } from './profile-store.js'
 import { registryOf, registryUrlsOf } from './registry-settings.js'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { parseStoreUrl, StoreUrlError } from '#src/config/store-url.js'
-import { SeededRandom, testSeed } from '../../support/random.js'
+import { parseStoreUrl, StoreUrlError } from '#src/config/tiering/store-url.js'
+import { SeededRandom, testSeed } from '../../../support/random.js'
 
 test('a folder is a path or a file URL', () => {
   for (const path of ['store', '/a b/c', 'C:\\store', 'C:/store', './s3:x', 'C://store', './~', 's3/x', '~store']) {

@@ -1,11 +1,11 @@
 /** kafka-topics with --list, --describe and --create. */
 import { ErrorCode } from '#protocol/errors.js'
-import { topicConfigs } from '../../kafka-client/admin/configs.js'
-import { createTopic, untilLed } from '../../kafka-client/admin/topics.js'
-import type { Client } from '../../kafka-client/client.js'
-import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import { findTopics, type PartitionInfo, type Topic } from '../../kafka-client/partitions.js'
-import { printable } from '../../runtime/text.js'
+import { topicConfigs } from '../../../kafka-client/admin/configs.js'
+import { createTopic, untilLed } from '../../../kafka-client/admin/topics.js'
+import type { Client } from '../../../kafka-client/client.js'
+import { Failure, hasCode, usage } from '../../../kafka-client/failure.js'
+import { findTopics, type PartitionInfo, type Topic } from '../../../kafka-client/partitions.js'
+import { printable } from '../../../runtime/text.js'
 import { positiveNumber, type ToolArguments } from './arguments.js'
 import type { Tool, ToolTask } from './tool.js'
 
