@@ -8,10 +8,9 @@ import type { DoctorOptions } from './doctor/doctor.js'
 import type { ClusterOptions } from './local-cluster/cluster.js'
 import type { FormatOptions } from './node/format.js'
 import type { StartOptions } from './node/start.js'
-import { say } from './output.js'
+import { complainOfUsage, say, USAGE_STATUS } from './output.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
 import type { RestoreFlags } from './restore/restore.js'
-import { complainOfUsage, USAGE_STATUS } from './usage.js'
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
 const LOG_FORMATS = ['json', 'text']

@@ -1,7 +1,7 @@
-import { whyInapplicable } from './inapplicable.js'
 import type { AnyOption, OptionScope, Rule } from './option.js'
 import { optionsOf } from './options.js'
 import { topicOptions } from './topic-options.js'
+import { whyInapplicable } from './warnings.js'
 
 const TITLES: readonly (readonly [OptionScope, string, string])[] = [
   ['broker', 'Broker options', 'Set in the properties file, with `--override`, or with `KAFKA_` variables.'],

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Disk } from '#storage/disk.js'
-import type { Roles } from './roles.js'
+import type { Roles } from './option-texts.js'
 
 /** The content of cluster.json in the data directory of an embedded cluster, next to a folder for each node. */
 export interface ClusterFile {

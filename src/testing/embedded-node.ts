@@ -9,8 +9,7 @@ import { NodeServers } from '../services/node-servers.js'
 import type { Controls } from './controls/controls.js'
 import { RunDisk } from './controls/lifecycle/killable-disk.js'
 import { directoriesOf } from './controls/lifecycle/node-set.js'
-import { NodeStart } from './node-start.js'
-import type { Roles } from './roles.js'
+import type { Roles } from './option-texts.js'
 import type { ClusterNode } from './start-cluster.js'
 
 export const HOST = '127.0.0.1'
@@ -177,5 +176,35 @@ export class EmbeddedNode implements ClusterNode {
     this.#starting = null
     this.#broker = null
     return broker
+  }
+}
+
+/** The start of a node, which can be aborted. */
+class NodeStart {
+  readonly ready: Promise<void>
+  readonly #ended: Promise<never>
+  #reject: (error: Error) => void = () => {}
+  #error: Error | null = null
+
+  constructor(run: (own: NodeStart) => Promise<void>) {
+    this.#ended = new Promise((_resolve, reject) => {
+      this.#reject = reject
+    })
+    // Prevents an unhandled rejection if nothing waits for the promise.
+    this.#ended.catch(() => {})
+    this.ready = Promise.resolve().then(() => run(this))
+  }
+
+  end(error: Error): void {
+    this.#error = error
+    this.#reject(error)
+  }
+
+  expectNotEnded(): void {
+    if (this.#error !== null) throw this.#error
+  }
+
+  unlessEnded(step: Promise<void>): Promise<void> {
+    return Promise.race([step, this.#ended])
   }
 }

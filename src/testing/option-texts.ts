@@ -21,3 +21,6 @@ export function optionTexts(options: BrokerOptions = {}): readonly (readonly [st
 function isText(value: unknown): boolean {
   return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
 }
+
+/** `process.roles` of a node. */
+export type Roles = 'broker' | 'controller' | 'broker,controller'

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import {
   type ConfigChange,
   type ConfigTarget,

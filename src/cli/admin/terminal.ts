@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
+import { sizeText } from './table.js'
 
 /** The standard streams of `process`. Tests pass their own. */
 export interface Stdio {
@@ -97,4 +98,16 @@ export class Terminal {
       if (isSecret) stderr.write('\n')
     }
   }
+}
+
+/** Reads a stream to its end. Throws Failure if it has more than `bytesMax` bytes. */
+export async function readAll(input: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of input) {
+    bytes += chunk.length
+    if (bytes > bytesMax) throw new Failure(`the input is larger than ${sizeText(bytesMax)}`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
 }

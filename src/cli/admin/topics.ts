@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
 import { calendarAdvice } from '../../config/amounts.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
 import { toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
 import {
@@ -27,8 +27,7 @@ import {
 } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
-import type { LogPosition } from '../../kafka-client/offsets.js'
-import { EARLIEST, LATEST, listRanges, offsetsAt } from '../../kafka-client/offsets.js'
+import { EARLIEST, LATEST, type LogPosition, listRanges, offsetsAt } from '../../kafka-client/offsets.js'
 import {
   findTopics,
   getPartitions,

@@ -2,10 +2,9 @@ import { decodeText } from '../../config/text-file.js'
 import { type Credential, credentials, deleteCredential, setPassword } from '../../kafka-client/admin/users.js'
 import { missing, usage } from '../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
-import { readAll } from './records/input.js'
 import type { Session } from './session.js'
 import { counted, table } from './table.js'
-import type { Terminal } from './terminal.js'
+import { readAll, type Terminal } from './terminal.js'
 
 const PASSWORD_BYTES_MAX = 65536
 

@@ -13,8 +13,14 @@ import { createNodeRandom } from '../../runtime/node/random.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
 import { configOf } from '../node/load-config.js'
 import { checkedStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
-import { type Layout, layoutOf, type NodesFlags, nodeOptionsOf, type Shape } from './cluster-layout.js'
-import { serviceArguments } from './cluster-services.js'
+import {
+  type Layout,
+  layoutOf,
+  type NodesFlags,
+  nodeOptionsOf,
+  type Shape,
+  serviceArguments,
+} from './cluster-layout.js'
 
 export interface NodeProcess {
   readonly name: string

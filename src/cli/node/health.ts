@@ -9,7 +9,7 @@ import { Peer } from '../../peers/peer.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { loadRunningConfig } from '../container/image-config.js'
-import { complainOfUsage } from '../usage.js'
+import { complainOfUsage } from '../output.js'
 import { complain } from './start.js'
 
 /** Timeout of connecting and of each request, ms. */

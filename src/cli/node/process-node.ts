@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { type Broker, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { addressText } from '../../kafka-client/address.js'
 import { NodeServers } from '../../services/node-servers.js'
 import type { ServerUrls } from '../../testing/control-options.js'
 import type { SchemaSupport } from '../../testing/controls/data/encoding-input.js'
@@ -111,4 +113,19 @@ async function readSeed(path: string, config: BrokerConfig): Promise<Seed> {
   const seed = await parseSeedFile(path, bytes)
   expectRegistry(seed, config)
   return seed
+}
+
+/** Returns the fields of the log line that says that a node is ready. See docs/reference/http-api.md. */
+export function readyFields({ broker, urls }: ProcessNode): Record<string, unknown> {
+  const forClients = broker.listeners.find(({ kind }) => kind === 'broker')
+  return {
+    event: 'ready',
+    bootstrapServers: forClients === undefined ? null : addressText(forClients),
+    ...urls,
+    listeners: Object.fromEntries(broker.listeners.map(listener => [listener.name, addressText(listener)])),
+    clusterId: broker.clusterId,
+    nodeId: broker.nodeId,
+    logDirs: broker.logDirs.map(path => resolve(path)),
+    pid: process.pid,
+  }
 }

@@ -25,8 +25,7 @@ import { type ConfigChoices, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
 import { type ClusterIdChoice, Membership, type OtherCluster } from './membership.js'
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
-import { type NodeChoices, openNode, type ProcessNode } from './process-node.js'
-import { readyFields } from './ready-fields.js'
+import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
 
 export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock'> {
   readonly ephemeral?: boolean

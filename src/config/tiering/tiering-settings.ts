@@ -3,13 +3,17 @@ import type { BrokerConfig } from '../broker-config.js'
 import { tieredOptions } from '../broker-options/tiered.js'
 import type { ConfigMap } from '../layers.js'
 import { type Problem, problem } from '../problem.js'
-import { REMOTE_METADATA_TOPIC } from '../remote-metadata-topic.js'
 import { AIVEN_PLUGIN, aivenLocationOf, BACKEND_OPTION, expectPlainSegments, whyUnused } from './aiven-options.js'
 import { PluginOptions, UnusableOption } from './plugin-options.js'
 import { brokerRetentionProblem } from './remote-retention.js'
 import { parseStoreUrl, type StoreLocation, StoreUrlError } from './store-url.js'
 
-export { REMOTE_METADATA_TOPIC }
+/** The topic that records which segments are in the object store. Metadata responses do not mark it as internal. */
+export const REMOTE_METADATA_TOPIC = '__remote_log_metadata'
+
+export const REMOTE_METADATA_WARNING =
+  `${REMOTE_METADATA_TOPIC} says which segments the object store has. If it loses records, tiered topics lose their ` +
+  'remote records for good.'
 
 const ENABLE = 'remote.log.storage.system.enable'
 const URL_OPTION = 'remote.log.storage.url'

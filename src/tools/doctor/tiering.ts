@@ -1,7 +1,7 @@
 /** The check of tiered storage. */
 
 import type { ConfigMap } from '../../config/layers.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/remote-metadata-topic.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'
 import { leaderLogs } from '../../kafka-client/admin/leader-logs.js'
 import { Survey } from '../../kafka-client/admin/survey.js'

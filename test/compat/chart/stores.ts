@@ -1,7 +1,7 @@
 /** Checks of the values for tiered storage and backups. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { backupCommandOf } from '#src/cli/container/pod/backup.js'
+import { backupCommandOf } from '#src/cli/container/pod/subcommands.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { mount, temporaryPod } from '../../support/pod-files.js'

@@ -9,7 +9,7 @@ import { GROUP_BOUNDS } from '#src/config/resource-checks.js'
 import { topicOptions } from '#src/config/topic-options.js'
 
 /** Files of src/config that pass options on to the rest of the program. The others only declare and validate them. */
-const ACCESSORS = ['broker-config', 'durations', 'listeners', 'start', 'tiering-settings'].map(
+const ACCESSORS = ['broker-config', 'durations', 'listeners', 'start', 'tiering/tiering-settings'].map(
   name => `src/config/${name}.ts`,
 )
 /** The properties of a topic's configuration, each with the option from which it comes. */

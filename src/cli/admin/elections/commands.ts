@@ -11,7 +11,7 @@ export interface ElectionOptions {
 export function addElections(add: (syntax: string) => Command, run: Run): void {
   const preferred = lazy(async () => (await import('./preferred.js')).electPreferredLeaders)
   const unclean = lazy(async () => (await import('./unclean.js')).electUncleanLeaders)
-  const noteBlockedWrites = lazy(async () => (await import('./min-isr-note.js')).noteBlockedWrites)
+  const noteBlockedWrites = lazy(async () => (await import('./unclean.js')).noteBlockedWrites)
   careful(add('elect-leaders [topics...]'))
     .description('return partitions to their preferred leaders')
     .option('--unclean', 'instead, give partitions without a leader one that is out of sync, which loses records')

@@ -1,14 +1,18 @@
 /** `ottla cluster elect-leaders --unclean`: states what would be lost, and then elects. */
+
 import { groupBy, unique } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
-import { REMOTE_METADATA_TOPIC } from '../../../config/remote-metadata-topic.js'
+import { REMOTE_METADATA_TOPIC } from '../../../config/tiering/tiering-settings.js'
 import { backupNameOf } from '../../../kafka-client/admin/backup-groups.js'
+import { topicConfigs } from '../../../kafka-client/admin/configs.js'
 import { listGroups, offsetsOfGroups } from '../../../kafka-client/admin/group-list.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
+import { healthOf } from '../../../kafka-client/admin/topics.js'
 import { electSurvivors, examineLeaderless, type Leaderless } from '../../../kafka-client/admin/unclean-election.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, shellWord } from '../../../kafka-client/failure.js'
 import { choosePartitions, findTopics, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { abridged } from '../../../runtime/text.js'
 import type { Session } from '../session.js'
 import { counted, instantText } from '../table.js'
 import type { ElectionOptions } from './commands.js'
@@ -140,4 +144,18 @@ async function leadersOf(client: Client, partitions: readonly TopicPartition[]):
   })
   if (!isKnown) throw new Failure('the leaders are elected, but the brokers do not show all of them yet')
   return leaders
+}
+
+/** Warns of topics that have leaders, but too few running replicas for min.insync.replicas. */
+export async function noteBlockedWrites({ client, terminal }: Session, _options: unknown, names: readonly string[]) {
+  const running = new Set((await client.metadata([])).brokers.map(({ nodeId }) => nodeId))
+  const topics = await findTopics(client, names.length > 0 ? names : null)
+  const configs = await topicConfigs(client, topics, ['min.insync.replicas'])
+  const blocked = topics
+    .flatMap(({ partitions }) => partitions)
+    .filter(one => healthOf({ ...one, isr: one.replicas.filter(id => running.has(id)) }, configs) === 'under-min-isr')
+  if (blocked.length === 0) return
+  terminal.note(`Fewer replicas run than min.insync.replicas for ${abridged(unique(blocked.map(one => one.topic)))}.`)
+  terminal.note('Writes with acks=all fail there. Groups, transactions and new schemas need such writes too.')
+  terminal.note('Replace the lost nodes. To write with fewer copies until then, run the commands of `ottla doctor`.')
 }

@@ -12,9 +12,9 @@ import { planAssignments, sharingRacks, type WantedReplicas } from '../../../too
 import { knownPlaces } from '../../../tools/balance/cordon.js'
 import { readLayout, UNKNOWN_MIN_ISR } from '../../../tools/balance/read-layout.js'
 import { partitionsText } from '../../../tools/balance/texts.js'
-import { readAll } from '../records/input.js'
 import type { Session } from '../session.js'
 import { counted } from '../table.js'
+import { readAll } from '../terminal.js'
 import type { MoveFlags } from './flags.js'
 import { runPlan } from './run-plan.js'
 

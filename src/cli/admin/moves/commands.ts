@@ -1,8 +1,10 @@
-/** The definitions of `ottla cluster balance`, `drain`, `uncordon` and `cancel`. */
+/** The definitions of the commands that move replicas, such as `ottla cluster balance` and `ottla topics alter`. */
 import { type Command, Option } from 'commander'
 import { FULL_PERCENT, HEADROOM_PERCENT } from '../../../planner/goal.js'
 import { integer, nonEmpty, once, repeated } from '../../flag-values.js'
-import { careful, lazy, type Run } from '../definition.js'
+import { careful, lazy, numbers, type Run, tiering } from '../definition.js'
+import { alterTiering } from '../tiering.js'
+import * as topics from '../topics.js'
 import { moving } from './flags.js'
 
 export function addBalancing(add: (syntax: string) => Command, run: Run): void {
@@ -24,4 +26,51 @@ export function addBalancing(add: (syntax: string) => Command, run: Run): void {
   moving(ofNodes('drain')).description('cordon nodes or disks, and move all their replicas away').action(task('drain'))
   careful(ofNodes('uncordon')).description('let drained nodes or disks get replicas again').action(task('uncordon'))
   careful(add('cancel')).description('cancel the moves in progress, and remove their throttles').action(task('cancel'))
+}
+
+const FACTOR_MAX = 32767
+
+const assignTask = (name: keyof typeof import('./assign.js')) => lazy(async () => (await import('./assign.js'))[name])
+
+export function addAssigning(add: (syntax: string) => Command, run: Run): void {
+  add('assignment [topics...]')
+    .description("print where the replicas are, as Kafka's JSON for `cluster reassign`")
+    .action(run(assignTask('assignment')))
+  moving(add('reassign <file>'))
+    .description("place replicas as a file with Kafka's JSON says; - is standard input")
+    .action(run(assignTask('reassign')))
+  moving(
+    add('move <topics...>')
+      .description('move replicas between the disks of a node')
+      .addOption(new Option('--node <id>', 'the broker').argParser(once(integer(0))).makeOptionMandatory())
+      .requiredOption('--to-dir <path>', 'one of its log directories', once(nonEmpty))
+      .option('--from-dir <path>', 'only the replicas in this directory', once(nonEmpty))
+      .option('-p, --partition <numbers>', 'only these partitions', numbers),
+  ).action(run(assignTask('move')))
+}
+
+/** Defines `ottla topics alter`. One run changes either the partitions, the replication factor or the tiering. */
+export function addAlter(command: Command, run: Run): Command {
+  const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
+  const partitions = new Option('-p, --partitions <count>', 'the new total').argParser(integer(1)).conflicts(ofMoves)
+  command
+    .description('add partitions, change the replication factor, or turn tiered storage on or off')
+    .addOption(partitions)
+    .option('-r, --replication-factor <count>', 'copy or delete replicas to reach this', integer(1, FACTOR_MAX))
+  tiering(command).option('--no-tiered', 'delete the records that only the object store has, and stop using it')
+  for (const option of command.options.filter(({ long }) => /tiered|local-retention/.test(long!))) {
+    option.conflicts(['partitions', ...ofMoves])
+  }
+  return moving(command).action(() => {
+    const given = command.opts()
+    if (given.partitions !== undefined) return run(topics.alter).call(command)
+    if (given.replicationFactor !== undefined) return run(assignTask('changeFactor')).call(command)
+    if (given.tiered === false && given.localRetention !== undefined) {
+      return command.error("error: option '--no-tiered' cannot be used with option '--local-retention <limit>'")
+    }
+    if (given.tiered !== undefined || given.localRetention !== undefined) return run(alterTiering).call(command)
+    return command.error(
+      "error: required option '--tiered', '--partitions <count>' or '--replication-factor <count>' not specified",
+    )
+  })
 }

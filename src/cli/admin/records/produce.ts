@@ -15,10 +15,10 @@ import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup
 import type { Pair } from '../../flag-values.js'
 import { interruptible, type Session } from '../session.js'
 import { counted } from '../table.js'
+import { readAll } from '../terminal.js'
 import { type CodecFlags, wantsCodec, writingCodecOf } from './codec-options.js'
 import { type ImportFlags, inputFormatOf } from './import-options.js'
 import { type ImportedRecord, ImportProgress } from './import-progress.js'
-import { readAll } from './input.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly key?: string

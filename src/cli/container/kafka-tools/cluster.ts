@@ -9,8 +9,7 @@ import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, Failure, usage } from '../../../kafka-client/failure.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { printable } from '../../../runtime/text.js'
-import { positiveNumber, type ToolArguments } from './arguments.js'
-import type { Tool } from './tool.js'
+import { positiveNumber, type Tool, type ToolArguments } from './tool.js'
 
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 const POLL_MS = 250

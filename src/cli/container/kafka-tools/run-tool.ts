@@ -10,10 +10,9 @@ import { Failure, Status, usage } from '../../../kafka-client/failure.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { runSession, type SessionOptions } from '../../admin/session.js'
 import { type Stdio, Terminal } from '../../admin/terminal.js'
-import { ToolArguments } from './arguments.js'
 import { cub, kafkaBrokerApiVersions, kafkaCluster, kafkaMetadataQuorum } from './cluster.js'
 import { kafkaGetOffsets } from './offsets.js'
-import type { Tool, ToolTask } from './tool.js'
+import { type Tool, ToolArguments, type ToolTask } from './tool.js'
 import { kafkaTopics } from './topics.js'
 
 /** `default.api.timeout.ms` of Kafka's admin client. */

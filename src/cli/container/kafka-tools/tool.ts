@@ -1,5 +1,68 @@
 import type { Client } from '../../../kafka-client/client.js'
-import type { OptionKinds, ToolArguments } from './arguments.js'
+import { usage } from '../../../kafka-client/failure.js'
+
+/** Maps the name of each option, without dashes, to whether it takes a value. */
+export type OptionKinds = Readonly<Record<string, 'flag' | 'value'>>
+
+/**
+ * A parsed command line in the syntax of Kafka's tools. An option may have one or two dashes, `=` before its value, and
+ * any unambiguous prefix as its name.
+ */
+export class ToolArguments {
+  readonly operands: string[] = []
+  readonly #values = new Map<string, string[]>()
+
+  /** Parses the words, and throws Failure if they are invalid. `shortNames` maps aliases to option names. */
+  constructor(words: readonly string[], kinds: OptionKinds, shortNames: Readonly<Record<string, string>>) {
+    const rest = [...words]
+    for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+      const [, dashes, given, attached] = /^(--?)([^=]+)(?:=(.*))?$/s.exec(word) ?? []
+      if (given === undefined) {
+        this.operands.push(word)
+        continue
+      }
+      const name = Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, Object.keys(kinds))
+      if (name === undefined) throw usage(`${dashes}${given} is not supported`)
+      if (kinds[name] === 'flag' && attached !== undefined) throw usage(`--${name} takes no value`)
+      const value = kinds[name] === 'flag' ? '' : (attached ?? rest.shift())
+      if (value === undefined) throw usage(`--${name} needs a value`)
+      this.#values.set(name, [...this.all(name), value])
+    }
+  }
+
+  has(name: string): boolean {
+    return this.#values.has(name)
+  }
+
+  all(name: string): readonly string[] {
+    return this.#values.get(name) ?? []
+  }
+
+  /** Returns the value of an option. Throws Failure if the option is repeated. */
+  one(name: string): string | undefined {
+    if (this.all(name).length > 1) throw usage(`--${name} may be given only once`)
+    return this.all(name)[0]
+  }
+
+  /** Throws Failure unless the positional arguments equal `expected`. */
+  expectOperands(...expected: string[]): void {
+    const other = this.operands.find((word, index) => word !== expected[index])
+    if (other !== undefined) throw usage(`'${other}' is not supported`)
+    if (this.operands.length < expected.length) throw usage(`expected ${expected.join(' ')}`)
+  }
+}
+
+function completed(beginning: string, names: readonly string[]): string | undefined {
+  if (names.includes(beginning)) return beginning
+  const candidates = names.filter(name => name.startsWith(beginning))
+  return candidates.length === 1 ? candidates[0] : undefined
+}
+
+/** Throws Failure unless the text is a whole number from 1 to `max`. */
+export function positiveNumber(what: string, text: string | undefined, max = 2 ** 31 - 1): number {
+  if (/^\d+$/.test(text ?? '') && Number(text) >= 1 && Number(text) <= max) return Number(text)
+  throw usage(`${what} must be a whole number from 1 to ${max}`)
+}
 
 /** The work that a tool's command line asks for. */
 export interface ToolTask {

@@ -6,8 +6,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../../kafka-client/failure.js'
 import { findTopics, type PartitionInfo, type Topic } from '../../../kafka-client/partitions.js'
 import { printable } from '../../../runtime/text.js'
-import { positiveNumber, type ToolArguments } from './arguments.js'
-import type { Tool, ToolTask } from './tool.js'
+import { positiveNumber, type Tool, type ToolArguments, type ToolTask } from './tool.js'
 
 const REPLICATION_FACTOR_MAX = 32767
 

@@ -1,10 +1,10 @@
 import { complain } from '../../node/start.js'
-import { complainOfUsage } from '../../usage.js'
-import { backup } from './backup.js'
+import { complainOfUsage } from '../../output.js'
 import { Pod } from './settings.js'
 import { shrink } from './shrink.js'
 import { place, start } from './start.js'
 import { stop } from './stop.js'
+import { backup } from './subcommands.js'
 
 const STEPS = new Map(Object.entries({ place, start, stop, shrink, backup }))
 

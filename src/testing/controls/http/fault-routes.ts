@@ -1,8 +1,7 @@
 import { HttpError } from '../../../base/http.js'
 import { json, type Route } from '../../../services/http/route.js'
 import type { Fault, FaultControls, PartitionControls } from '../faults/fault-types.js'
-import { BODY, controlRoute } from './control-route.js'
-import { Handles } from './handles.js'
+import { BODY, controlRoute, Handles } from './control-route.js'
 
 /** The number of fault ids that are remembered. Beyond it, the oldest faults that have ended are forgotten. */
 const KEPT_MAX = 10_000

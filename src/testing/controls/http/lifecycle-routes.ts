@@ -2,8 +2,7 @@ import { HttpError } from '../../../base/http.js'
 import { json, type Route } from '../../../services/http/route.js'
 import type { HttpControls } from '../control-types.js'
 import type { Snapshot } from '../lifecycle/lifecycle-types.js'
-import { BODY, controlRoute } from './control-route.js'
-import { Handles } from './handles.js'
+import { BODY, controlRoute, Handles } from './control-route.js'
 
 const SNAPSHOTS_MAX = 1000
 const SNAPSHOT_BYTES_MAX = 1024 * 1048576

@@ -8,12 +8,12 @@ import { tieringSettingsOf } from '../../../config/tiering/tiering-settings.js'
 import type { MetadataImage } from '../../../metadata/image.js'
 import { parseDuration } from '../../../runtime/duration.js'
 import { whileAlive } from '../../../runtime/node/real-next-tick.js'
+import type { Logger } from '../../../runtime/ports.js'
 import { printable } from '../../../runtime/text.js'
 import { Continuity, endOldSessions, type SavedPartitions, savePartitions, type Until } from './continuity.js'
 import type { LifecycleControls, Snapshot } from './lifecycle-types.js'
 import type { NodeSet } from './node-set.js'
 import { RestartGate } from './restart-gate.js'
-import { restoreLogger } from './restore-logger.js'
 import { restoreFiles, type SavedFiles, saveFiles, withQueuedWrites } from './saved-files.js'
 import { restoreObjects, type SavedObjects, saveObjects } from './saved-objects.js'
 import { newestImage, nextTurn, settle, settleReplication } from './settle.js'
@@ -274,5 +274,18 @@ export class Lifecycle implements LifecycleControls {
   readonly #until: Until = async (what, holds) => {
     if (await settle(this.#options.clock, STEP_MS_MAX, holds)) return
     throw new OperationError(`the restored nodes have waited ${STEP_MS_MAX / 1000} s for ${what}`)
+  }
+}
+
+/** Logs info and warn lines as debug during a restore, in which the new nodes would wrongly report a crash. */
+function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
+  return {
+    trace: (fields, message) => logger.trace(fields, message),
+    debug: (fields, message) => logger.debug(fields, message),
+    info: (fields, message) => logger[isRestoring() ? 'debug' : 'info'](fields, message),
+    warn: (fields, message) => logger[isRestoring() ? 'debug' : 'warn'](fields, message),
+    error: (fields, message) => logger.error(fields, message),
+    fatal: (fields, message) => logger.fatal(fields, message),
+    child: fields => restoreLogger(logger.child(fields), isRestoring),
   }
 }

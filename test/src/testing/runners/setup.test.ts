@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setup } from '#src/testing/runners/setup.js'
+import { runInNewContext } from 'node:vm'
+import { inOwnRealm, setup } from '#src/testing/runners/setup.js'
 
 class Instance {
   readonly port = 7
@@ -57,4 +58,13 @@ test('an instance that starts after the timeout of its hook is closed', async ()
   finishStart(instance)
   await Promise.all(hooks)
   assert.equal(instance.closes, 1)
+})
+
+test('data of another realm gets the prototypes of this one', async () => {
+  const json = '[{"key":null,"value":{"then":1,"__proto__":[2]}}]'
+  assert.deepEqual(await inOwnRealm(runInNewContext('Promise.resolve(JSON.parse(json))', { json })), JSON.parse(json))
+})
+
+test('bytes and values of this realm are not copied', () => {
+  for (const value of [runInNewContext('Uint8Array.of(1)'), [{}]]) assert.equal(inOwnRealm(value), value)
 })

@@ -1,6 +1,6 @@
 /** Reads offsets, sizes and lag of topics, with a few requests for each broker. */
 import { groupBy } from '../../../../base/lists.js'
-import { REMOTE_METADATA_TOPIC } from '../../../../config/remote-metadata-topic.js'
+import { REMOTE_METADATA_TOPIC } from '../../../../config/tiering/tiering-settings.js'
 import { backupNameOf } from '../../../../kafka-client/admin/backup-groups.js'
 import { topicConfigs } from '../../../../kafka-client/admin/configs.js'
 import { groupLags } from '../../../../kafka-client/admin/group-list.js'

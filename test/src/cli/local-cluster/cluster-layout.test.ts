@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { serviceArguments } from '#src/cli/local-cluster/cluster-services.js'
+import { serviceArguments } from '#src/cli/local-cluster/cluster-layout.js'
 
 test('each node adds 10 to the ports of the first one, except to any free port', () => {
   assert.deepEqual(serviceArguments({ registry: '8081', console: '[::1]:8080' }, 2), [

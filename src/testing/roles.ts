@@ -1,2 +1,0 @@
-/** `process.roles` of a node. */
-export type Roles = 'broker' | 'controller' | 'broker,controller'
