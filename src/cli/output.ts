@@ -16,8 +16,14 @@ function onWriteError(error: Error): void {
 /** The exit status of all commands for an invalid command line. */
 export const USAGE_STATUS = 2
 
+/** Prints why the command failed. Returns the exit status. */
+export function complain(lines: readonly string[]): number {
+  for (const line of lines) process.stderr.write(`ottla: ${line}\n`)
+  return 1
+}
+
 /** Prints what is wrong with the command line. Returns the exit status. */
 export function complainOfUsage(lines: readonly string[]): number {
-  for (const line of lines) process.stderr.write(`ottla: ${line}\n`)
+  complain(lines)
   return USAGE_STATUS
 }

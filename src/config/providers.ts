@@ -2,12 +2,13 @@ import { join, resolve, sep } from 'node:path'
 import type { ConfigMap } from './layers.js'
 import { type Problem, problem } from './problem.js'
 import { parseProperties } from './properties.js'
+import type { Environment } from './sources.js'
 import { decodeText } from './text-file.js'
 import { splitList } from './values.js'
 
 /** Where the providers find values. */
 export interface ProviderSources {
-  readonly environment: Readonly<Record<string, string | undefined>>
+  readonly environment: Environment
   readFile(path: string): Buffer
 }
 

@@ -1,6 +1,9 @@
 import type { ConfigMap } from './layers.js'
 import type { PropertiesFile } from './properties.js'
 
+/** Environment variables, as in `process.env`. */
+export type Environment = Readonly<Record<string, string | undefined>>
+
 /** Options from one source: a file, the command line or the environment. */
 export interface ConfigSource {
   readonly properties: ConfigMap
@@ -54,36 +57,4 @@ const NOT_OPTIONS = new Set([
 export function optionOfVariable(variable: string): string | null {
   if (!variable.startsWith('KAFKA_') || variable === 'KAFKA_' || NOT_OPTIONS.has(variable)) return null
   return variable.slice('KAFKA_'.length).toLowerCase().replaceAll('_', '.').replaceAll('...', '-').replaceAll('..', '_')
-}
-
-/** The options in environment variables, with the rules of the apache/kafka image. */
-export function environmentSource(environment: Readonly<Record<string, string | undefined>>): ConfigSource {
-  const properties = new Map<string, string>()
-  const variables = new Map<string, string>()
-  for (const [variable, value] of Object.entries(environment)) {
-    const name = optionOfVariable(variable)
-    if (name === null || value === undefined) continue
-    properties.set(name, value)
-    variables.set(name, variable)
-  }
-  return { properties, originOf: name => `environment variable ${variables.get(name) ?? name}` }
-}
-
-/** The parsed `--override key=value` arguments, or the errors in them. */
-export type Overrides =
-  | { readonly ok: true; readonly source: ConfigSource }
-  | { readonly ok: false; readonly problems: readonly string[] }
-
-/** Parses `key=value` arguments. Later ones override earlier ones. */
-export function overrideSource(overrides: readonly string[]): Overrides {
-  const properties = new Map<string, string>()
-  const problems: string[] = []
-  for (const override of overrides) {
-    const equals = override.indexOf('=')
-    const name = equals < 0 ? '' : override.slice(0, equals).trim()
-    if (name === '') problems.push(`--override ${override}: write it as key=value`)
-    else properties.set(name, override.slice(equals + 1))
-  }
-  if (problems.length > 0) return { ok: false, problems }
-  return { ok: true, source: { properties, originOf: () => '--override' } }
 }

@@ -6,7 +6,7 @@ import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } fr
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
 import { type ProviderSources, resolveVariables } from './providers.js'
 import { tieringProblems } from './tiering/tiering-settings.js'
-import { type HostPort, parseHostPort, parseValue } from './values.js'
+import { parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
 
 /** The configuration of a node that starts, or all errors in it. */
@@ -149,12 +149,14 @@ export function readNode(values: BrokerValues, given: ConfigMap): ReadNode {
     interBrokerListenerName: interBroker.name,
     controllerListenerNames: controllerNames,
     quorumVoters: voters,
-    quorumBootstrapServers: values['controller.quorum.bootstrap.servers'].map(parseHostPort).filter(isThere),
+    quorumBootstrapServers: values['controller.quorum.bootstrap.servers']
+      .map(parseHostPort)
+      .filter(one => one !== null),
     logDirs: logDirsOf(values),
     metadataLogDir: values['metadata.log.dir'] ?? (logDirsOf(values)[0] as string),
     rack: values['broker.rack'],
   }
-  return { node, problems: nodeProblems(node, values, addresses) }
+  return { node, problems: nodeProblems(node, values) }
 }
 
 interface Addresses {
@@ -216,10 +218,6 @@ function readVoters(entries: readonly string[]): readonly QuorumVoter[] {
   return [...voters.values()]
 }
 
-function isThere(address: HostPort | null): address is HostPort {
-  return address !== null
-}
-
 /**
  * The addresses at which other nodes reach this controller: those in advertised.listeners, or else those in listeners.
  * If the first listener is bound to all interfaces, its address is the one in controller.quorum.voters.
@@ -244,12 +242,12 @@ function advertisedControllers(
   })
 }
 
-function nodeProblems(node: NodeConfig, values: BrokerValues, addresses: Addresses): readonly Problem[] {
+function nodeProblems(node: NodeConfig, values: BrokerValues): readonly Problem[] {
   return [
     ...quorumProblems(node, values),
     ...listenerProblems(node, values),
     ...(node.roles.broker ? advertisedProblems(node, values) : []),
-    ...reachabilityProblems(node, addresses),
+    ...reachabilityProblems(node),
     ...(values['early.start.listeners'] ?? []).flatMap(name => {
       const known = node.listeners.some(endpoint => endpoint.name === name.toUpperCase())
       if (known || node.controllerListenerNames.includes(name)) return []
@@ -345,7 +343,7 @@ function advertisedProblems(node: NodeConfig, values: BrokerValues): readonly Pr
 }
 
 /** Refuses 0.0.0.0 as an advertised address. */
-function reachabilityProblems(node: NodeConfig, _addresses: Addresses): readonly Problem[] {
+function reachabilityProblems(node: NodeConfig): readonly Problem[] {
   const found: Problem[] = []
   const told = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   const unroutable = told.find(endpoint => endpoint.host === '0.0.0.0')

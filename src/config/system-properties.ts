@@ -1,3 +1,4 @@
+import type { Environment } from './sources.js'
 /**
  * Java's system properties, which are set with `-Dname=value` in environment variables. Kafka takes the path of its
  * JAAS file, values in that file and some limits of OAuth from them.
@@ -27,9 +28,7 @@ const VARIABLES = {
 export const JAVA_VARIABLES: readonly string[] = Object.keys(VARIABLES)
 
 /** The system properties that the variables of an environment set. */
-export function systemPropertiesOf(
-  environment: Readonly<Record<string, string | undefined>>,
-): ReadonlyMap<string, string> {
+export function systemPropertiesOf(environment: Environment): ReadonlyMap<string, string> {
   const words = Object.entries(VARIABLES).flatMap(([variable, wordsOf]) => wordsOf(environment[variable] ?? ''))
   const matches = words.map(word => /^-D([^=]+)=?(.*)$/s.exec(word))
   return new Map(matches.filter(match => match !== null).map(match => [match[1]!, match[2]!]))

@@ -6,7 +6,7 @@ export interface Address {
 }
 
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
-const PORT_MAX = 65_535
+export const PORT_MAX = 65_535
 /** Matches host:port. A prefix such as PLAINTEXT:// is ignored, as in Kafka's clients. */
 const ADDRESS = /^(?:\w+:\/\/)?(?:([\w.-]+)|\[([^\]]+)\]):(\d{1,5})$/
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Disk } from '#storage/disk.js'
+import { PORT_MAX } from '../kafka-client/address.js'
 import type { Roles } from './option-texts.js'
 
 /** The content of cluster.json in the data directory of an embedded cluster, next to a folder for each node. */
@@ -20,7 +21,6 @@ export interface KeptNode {
 
 const NAME = 'cluster.json'
 const ROLES: ReadonlySet<unknown> = new Set<Roles>(['broker', 'controller', 'broker,controller'])
-const PORT_MAX = 65535
 /** The maximum default replication factor. */
 export const REPLICAS_MAX = 3
 

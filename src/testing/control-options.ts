@@ -1,3 +1,4 @@
+import { PORT_MAX } from '../kafka-client/address.js'
 import type { SeedOptions } from './controls/data/data-types.js'
 import type { ClockOptions } from './controls/lifecycle/lifecycle-types.js'
 
@@ -57,8 +58,6 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   restore: true,
   tieredStorage: true,
 }
-
-const PORT_MAX = 65535
 
 /** Converts `http`, `registry` and `console` to broker options. Throws TypeError if one is invalid. */
 export function httpProfile(options: ControlOptions, nodeId = 1): Readonly<Record<string, string>> {

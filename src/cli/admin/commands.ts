@@ -1,11 +1,11 @@
 /** The names, arguments and options of the commands for any Kafka cluster. docs/reference/commands.md lists them. */
 
 import { type Command, Option } from 'commander'
+import type { Environment } from '../../config/sources.js'
 import { Status, suggestion } from '../../kafka-client/failure.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { printable } from '../../runtime/text.js'
 import { Profiles } from '../connection/profile-store.js'
-import type { Environment } from '../connection/target.js'
 import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
 import * as acls from './acls.js'
 import { addBackup } from './backup/commands.js'

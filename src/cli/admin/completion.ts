@@ -1,13 +1,15 @@
 /** Shell completion. The scripts only pass the words to `ottla __complete`, so they work with every later version. */
+
 import { homedir } from 'node:os'
 import { Argument, type Command, type Option } from 'commander'
+import type { Environment } from '../../config/sources.js'
 import { groupNames } from '../../kafka-client/admin/groups.js'
 import { Client } from '../../kafka-client/client.js'
 import { topicNames } from '../../kafka-client/partitions.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { subjectNames } from '../../serde/registry/subjects.js'
 import { Profiles } from '../connection/profile-store.js'
-import { type Environment, type Target, targetOf } from '../connection/target.js'
+import { type Target, targetOf } from '../connection/target.js'
 import { say } from '../output.js'
 import { type Stdio, Terminal } from './terminal.js'
 

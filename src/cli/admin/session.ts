@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events'
 import { isRetriable } from '#protocol/errors.js'
 import { HttpError } from '../../base/http.js'
+import type { Environment } from '../../config/sources.js'
 import { Client } from '../../kafka-client/client.js'
-import { Failure, Status, usage } from '../../kafka-client/failure.js'
+import { Failure, Status } from '../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
-import { type Environment, type Target, type TargetFlags, targetOf } from '../connection/target.js'
+import { type Target, type TargetFlags, targetOf } from '../connection/target.js'
 import { onSignals } from '../signals.js'
 import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
@@ -63,20 +64,16 @@ export class Session {
    * if the user agrees or gave --yes, and with false for --dry-run. Otherwise it rejects.
    */
   confirm(action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
-    return this.#confirm(this.client.address, action, data, lines)
+    return this.confirmAt(this.client.address, action, data, lines)
   }
 
   /** Like `confirm`, for a change of the schema registry. */
   async confirmInRegistry(action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
-    return this.#confirm((await this.target.registry())!.urls[0]!, action, data, lines)
+    return this.confirmAt((await this.target.registry())!.urls[0]!, action, data, lines)
   }
 
-  /** Like `confirm`, for a change of a folder or bucket. */
-  confirmAt(url: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
-    return this.#confirm(url, action, data, lines)
-  }
-
-  async #confirm(address: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
+  /** Like `confirm`, for a change at any address, such as a folder or bucket. */
+  async confirmAt(address: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
     const { terminal } = this
     const { profile } = this.target
     // Always name the profile, even with --yes, because the command line may not show which cluster is changed.
@@ -87,9 +84,7 @@ export class Session {
     }
     if (this.#options.yes) return true
     for (const line of lines) terminal.note(line)
-    if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to ${action}`)
-    const answer = await terminal.ask(`On ${profile === null ? address : `${profile} (${address})`}, ${action}? [y/N]`)
-    if (!/^y(es)?$/i.test(answer.trim())) throw new Failure('nothing was changed')
+    await terminal.expectConsent(action, `On ${profile === null ? address : `${profile} (${address})`}, ${action}?`)
     return true
   }
 

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
-import { Failure, Status } from '../../kafka-client/failure.js'
+import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
 import { sizeText } from './table.js'
 
@@ -77,6 +77,12 @@ export class Terminal {
     this.#progressTimer = undefined
     if (this.#showsProgress) this.stdio.stderr.write(ERASE_LINE)
     this.#showsProgress = false
+  }
+
+  /** Asks a yes-or-no question about `action`. Throws Failure if the user declines, or if there is no terminal. */
+  async expectConsent(action: string, question = `Really ${action}?`): Promise<void> {
+    if (!this.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to ${action}`)
+    if (!/^y(es)?$/i.test((await this.ask(`${question} [y/N]`)).trim())) throw new Failure('nothing was changed')
   }
 
   /** Reads one line from the user; empty at the end of the input. */

@@ -1,5 +1,5 @@
 import type { ConfigMap } from '../../config/layers.js'
-import type { Address } from '../../kafka-client/address.js'
+import { type Address, PORT_MAX } from '../../kafka-client/address.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
 import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { usage } from '../../kafka-client/failure.js'
@@ -12,8 +12,6 @@ export interface ConnectionOptions {
   /** The timeout of a request, in ms. */
   readonly timeout: number
 }
-
-const PORT_MAX = 65_535
 
 /** Converts the connection flags to client settings. Also returns the properties of --command-config. */
 export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings & { properties: ConfigMap }> {

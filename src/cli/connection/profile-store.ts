@@ -5,15 +5,16 @@
  *   profiles/NAME.properties
  *   profile                    the name of the profile in use
  */
+
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, posix, win32 } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
 import { parseProperties, renderProperties } from '../../config/properties.js'
+import type { Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
 import { suggestion, usage } from '../../kafka-client/failure.js'
-import type { Environment } from './target.js'
 
 const EXTENSION = '.properties'
 /** Valid profile names, which must be file names on every system. Windows reserves device names such as con. */

@@ -8,7 +8,9 @@
  *
  * A profile is used as a whole or not at all, so its credentials reach only its own brokers and its own registry.
  */
+
 import type { ConfigMap } from '../../config/layers.js'
+import type { Environment } from '../../config/sources.js'
 import { addressText } from '../../kafka-client/address.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
 import { usage } from '../../kafka-client/failure.js'
@@ -16,8 +18,6 @@ import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
 import { settingsOf } from './client-settings.js'
 import { Profiles } from './profile-store.js'
 import { registryOf, registryUrlsOf } from './registry-settings.js'
-
-export type Environment = Readonly<Record<string, string | undefined>>
 
 export interface TargetFlags {
   readonly profile?: string | undefined

@@ -1,5 +1,6 @@
 import { createLogger } from '../node/logger.js'
-import { complain, listenForStop, runBroker } from '../node/start.js'
+import { listenForStop, runBroker } from '../node/start.js'
+import { complain } from '../output.js'
 import { loadImageConfig } from './image-config.js'
 
 /**

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { singleNodeProfile } from '../../config/profiles.js'
-import type { ConfigSource } from '../../config/sources.js'
+import type { ConfigSource, Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
 import { configOf, devProfile, type LoadedConfig } from '../node/load-config.js'
-import { type Environment, type ImageOptions, readImageOptions } from './image-environment.js'
+import { type ImageOptions, readImageOptions } from './image-environment.js'
 
 /** Where the apache/kafka image keeps its data by default. */
 const DATA_DIRECTORY = '/tmp/kraft-combined-logs'

@@ -3,14 +3,13 @@
  * set options and override a mounted server.properties. `CLUSTER_ID` is the id of the cluster. Unlike that image, it
  * writes no properties file.
  */
+
 import { closestName } from '../../config/closest-name.js'
 import { parseProperties } from '../../config/properties.js'
-import { type ConfigSource, fileSource, optionOfVariable } from '../../config/sources.js'
+import { type ConfigSource, type Environment, fileSource, optionOfVariable } from '../../config/sources.js'
 import { JAVA_VARIABLES, systemPropertiesOf } from '../../config/system-properties.js'
 import { printable } from '../../runtime/text.js'
 import type { LogLevelName } from '../node/logger.js'
-
-export type Environment = Readonly<Record<string, string | undefined>>
 
 /** The default cluster id, the same as in the apache/kafka image. */
 export const CLUSTER_ID_DEFAULT = '5L6g3nShT-eMCtK--X86sw'

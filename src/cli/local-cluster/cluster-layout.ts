@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { closestName } from '../../config/closest-name.js'
-import { isLocal } from '../../kafka-client/address.js'
+import { isLocal, PORT_MAX } from '../../kafka-client/address.js'
 import { usage } from '../../kafka-client/failure.js'
 
 /** The flags, as the user wrote them. */
@@ -45,7 +45,6 @@ export interface Shape {
 const BLOCK = 100
 export const NODES_MAX = BLOCK - 1
 export const VOTERS = 3
-const PORT_MAX = 65535
 
 /** Maps each option that --override must not change to the flag that sets it. */
 const RESERVED = new Map([

@@ -1,8 +1,10 @@
 /** Asks the controllers whether their cluster id matches the cluster id of this node. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { Vote } from '#protocol/messages/vote.js'
 import type { NodeConfig } from '../../config/broker-config.js'
+import type { Address } from '../../kafka-client/address.js'
 import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import type { Clock, Network } from '../../runtime/ports.js'
 import { printable } from '../../runtime/text.js'
@@ -12,11 +14,6 @@ const TIMEOUT_MS = 3000
 /** A controller delays its response to DescribeCluster for up to ten seconds while the quorum has no leader. */
 const DESCRIBE_TIMEOUT_MS = 15_000
 const CONTROLLER_ENDPOINTS = 2
-
-interface Address {
-  readonly host: string
-  readonly port: number
-}
 
 /** A controller that belongs to another cluster. */
 export interface Refusal {

@@ -6,7 +6,7 @@ import { FormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
-import { say } from '../output.js'
+import { complain, say } from '../output.js'
 import { advertisedHostName } from './host-name.js'
 import { loadConfig } from './load-config.js'
 
@@ -25,15 +25,9 @@ export interface FormatOptions extends QuorumFlags {
   readonly addScram?: readonly string[]
 }
 
-const FAILED = 1
-
 /** Formats the log directories of a node. Returns the exit status. */
 export async function format(file: string | undefined, options: FormatOptions): Promise<number> {
   const loaded = loadConfig(file, options)
-  const complain = (lines: readonly string[]): number => {
-    for (const line of lines) process.stderr.write(`ottla: ${line}\n`)
-    return FAILED
-  }
   if (!loaded.ok) return complain(loaded.lines)
   const random = createNodeRandom()
   const features = new Map(Object.entries(options.feature).map(([name, level]) => [name, Number(level)]))

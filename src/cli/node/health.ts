@@ -3,20 +3,19 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { type Endpoint, usesSasl } from '../../config/listeners.js'
+import { PORT_MAX } from '../../kafka-client/address.js'
 import { accessOfFile, accessOfNode } from '../../kafka-client/dial-security.js'
 import { createDialer, type DialSecurity } from '../../peers/dialer.js'
 import { Peer } from '../../peers/peer.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { loadRunningConfig } from '../container/image-config.js'
-import { complainOfUsage } from '../output.js'
-import { complain } from './start.js'
+import { complain, complainOfUsage } from '../output.js'
 
 /** Timeout of connecting and of each request, ms. */
 const TIMEOUT_MS = 4000
 /** All brokers since 4.0 support this version, in which an empty list requests no topics. */
 const METADATA_VERSION = 4
-const PORT_MAX = 65535
 /** Maps each wildcard address to the loopback address at which its listener can be reached. */
 const LOOPBACK: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' }
 

@@ -32,7 +32,7 @@ export async function createLogger(
   const output = standardOutput(onClosed)
   const root = format === 'text' ? await prettyLogger(level, output) : jsonLogger(level, output)
   // Track the child loggers: pino copies the level when it creates a child, so a change must be applied to each.
-  const children = new Set<pino.Logger>([root.pino])
+  const children = new Set<pino.Logger>([root])
   const wrap = (logger: pino.Logger): Logger => {
     children.add(logger)
     return {
@@ -46,12 +46,12 @@ export async function createLogger(
     }
   }
   const loggers: BrokerLoggers = {
-    levels: () => new Map([['root', LEVEL_NAMES[root.pino.level] ?? root.pino.level.toUpperCase()]]),
+    levels: () => new Map([['root', LEVEL_NAMES[root.level] ?? root.level.toUpperCase()]]),
     setLevel: (_logger, name) => {
       for (const logger of children) logger.level = (name ?? level).toLowerCase()
     },
   }
-  return { logger: wrap(root.pino), loggers, format }
+  return { logger: wrap(root), loggers, format }
 }
 
 /** While standard output is blocked, this many bytes of log lines are kept. Further lines are dropped. */
@@ -68,12 +68,12 @@ function standardOutput(onClosed: (() => void) | undefined): Destination {
   return destination
 }
 
-function jsonLogger(level: LogLevelName, destination: Destination): { readonly pino: pino.Logger } {
+function jsonLogger(level: LogLevelName, destination: Destination): pino.Logger {
   const options = { level, base: null, timestamp: pino.stdTimeFunctions.isoTime }
-  return { pino: pino(options, destination) }
+  return pino(options, destination)
 }
 
-async function prettyLogger(level: LogLevelName, destination: Destination): Promise<{ readonly pino: pino.Logger }> {
+async function prettyLogger(level: LogLevelName, destination: Destination): Promise<pino.Logger> {
   const { default: prettyStream } = await import('pino-pretty')
   const stream = prettyStream({
     destination,
@@ -81,5 +81,5 @@ async function prettyLogger(level: LogLevelName, destination: Destination): Prom
     ignore: 'pid,hostname',
     singleLine: true,
   })
-  return { pino: pino({ level, base: null }, stream) }
+  return pino({ level, base: null }, stream)
 }

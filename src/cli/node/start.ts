@@ -18,6 +18,7 @@ import { processProperties } from '../../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../../runtime/node/temporary-directory.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import { printable } from '../../runtime/text.js'
+import { complain } from '../output.js'
 import { onSignals } from '../signals.js'
 import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { advertisedHostName } from './host-name.js'
@@ -75,12 +76,6 @@ export async function start(file: string | undefined, options: StartOptions, onR
     parent?.close()
     await temporary?.remove()
   }
-}
-
-/** Prints why the command failed. Returns the exit status. */
-export function complain(lines: readonly string[]): number {
-  for (const line of lines) process.stderr.write(`ottla: ${line}\n`)
-  return FAILED
 }
 
 /** Requests to stop this process. */

@@ -271,8 +271,6 @@ async function isConfirmed(terminal: Terminal, options: RecoverOptions, action: 
     return false
   }
   for (const line of lines) terminal.note(line)
-  if (options.yes) return true
-  if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to ${action}`)
-  if (/^y(es)?$/i.test((await terminal.ask(`Really ${action}? [y/N]`)).trim())) return true
-  throw new Failure('nothing was changed')
+  if (!options.yes) await terminal.expectConsent(action)
+  return true
 }

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { readImageOptions } from '#src/cli/container/image-environment.js'
+import { createProgram } from '#src/cli/program.js'
 import { parseProperties } from '#src/config/properties.js'
-import { environmentSource, fileSource, mergeSources, optionOfVariable, overrideSource } from '#src/config/sources.js'
+import { fileSource, mergeSources, optionOfVariable } from '#src/config/sources.js'
 
 test('environment variables of the image become options', () => {
   assert.equal(optionOfVariable('KAFKA_NODE_ID'), 'node.id')
@@ -12,28 +15,36 @@ test('environment variables of the image become options', () => {
 })
 
 test('other environment variables are not options', () => {
-  const source = environmentSource({ KAFKA_NODE_ID: '7', KAFKA_OPTS: '-X', HOME: '/', KAFKA_LOG_DIRS: undefined })
+  const environment = { KAFKA_NODE_ID: '7', KAFKA_OPTS: '-X', HOME: '/', KAFKA_LOG_DIRS: undefined }
+  const read = readImageOptions(environment, [], { read: () => null })
+  assert.ok(read.ok)
+  const source = read.sources[0]!
   assert.deepEqual([...source.properties], [['node.id', '7']])
   assert.equal(source.originOf('node.id'), 'environment variable KAFKA_NODE_ID')
 })
 
+function parseOverrides(...texts: string[]): unknown {
+  const { program } = createProgram({ root: pathToFileURL('./') })
+  const start = program.commands.find(command => command.name() === 'start')!
+  start.parseOptions(texts.flatMap(text => ['--override', text]))
+  return start.opts().override
+}
+
 test('overrides have the form key=value, and the value may contain =', () => {
-  const overrides = overrideSource(['num.partitions=3', 'listeners = A://:1?x=y', 'num.partitions=4'])
-  assert.ok(overrides.ok)
-  assert.deepEqual(
-    [...overrides.source.properties],
-    [
-      ['num.partitions', '4'],
-      ['listeners', ' A://:1?x=y'],
-    ],
-  )
+  const overrides = parseOverrides('num.partitions=3', 'listeners = A://:1?x=y', 'num.partitions=4')
+  assert.deepEqual(overrides, { 'num.partitions': '4', listeners: 'A://:1?x=y' })
 })
 
-test('an override without a name or without = is refused', () => {
-  assert.deepEqual(overrideSource(['num.partitions', '=3']), {
-    ok: false,
-    problems: ['--override num.partitions: write it as key=value', '--override =3: write it as key=value'],
-  })
+test('an override without a name or without = is refused', ({ mock }) => {
+  const write = mock.method(process.stderr, 'write', () => true)
+  mock.method(process, 'exit', (status: number) => assert.fail(`exit status ${status}`))
+  for (const text of ['num.partitions', '=3']) {
+    assert.throws(() => parseOverrides(text), /exit status 2/)
+    assert.equal(
+      write.mock.calls.at(-1)!.arguments[0],
+      `ottla: --override '${text}': allowed is key=value, for example --override num.partitions=3\n`,
+    )
+  }
 })
 
 test('the origin of an option in a file is its line', () => {

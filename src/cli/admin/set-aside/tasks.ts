@@ -87,9 +87,7 @@ async function remove(terminal: Terminal, options: Options, paths: readonly stri
   if (options.dryRun) return show([...lines, `Dry run: would delete ${what}.`])
   if (!options.yes) {
     for (const line of [...lines, 'This may be the last copy of these records.']) terminal.note(line)
-    if (!terminal.stdio.stdin.isTTY) throw usage(`nothing was changed: add --yes to delete ${what}`)
-    const answer = await terminal.ask(`Really delete ${what}? [y/N]`)
-    if (!/^y(es)?$/i.test(answer.trim())) throw new Failure('nothing was changed')
+    await terminal.expectConsent(`delete ${what}`)
   }
   for (const entry of entries) runJobNow(disk, calls => removeEntry(calls, entry))
   await show([`Deleted ${what}.`])

@@ -2,12 +2,12 @@
  * Finds what only Kubernetes knows about a pod: the zone of its node, and its address for clients outside. An init
  * container does that, so that the container of the node needs no token for the API.
  */
+
 import { readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { json } from 'node:stream/consumers'
-import type { Address } from '../../../kafka-client/address.js'
-import { addressText } from '../../../kafka-client/address.js'
-import type { Environment } from '../image-environment.js'
+import type { Environment } from '../../../config/sources.js'
+import { type Address, addressText } from '../../../kafka-client/address.js'
 import type { Pod, PodSettings } from './settings.js'
 
 const TIMEOUT_MS = 10_000

@@ -1,5 +1,4 @@
-import { complain } from '../../node/start.js'
-import { complainOfUsage } from '../../output.js'
+import { complain, complainOfUsage } from '../../output.js'
 import { Pod } from './settings.js'
 import { shrink } from './shrink.js'
 import { place, start } from './start.js'

@@ -1,4 +1,5 @@
 /** `ottla pod place` and `ottla pod start`: the init container and the main container of a pod. */
+
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { nodeDisk } from '#storage/system/node-disk.js'
@@ -8,8 +9,8 @@ import { json, type Route } from '../../../services/http/route.js'
 import { startHttpServer } from '../../../services/http/server.js'
 import { loadConfig } from '../../node/load-config.js'
 import { createLogger } from '../../node/logger.js'
-import { complain, listenForStop, runBroker, type StopRequests } from '../../node/start.js'
-import { say } from '../../output.js'
+import { listenForStop, runBroker, type StopRequests } from '../../node/start.js'
+import { complain, say } from '../../output.js'
 import { type Peers, tryToFormat, volumesOf } from './founding.js'
 import { KeyStore } from './key-store.js'
 import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'

@@ -1,7 +1,8 @@
 /** `ottla pod stop`: the preStop hook, which delays the stop of a node until the cluster can do without it. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { risksOfStopping } from '../../../kafka-client/admin/stop-survey.js'
-import { complain } from '../../node/start.js'
+import { complain } from '../../output.js'
 import { isGone, type Readiness, readinessOf, withClient } from './peers.js'
 import { nodeIdOf, PORTS, type Pod } from './settings.js'
 

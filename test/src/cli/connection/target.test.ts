@@ -1,7 +1,9 @@
 /** These tests only read settings. They connect to nothing. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Environment, type TargetFlags, targetOf, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
+import { type TargetFlags, targetOf, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
+import type { Environment } from '#src/config/sources.js'
 import { testFolder } from '../admin/folder.js'
 
 const { path, file } = testFolder()

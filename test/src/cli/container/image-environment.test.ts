@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  CLUSTER_ID_DEFAULT,
-  type Environment,
-  type ImageFiles,
-  readImageOptions,
-} from '#src/cli/container/image-environment.js'
-import { mergeSources } from '#src/config/sources.js'
+import { CLUSTER_ID_DEFAULT, type ImageFiles, readImageOptions } from '#src/cli/container/image-environment.js'
+import { type Environment, mergeSources } from '#src/config/sources.js'
 
 const noFiles: ImageFiles = { read: () => null }
 const filesOf = (files: Readonly<Record<string, string>>): ImageFiles => ({

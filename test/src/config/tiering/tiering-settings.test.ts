@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { readImageOptions } from '#src/cli/container/image-environment.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { describeBroker } from '#src/config/describe.js'
 import { singleNodeProfile } from '#src/config/profiles.js'
 import { validateTopicConfigs } from '#src/config/resource-checks.js'
-import { environmentSource } from '#src/config/sources.js'
 import { brokerConfigFrom } from '#src/config/start.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
 import { topicConfigOf } from '#src/config/topic-config.js'
@@ -75,7 +75,9 @@ test("the options of Aiven's plugin name a bucket, also as variables of the imag
     `KAFKA_${name.toUpperCase().replaceAll('.', '_')}`,
     value,
   ])
-  const { config, warnings } = started(Object.fromEntries(environmentSource(Object.fromEntries(variables)).properties))
+  const read = readImageOptions(Object.fromEntries(variables), [], { read: () => null })
+  assert.ok(read.ok)
+  const { config, warnings } = started(Object.fromEntries(read.sources[0]!.properties))
   assert.deepEqual(warnings, [])
   assert.deepEqual(tieringSettingsOf(config)!.location, {
     kind: 'bucket',
