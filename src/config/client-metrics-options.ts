@@ -5,12 +5,7 @@ export const clientMetricsOptions = {
   metrics: list('', 'Prefixes of the client metrics to collect; * means all.', {
     rule: ANY_LIST,
     importance: 'MEDIUM',
-    acts: true,
   }),
-  'interval.ms': int(300_000, 'Pause between two pushes of a client.', { importance: 'MEDIUM', acts: true }),
-  match: list('', 'Clients that push, as name=pattern; empty means all.', {
-    rule: ANY_LIST,
-    importance: 'MEDIUM',
-    acts: true,
-  }),
+  'interval.ms': int(300_000, 'Pause between two pushes of a client.', { importance: 'MEDIUM' }),
+  match: list('', 'Clients that push, as name=pattern; empty means all.', { rule: ANY_LIST, importance: 'MEDIUM' }),
 }

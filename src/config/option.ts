@@ -46,7 +46,7 @@ export interface Option<T extends OptionValue> {
    */
   readonly synonyms: readonly string[]
   /** Whether the option is effective in this broker. For 'partly', `note` says how far. */
-  readonly acts: boolean | 'partly'
+  readonly effective: boolean | 'partly'
   readonly note: string | null
   /** One sentence for the reference page and for DescribeConfigs. */
   readonly doc: string
@@ -77,7 +77,8 @@ export function longText(value: number): string {
 
 interface Details {
   readonly importance: Importance
-  readonly acts: boolean | 'partly'
+  /** True by default. A test checks that the code reads every effective option. */
+  readonly effective?: boolean | 'partly'
   readonly note?: string
   readonly rule?: Rule
   readonly mode?: DynamicMode
@@ -105,7 +106,7 @@ function option<T extends OptionValue>(
     internal: details.internal ?? false,
     dynamicOnly: details.dynamicOnly ?? false,
     synonyms: details.synonyms ?? [],
-    acts: details.acts,
+    effective: details.effective ?? true,
     note: details.note ?? null,
     doc,
   }
@@ -116,63 +117,22 @@ function defaultText(type: OptionType, value: string | number | boolean): string
   return type === 'DOUBLE' ? formatDouble(value) : longText(value)
 }
 
-export function boolean<D extends Default<boolean>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, boolean>> {
-  return option('BOOLEAN', byDefault, doc, details)
+/** Returns the function that declares options of one type, whose defaults have the type `Given`. */
+function declarer<Given extends string | number | boolean, Parsed extends OptionValue = Given>(type: OptionType) {
+  return <D extends Default<Given>>(byDefault: D, doc: string, details: Details): Option<Value<D, Parsed>> =>
+    option(type, byDefault, doc, details)
 }
 
-export function string<D extends Default<string>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, string>> {
-  return option('STRING', byDefault, doc, details)
-}
-
-export function int<D extends Default<number>>(byDefault: D, doc: string, details: Details): Option<Value<D, number>> {
-  return option('INT', byDefault, doc, details)
-}
-
-export function short<D extends Default<number>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, number>> {
-  return option('SHORT', byDefault, doc, details)
-}
-
+export const boolean = declarer<boolean>('BOOLEAN')
+export const string = declarer<string>('STRING')
+export const int = declarer<number>('INT')
+export const short = declarer<number>('SHORT')
 /** Declares a LONG option. A default of Infinity stands for 2^63-1. */
-export function long<D extends Default<number>>(byDefault: D, doc: string, details: Details): Option<Value<D, number>> {
-  return option('LONG', byDefault, doc, details)
-}
-
-export function double<D extends Default<number>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, number>> {
-  return option('DOUBLE', byDefault, doc, details)
-}
-
+export const long = declarer<number>('LONG')
+export const double = declarer<number>('DOUBLE')
 /** Declares a LIST option. Its default is comma-separated text, as in a properties file. */
-export function list<D extends Default<string>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, readonly string[]>> {
-  return option('LIST', byDefault, doc, details)
-}
-
-export function className<D extends Default<string>>(
-  byDefault: D,
-  doc: string,
-  details: Details,
-): Option<Value<D, string>> {
-  return option('CLASS', byDefault, doc, details)
-}
+export const list = declarer<string, readonly string[]>('LIST')
+export const className = declarer<string>('CLASS')
 
 export function password(doc: string, details: Details): Option<string | null> {
   return option('PASSWORD', null, doc, details)

@@ -30,7 +30,7 @@ The value 9223372036854775807 of a LONG option means "no limit". Connection opti
 \`listener.name.<listener>.<option>\`.
 `
 
-const GROUPS: readonly (readonly [AnyOption['acts'] | 'never', string])[] = [
+const GROUPS: readonly (readonly [AnyOption['effective'] | 'never', string])[] = [
   [true, 'effective'],
   ['partly', 'partly effective'],
   ['never', 'not applicable'],
@@ -39,9 +39,9 @@ const GROUPS: readonly (readonly [AnyOption['acts'] | 'never', string])[] = [
 
 function renderSection(scope: OptionScope, title: string, about: string): string {
   const options = Object.entries(optionsOf(scope)).sort(([a], [b]) => (a < b ? -1 : 1))
-  const groups = GROUPS.flatMap(([acts, heading]) => {
+  const groups = GROUPS.flatMap(([effective, heading]) => {
     const lines = options
-      .filter(([name, option]) => (whyInapplicable(name) === null ? option.acts : 'never') === acts)
+      .filter(([name, option]) => (whyInapplicable(name) === null ? option.effective : 'never') === effective)
       .map(line => renderOption(scope, ...line))
     return lines.length === 0 ? [] : [`### ${title}: ${heading} (${lines.length})\n\n${lines.join('\n')}\n`]
   })

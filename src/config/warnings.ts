@@ -69,12 +69,12 @@ export function changeWarnings(scope: OptionScope, changes: readonly NamedValue[
 function noEffectWarning(scope: OptionScope, name: string, text: string): string | null {
   const exact = findOption(scope, name)
   const option = exact ?? (scope === 'broker' ? brokerOptionOf(name) : null)
-  if (option === null || option.acts === true) return null
+  if (option === null || option.effective === true) return null
   const parsed = parseValue(name, option, text)
   if (!parsed.ok || (exact !== null && parsed.text === option.defaultText)) return null
   const reason = whyInapplicable(listenerBaseName(name) ?? name)
   if (reason !== null) return `option ${name} has no effect: ${reason}`
-  if (option.acts === false) return `option ${name} has no effect yet`
+  if (option.effective === false) return `option ${name} has no effect yet`
   // Warn about a partly supported option only if this value is unsupported.
   return isServedPart(name, parsed.text) ? null : `option ${name} is only partly supported: ${option.note}`
 }

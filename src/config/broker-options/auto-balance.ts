@@ -1,7 +1,7 @@
 import { atLeast, between, boolean, int, long, string } from '../option.js'
 
 /** The attributes of all options below. Kafka accepts unknown dynamic options, so they work in a mixed cluster too. */
-const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true, acts: true } as const
+const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true } as const
 
 /** Automatic balancing. The values of the active controller apply. */
 export const autoBalanceOptions = {

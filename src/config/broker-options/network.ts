@@ -8,43 +8,39 @@ export const networkOptions = {
     rule: FILLED_LIST,
     importance: 'HIGH',
     mode: 'per-broker',
-    acts: 'partly',
+    effective: 'partly',
     note: 'taken at start; a dynamic change of the listeners is refused',
   }),
   'advertised.listeners': list(null, 'Addresses that clients use; by default those of listeners.', {
     rule: FILLED_LIST,
     importance: 'HIGH',
-    acts: true,
   }),
   'listener.security.protocol.map': string(
     'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     'Security protocol of each listener name, as NAME:PROTOCOL.',
-    { importance: 'LOW', mode: 'per-broker', acts: 'partly', note: 'taken at start' },
+    { importance: 'LOW', mode: 'per-broker', effective: 'partly', note: 'taken at start' },
   ),
   'socket.send.buffer.bytes': int(102_400, 'Send buffer of accepted sockets; -1 leaves it to the operating system.', {
     importance: 'HIGH',
-    acts: false,
+    effective: false,
   }),
   'socket.receive.buffer.bytes': int(
     102_400,
     'Receive buffer of accepted sockets; -1 leaves it to the operating system.',
-    { importance: 'HIGH', acts: false },
+    { importance: 'HIGH', effective: false },
   ),
   'socket.request.max.bytes': int(104_857_600, 'Largest request; a larger one closes its connection.', {
     rule: atLeast(1),
     importance: 'HIGH',
-    acts: true,
   }),
   'socket.listen.backlog.size': int(50, 'Connections that may wait to be accepted.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: true,
   }),
   'max.connections.per.ip': int(INT_MAX, 'Connections allowed from one address.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'max.connections.per.ip.overrides': string(
     '',
@@ -52,48 +48,40 @@ export const networkOptions = {
     {
       importance: 'MEDIUM',
       mode: 'cluster-wide',
-      acts: true,
     },
   ),
   'max.connections': int(INT_MAX, 'Connections allowed at one time.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'max.connection.creation.rate': int(INT_MAX, 'New connections per second before accepting slows down.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'connections.max.idle.ms': long(600_000, 'Idle time after which a connection is closed; negative means never.', {
     importance: 'MEDIUM',
-    acts: true,
   }),
   'connection.failed.authentication.delay.ms': int(
     100,
     'Delay before a connection is closed that failed to authenticate.',
-    { rule: atLeast(0), importance: 'LOW', acts: true },
+    { rule: atLeast(0), importance: 'LOW' },
   ),
   'queued.max.requests': int(
     500,
     'Requests in progress, beyond one of each connection, before the broker stops reading more.',
-    {
-      rule: atLeast(1),
-      importance: 'HIGH',
-      acts: true,
-    },
+    { rule: atLeast(1), importance: 'HIGH' },
   ),
   'queued.max.request.bytes': long(
     -1,
     'Bytes of requests being received before the broker stops reading more; -1 sets no limit of its own.',
-    { importance: 'MEDIUM', acts: true },
+    { importance: 'MEDIUM' },
   ),
   'num.network.threads': int(3, 'Threads that read and write sockets of one listener.', {
     rule: atLeast(1),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    acts: false,
+    effective: false,
   }),
 }

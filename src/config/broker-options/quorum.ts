@@ -5,69 +5,53 @@ export const quorumOptions = {
   'controller.quorum.voters': list('', 'Voters of a static controller quorum, as id@host:port.', {
     rule: { rule: 'voters' },
     importance: 'HIGH',
-    acts: true,
   }),
   'controller.quorum.bootstrap.servers': list(
     '',
     'Controllers to ask for the leader of a dynamic quorum, as host:port.',
-    { rule: { rule: 'bootstrap-servers' }, importance: 'HIGH', acts: true },
+    { rule: { rule: 'bootstrap-servers' }, importance: 'HIGH' },
   ),
   'controller.quorum.election.timeout.ms': int(1000, 'Longest wait for an election before a new one starts.', {
     rule: atLeast(0),
     importance: 'HIGH',
-    acts: true,
   }),
   'controller.quorum.fetch.timeout.ms': int(
     2000,
     'Time without a response from the leader after which a voter starts an election.',
-    {
-      rule: atLeast(0),
-      importance: 'HIGH',
-      acts: true,
-    },
+    { rule: atLeast(0), importance: 'HIGH' },
   ),
   'controller.quorum.election.backoff.max.ms': int(1000, 'Largest pause before a new election.', {
     rule: atLeast(0),
     importance: 'HIGH',
-    acts: true,
   }),
   'controller.quorum.append.linger.ms': int(
     25,
     'How long the leader collects metadata records before it appends them.',
-    {
-      rule: atLeast(0),
-      importance: 'MEDIUM',
-      acts: true,
-    },
+    { rule: atLeast(0), importance: 'MEDIUM' },
   ),
   'controller.quorum.request.timeout.ms': int(2000, 'Time limit of requests inside the quorum.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
-    acts: true,
   }),
   'controller.quorum.retry.backoff.ms': int(20, 'Pause before a request inside the quorum is repeated.', {
     rule: atLeast(0),
     importance: 'LOW',
-    acts: true,
   }),
   'controller.quorum.auto.join.enable': boolean(false, 'Lets a new controller add itself to the voters.', {
     importance: 'LOW',
-    acts: true,
   }),
   'controller.quorum.fetch.snapshot.max.bytes': int(1_048_576, 'Bytes of a snapshot fetched at a time.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: true,
   }),
   'controller.quorum.fetch.max.bytes': int(1_048_576, 'Bytes of the metadata log fetched at a time.', {
     rule: atLeast(1),
     importance: 'LOW',
-    acts: true,
   }),
   'dead.process.detection.enable': boolean(
     true,
     'Detects dead processes by their closed port: such a broker is fenced, and such a quorum leader replaced, without ' +
       'waiting for a timeout. Not in Kafka.',
-    { importance: 'LOW', internal: true, acts: true },
+    { importance: 'LOW', internal: true },
   ),
 }

@@ -2,137 +2,113 @@ import { ANY_LIST, atLeast, between, boolean, int, list, long, oneOf, string } f
 
 /** Broker options of the server as a whole. */
 export const serverOptions = {
-  'broker.id': int(-1, 'Older name of node.id; when both are set they must be equal.', {
-    importance: 'HIGH',
-    acts: true,
-  }),
+  'broker.id': int(-1, 'Older name of node.id; when both are set they must be equal.', { importance: 'HIGH' }),
   'message.max.bytes': int(1_048_588, 'Largest record batch accepted, in bytes after compression.', {
     rule: atLeast(0),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'max.decompressed.message.bytes': int(
     2_147_483_639,
     'Largest single record, in bytes, that decompression may yield.',
-    { rule: between(1, 2_147_483_639), importance: 'MEDIUM', mode: 'cluster-wide', acts: true },
+    { rule: between(1, 2_147_483_639), importance: 'MEDIUM', mode: 'cluster-wide' },
   ),
   'num.io.threads': int(8, 'Threads that process requests.', {
     rule: atLeast(1),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    acts: false,
+    effective: false,
   }),
   'num.replica.alter.log.dirs.threads': int(null, 'Threads that move replicas between log directories.', {
     importance: 'HIGH',
-    acts: false,
+    effective: false,
   }),
   'background.threads': int(10, 'Threads for periodic work.', {
     rule: atLeast(1),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    acts: false,
+    effective: false,
   }),
-  'request.timeout.ms': int(30_000, 'Longest wait for a response from another node.', {
-    importance: 'HIGH',
-    acts: true,
-  }),
+  'request.timeout.ms': int(30_000, 'Longest wait for a response from another node.', { importance: 'HIGH' }),
   'socket.connection.setup.timeout.ms': long(10_000, 'First time limit for opening a connection to another node.', {
     importance: 'MEDIUM',
-    acts: true,
   }),
   'socket.connection.setup.timeout.max.ms': long(
     30_000,
     'Largest time limit for opening a connection after repeated failures.',
-    { importance: 'MEDIUM', acts: false },
+    { importance: 'MEDIUM', effective: false },
   ),
   'config.providers': list('', 'Names of plugins that resolve variables in option values.', {
     rule: ANY_LIST,
     importance: 'LOW',
     mode: 'cluster-wide',
-    acts: 'partly',
+    effective: 'partly',
     note: 'the file, directory and environment providers of Kafka, for options that are set at start',
   }),
   'authorizer.class.name': string(
     '',
     'Empty allows everything; org.apache.kafka.metadata.authorizer.StandardAuthorizer checks ACLs.',
-    {
-      importance: 'LOW',
-      acts: true,
-    },
+    { importance: 'LOW' },
   ),
   // In Kafka, the next two are options of the authorizer, so DescribeConfigs lists them only if they are set.
   'super.users': string('', 'Principals that need no ACLs, separated by semicolons: User:admin;User:broker.', {
     importance: 'MEDIUM',
     internal: true,
-    acts: true,
   }),
   'allow.everyone.if.no.acl.found': string('false', 'If true, everyone may use resources that no ACL applies to.', {
     importance: 'MEDIUM',
     internal: true,
-    acts: true,
   }),
   'early.start.listeners': list(
     null,
     'Controller listeners that serve super users before the ACLs are loaded; by default all of them.',
-    { rule: ANY_LIST, importance: 'HIGH', acts: true },
+    { rule: ANY_LIST, importance: 'HIGH' },
   ),
-  'broker.rack': string(null, 'Rack of this broker, for clients and replica placement.', {
-    importance: 'MEDIUM',
-    acts: true,
-  }),
+  'broker.rack': string(null, 'Rack of this broker, for clients and replica placement.', { importance: 'MEDIUM' }),
   'controlled.shutdown.enable': boolean(true, 'Moves leaderships to other brokers before the broker stops.', {
     importance: 'MEDIUM',
-    acts: false,
+    effective: false,
   }),
-  'delete.topic.enable': boolean(true, 'Whether topics may be deleted.', { importance: 'HIGH', acts: true }),
+  'delete.topic.enable': boolean(true, 'Whether topics may be deleted.', { importance: 'HIGH' }),
   'compression.type': string('producer', 'Codec of stored batches; producer keeps the codec of the client.', {
     rule: oneOf(['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer']),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'compression.gzip.level': int(-1, "Level used when compression.type is gzip; -1 is the codec's own default.", {
     rule: { rule: 'gzip-level' },
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'compression.lz4.level': int(9, 'Level used when compression.type is lz4.', {
     rule: between(1, 17),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'compression.zstd.level': int(3, 'Level used when compression.type is zstd.', {
     rule: between(-131_072, 22),
     importance: 'MEDIUM',
     mode: 'cluster-wide',
-    acts: true,
   }),
   'max.incremental.fetch.session.cache.slots': int(1000, 'Most fetch sessions in the cache.', {
     rule: atLeast(0),
     importance: 'MEDIUM',
-    acts: true,
   }),
   'fetch.max.bytes': int(57_671_680, 'Upper bound on the record bytes of one fetch response.', {
     rule: atLeast(1024),
     importance: 'MEDIUM',
-    acts: true,
   }),
   'max.request.partition.size.limit': int(2000, 'Most partitions in a response to DescribeTopicPartitions.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
-    acts: true,
   }),
   'unstable.api.versions.enable': boolean(false, 'Offers API versions that are still in development.', {
     importance: 'HIGH',
     internal: true,
-    acts: true,
   }),
   'unstable.feature.versions.enable': boolean(false, 'Offers feature levels that are still in development.', {
     importance: 'HIGH',
     internal: true,
-    acts: false,
+    effective: false,
   }),
 }

@@ -72,7 +72,9 @@ const tables: readonly (readonly [string, OptionTable, (option: string) => boole
 
 for (const [scope, table, isRead] of tables) {
   test(`something reads each ${scope} option that is marked as effective`, () => {
-    const unread = Object.entries(table).flatMap(([name, { acts }]) => (acts === true && !isRead(name) ? [name] : []))
-    assert.deepEqual(unread, [], 'Read the option where it belongs, or mark it with acts: false.')
+    const unread = Object.entries(table).flatMap(([name, { effective }]) =>
+      effective === true && !isRead(name) ? [name] : [],
+    )
+    assert.deepEqual(unread, [], 'Read the option where it belongs, or mark it with effective: false.')
   })
 }

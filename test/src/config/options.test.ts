@@ -22,7 +22,7 @@ test('the tables contain every option of Kafka 4.4', () => {
 test('every option has a description, and a partly effective one says what is supported', () => {
   for (const [scope, name, option] of everyOption()) {
     assert.match(option.doc, /^[A-Z].*\.$/, `${scope} ${name}`)
-    assert.equal(option.note !== null, option.acts === 'partly', `${scope} ${name}`)
+    assert.equal(option.note !== null, option.effective === 'partly', `${scope} ${name}`)
   }
 })
 
