@@ -17,13 +17,13 @@ export interface CertificatesOptions {
 }
 
 const DAYS_DEFAULT = 365
-const DAYS_MAX = 36500
+const DAYS_MAX = 36_500
 const AUTHORITY_DAYS_MIN = 3650
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 const SECRET = 0o600
 const PUBLIC = 0o644
 
-interface Holder {
+interface CertificateSubject {
   readonly name: string
   readonly hosts: readonly string[]
 }
@@ -48,8 +48,8 @@ export function certificates(options: CertificatesOptions): number {
 /** Writes the certificates, after checking all arguments and existing files. Returns messages for the user. */
 export function writeCertificates(options: CertificatesOptions, now: number): string[] {
   const { out } = options
-  const days = daysOf(options.days)
-  const holders = holdersOf(options)
+  const days = parseDays(options.days)
+  const holders = parseSubjects(options)
   const [caPath, caKeyPath] = [join(out, 'ca.pem'), join(out, 'ca.key')]
   const existing = readAuthority(caPath, caKeyPath)
   const authority = existing ?? CertificateAuthority.create({ now, days: Math.max(days, AUTHORITY_DAYS_MIN) })
@@ -88,15 +88,15 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
   return lines
 }
 
-function daysOf(text = String(DAYS_DEFAULT)): number {
+function parseDays(text = String(DAYS_DEFAULT)): number {
   const days = Number(text)
   if (!/^\d+$/.test(text) || days < 1 || days > DAYS_MAX) throw usage(`--days '${text}': allowed is 1 to ${DAYS_MAX}`)
   return days
 }
 
-function holdersOf({ node = [], client = [] }: CertificatesOptions): Holder[] {
+function parseSubjects({ node = [], client = [] }: CertificatesOptions): CertificateSubject[] {
   const nodes = node.length + client.length === 0 ? ['localhost'] : node
-  const holders = [...nodes.map(nodeOf), ...client.map(name => ({ name, hosts: [] }))]
+  const holders = [...nodes.map(parseNode), ...client.map(name => ({ name, hosts: [] }))]
   // Compare names in lower case, because they become file names, and some file systems ignore case.
   const taken = new Set(['ca'])
   for (const { name } of holders) {
@@ -107,7 +107,7 @@ function holdersOf({ node = [], client = [] }: CertificatesOptions): Holder[] {
   return holders
 }
 
-function nodeOf(text: string): Holder {
+function parseNode(text: string): CertificateSubject {
   const at = text.indexOf('=')
   if (at < 0) return { name: text, hosts: [...new Set([text, ...LOOPBACK])] }
   return { name: text.slice(0, at), hosts: text.slice(at + 1).split(/\s*,\s*/) }

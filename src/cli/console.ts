@@ -8,7 +8,7 @@ import { remoteRegistry } from '../serde/registry/remote-registry.js'
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type Identity, User } from '../services/console/user.js'
 import { isLoopback, parseAddress } from '../services/http/address.js'
-import { targetOf, withoutVariablesIfNamed } from './connection/target.js'
+import { resolveTarget, withoutVariablesIfNamed } from './connection/target.js'
 import { createLogger } from './node/logger.js'
 import { say } from './output.js'
 import { onSignals } from './signals.js'
@@ -44,7 +44,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const address = parseAddress(listen, '127.0.0.1')
   if (address === null) throw usage(`--listen '${listen}': allowed is a port, host:port, or :port for every interface`)
   const named = { ...flags, bootstrapServer }
-  const target = await targetOf(named, withoutVariablesIfNamed(named, process.env), CLIENT.timeoutMs)
+  const target = await resolveTarget(named, withoutVariablesIfNamed(named, process.env), CLIENT.timeoutMs)
   const { properties, settings: given, commandConfig, profile } = target
   const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
   const remote = await target.registry()

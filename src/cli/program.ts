@@ -14,9 +14,9 @@ import type { RestoreFlags } from './restore/restore.js'
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent']
 const LOG_FORMATS = ['json', 'text']
-const PORT_MAX = 65535
+const PORT_MAX = 65_535
 
-export interface Surroundings {
+export interface ProgramContext {
   /** The folder of package.json. */
   readonly root: URL
   /** Called when the started node serves clients. */
@@ -88,7 +88,7 @@ const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
 
 /** The program without the commands of admin/. */
-export function createProgram(around: Surroundings): { program: Command; cluster: Command } {
+export function createProgram(around: ProgramContext): { program: Command; cluster: Command } {
   const program = new Command('ottla')
     .description('A broker compatible with Apache Kafka: same protocol, same files')
     .version(version(around.root))
@@ -106,7 +106,7 @@ export function createProgram(around: Surroundings): { program: Command; cluster
 }
 
 /** Runs a command line, and sets the exit status of the process. */
-export async function run(args: readonly string[], around: Surroundings): Promise<void> {
+export async function run(args: readonly string[], around: ProgramContext): Promise<void> {
   const { program, cluster } = createProgram(around)
   // Load the admin commands only if needed, so that nodes and health checks start faster.
   const isOwn = program.commands.some(command => command !== cluster && command.name() === args[0])
@@ -128,7 +128,7 @@ function endDespiteHungFolder(): void {
   process.kill(process.pid, 'SIGKILL')
 }
 
-function addStart(program: Command, around: Surroundings): void {
+function addStart(program: Command, around: ProgramContext): void {
   program
     .command('start')
     .description('start a broker (and the controller in it)')
@@ -170,7 +170,7 @@ function addStart(program: Command, around: Surroundings): void {
     })
 }
 
-function addCluster(program: Command, around: Surroundings): Command {
+function addCluster(program: Command, around: ProgramContext): Command {
   return program
     .command('cluster')
     .summary('start several nodes on this machine, or inspect a running cluster')

@@ -14,7 +14,7 @@ import {
 /** The errors of an invalid change of options. */
 export type ConfigErrorName = 'INVALID_CONFIG' | 'INVALID_REQUEST' | 'INVALID_TOPIC_EXCEPTION' | 'UNKNOWN_SERVER_ERROR'
 
-export interface ConfigError {
+export interface AlterError {
   readonly name: ConfigErrorName
   readonly message: string | null
 }
@@ -43,7 +43,7 @@ export type Altered =
       /** The changed options. Null deletes an option. */
       readonly changes: readonly NamedValue[]
     }
-  | { readonly ok: false; readonly error: ConfigError }
+  | { readonly ok: false; readonly error: AlterError }
 
 /** The resource to change. */
 export interface AlterTarget {
@@ -81,19 +81,19 @@ export function scopeOfResourceType(resourceType: number): OptionScope | null {
 }
 
 /** The error for a resource type without a scope. */
-export function unknownResourceType(resourceType: number): ConfigError {
+export function unknownResourceType(resourceType: number): AlterError {
   return invalidRequest(`Unknown resource type ${resourceType}`)
 }
 
-function invalidRequest(message: string): ConfigError {
+function invalidRequest(message: string): AlterError {
   return { name: 'INVALID_REQUEST', message }
 }
 
-function invalidConfig(message: string): ConfigError {
+function invalidConfig(message: string): AlterError {
   return { name: 'INVALID_CONFIG', message }
 }
 
-function refused(error: ConfigError): Altered {
+function refused(error: AlterError): Altered {
   return { ok: false, error }
 }
 
@@ -139,7 +139,7 @@ export function configsOfNewTopic(broker: BrokerConfig, given: readonly NamedVal
 /** The error for duplicate names and missing values, which are invalid for any resource; null if there are none. */
 export function entriesProblem(
   entries: readonly (NamedValue & { readonly configOperation?: number })[],
-): ConfigError | null {
+): AlterError | null {
   const names = entries.map(({ name }) => name)
   if (new Set(names).size < names.length) return invalidRequest('Error due to duplicate config keys')
   const missing = entries.filter(
@@ -149,7 +149,7 @@ export function entriesProblem(
   return invalidRequest(`Null value not supported for : ${missing.map(({ name }) => name).join(', ')}`)
 }
 
-function nameProblem({ scope, resourceName, topicNameProblem }: AlterTarget): ConfigError | null {
+function nameProblem({ scope, resourceName, topicNameProblem }: AlterTarget): AlterError | null {
   if (scope === 'topic' && resourceName === '') return invalidRequest('Default topic resources are not allowed.')
   if (scope === 'group' && resourceName === '') return invalidRequest('Default group resources are not allowed.')
   if (scope === 'client-metrics' && resourceName === '') return invalidRequest("Subscription name can't be empty")
@@ -157,7 +157,7 @@ function nameProblem({ scope, resourceName, topicNameProblem }: AlterTarget): Co
   return { name: 'INVALID_TOPIC_EXCEPTION', message: topicNameProblem! }
 }
 
-function brokerProblem({ scope, resourceName, broker }: AlterTarget): ConfigError | null {
+function brokerProblem({ scope, resourceName, broker }: AlterTarget): AlterError | null {
   if (scope !== 'broker' || resourceName === '') return null
   if (!isInt(resourceName)) {
     return invalidRequest(`Node id must be an integer, but it is: ${resourceName}`)
@@ -195,7 +195,7 @@ function newValueOf(
   scope: OptionScope,
   current: ConfigMap,
   { name, configOperation, value }: ConfigOperation,
-): { readonly ok: true; readonly value: string | null } | { readonly ok: false; readonly error: ConfigError } {
+): { readonly ok: true; readonly value: string | null } | { readonly ok: false; readonly error: AlterError } {
   switch (configOperation) {
     case OPERATIONS.set:
       return { ok: true, value }
@@ -218,7 +218,7 @@ function newValueOf(
   }
 }
 
-function listProblem(scope: OptionScope, name: string, operation: 'append' | 'subtract'): ConfigError | null {
+function listProblem(scope: OptionScope, name: string, operation: 'append' | 'subtract'): AlterError | null {
   const option = findOption(scope, name)
   if (scope === 'broker') {
     if (option === null || option.dynamicOnly) return invalidConfig(`Unknown config name: ${name}`)
@@ -312,7 +312,7 @@ function checked(target: AlterTarget, config: ConfigMap, changes: readonly Named
   return error === null ? { ok: true, config, changes } : refused(error)
 }
 
-function resourceProblem(target: AlterTarget, config: ConfigMap): ConfigError | null {
+function resourceProblem(target: AlterTarget, config: ConfigMap): AlterError | null {
   if (target.scope === 'client-metrics') return validateClientMetricsConfigs(config)
   if (target.scope === 'broker') return null
   const validate = target.scope === 'topic' ? validateTopicConfigs : validateGroupConfigs

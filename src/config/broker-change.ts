@@ -1,6 +1,6 @@
 import { AUTHORIZER_OPTIONS } from './authorizer.js'
 import { checkBrokerValues } from './broker-checks.js'
-import { type BrokerConfig, brokerValuesOf } from './broker-config.js'
+import { type BrokerConfig, parseBrokerValues } from './broker-config.js'
 import { inHashOrder, trimText } from './java-text.js'
 import { bareSecurityNames, type ConfigMap, overlay, perBrokerNames, readOnlyNames } from './layers.js'
 import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
@@ -74,7 +74,7 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
   const effective = perBroker
     ? overlay(broker.staticConfig, broker.clusterConfig, proposed)
     : overlay(broker.staticConfig, proposed, broker.brokerConfig)
-  const values = brokerValuesOf(effective)
+  const values = parseBrokerValues(effective)
   // Report only new problems. Unusable listeners that another node has stored must not block unrelated changes.
   const known = readNode(broker.values, broker.effective).problems.map(clientMessage)
   const problems = [...checkBrokerValues(values), ...readNode(values, effective).problems].map(clientMessage)

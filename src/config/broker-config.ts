@@ -2,7 +2,7 @@ import { checkBrokerValues } from './broker-checks.js'
 import { retentionMsOf, rollJitterMsOf, rollMsOf } from './durations.js'
 import { type ConfigMap, EMPTY_CONFIG, overlay, usableLayer } from './layers.js'
 import type { Endpoint, SecurityProtocol } from './listeners.js'
-import type { OptionValue } from './option.js'
+import type { TypedValue } from './option.js'
 import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions, findOption } from './options.js'
 import { clientMessage } from './problem.js'
 import { type HostPort, parseValue } from './values.js'
@@ -46,7 +46,7 @@ export interface AppliedConfig {
   readonly ignored: readonly string[]
 }
 
-type ValueTable = Record<string, OptionValue>
+type ValueTable = Record<string, TypedValue>
 
 let defaults: ValueTable | null = null
 
@@ -65,7 +65,7 @@ function defaultValues(): ValueTable {
 }
 
 /** Parses the values and adds the defaults. An invalid value becomes the default, so check the values before. */
-export function brokerValuesOf(effective: ConfigMap): BrokerValues {
+export function parseBrokerValues(effective: ConfigMap): BrokerValues {
   const values = Object.assign(newTable(), defaultValues())
   for (const [name, text] of effective) {
     const option = Object.hasOwn(brokerOptions, name) ? brokerOptions[name as BrokerOptionName] : null
@@ -98,7 +98,7 @@ export class BrokerConfig {
     this.clusterConfig = clusterConfig
     this.brokerConfig = brokerConfig
     this.effective = overlay(staticConfig, clusterConfig, brokerConfig)
-    this.values = brokerValuesOf(this.effective)
+    this.values = parseBrokerValues(this.effective)
   }
 
   /** Creates a configuration without dynamic options. `staticConfig` must already be validated. */
@@ -167,7 +167,7 @@ export class BrokerConfig {
       for (const change of refused.keys()) {
         const { layer, name, before, after } = change
         setOrDelete(layer, name, after)
-        const [problem] = checkBrokerValues(brokerValuesOf(overlay(this.staticConfig, cluster, broker)))
+        const [problem] = checkBrokerValues(parseBrokerValues(overlay(this.staticConfig, cluster, broker)))
         if (problem === undefined) refused.delete(change)
         else {
           refused.set(change, `the change of ${name} is not applied: ${clientMessage(problem)}`)

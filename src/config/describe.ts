@@ -168,7 +168,7 @@ function entry(name: string, option: AnyOption | null, described: Described): De
 
 /** The options of this broker, including unknown ones. */
 export function describeBroker(broker: BrokerConfig, question: DescribeQuestion): readonly DescribedConfig[] {
-  return withKeys(remembered(broker, 'broker', question, describeWholeBroker).cut, question)
+  return withKeys(describeCached(broker, 'broker', question, describeWholeBroker).cut, question)
 }
 
 function describeWholeBroker(broker: BrokerConfig): readonly DescribedConfig[] {
@@ -207,7 +207,7 @@ export function describeTopic(
   overrides: ConfigMap,
   question: DescribeQuestion,
 ): readonly DescribedConfig[] {
-  const base = remembered(broker, 'topic', question, describeTopicDefaults)
+  const base = describeCached(broker, 'topic', question, describeTopicDefaults)
   // Fast path: most topics have no overrides, and user interfaces describe hundreds of topics at a time.
   if (overrides.size === 0) return withKeys(base.cut, question)
   const extras = [...overrides.keys()].every(name => base.names.has(name))
@@ -347,24 +347,24 @@ function givenInBroker(broker: BrokerConfig, option: AnyOption): { value: string
   return null
 }
 
-interface Remembered {
+interface CachedDescription {
   readonly names: ReadonlySet<string>
   readonly full: readonly DescribedConfig[]
   /** The entries of `full`, reduced to the requested fields. */
   readonly cut: readonly DescribedConfig[]
 }
 
-const memory = new WeakMap<BrokerConfig, Map<string, Remembered>>()
+const memory = new WeakMap<BrokerConfig, Map<string, CachedDescription>>()
 
 /** Caches descriptions for each BrokerConfig, which is immutable, and for each combination of requested fields. */
-function remembered(
+function describeCached(
   broker: BrokerConfig,
   what: 'broker' | 'topic',
   question: DescribeQuestion,
   describe: (broker: BrokerConfig) => readonly DescribedConfig[],
-): Remembered {
+): CachedDescription {
   const key = `${what} ${question.includeSynonyms} ${question.includeDocumentation}`
-  const descriptions = memory.get(broker) ?? new Map<string, Remembered>()
+  const descriptions = memory.get(broker) ?? new Map<string, CachedDescription>()
   memory.set(broker, descriptions)
   let known = descriptions.get(key)
   if (known === undefined) {

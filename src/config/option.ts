@@ -12,7 +12,7 @@ export type OptionScope = 'broker' | 'topic' | 'group' | 'client-metrics'
 export type DynamicMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
 /** A validation rule, which is checked after a value has been parsed to its type. */
-export type Rule =
+export type OptionRule =
   | { readonly rule: 'range'; readonly min: number; readonly max: number | null }
   | { readonly rule: 'one-of'; readonly values: readonly string[]; readonly ignoreCase: boolean }
   | { readonly rule: 'non-empty' }
@@ -24,16 +24,16 @@ export type Rule =
   | { readonly rule: 'share-offset-reset' }
 
 /** A parsed value. Integers are numbers, with Infinity for 2^63-1. Passwords and class names are strings. */
-export type OptionValue = boolean | string | number | readonly string[] | null
+export type TypedValue = boolean | string | number | readonly string[] | null
 
 /** The definition of an option. `T` is the type of its parsed value. */
-export interface Option<T extends OptionValue> {
+export interface Option<T extends TypedValue> {
   readonly type: OptionType
   /** The default in the notation of DescribeConfigs; null if there is none. */
   readonly defaultText: string | null
   /** The option has no default and must be set. */
   readonly required: boolean
-  readonly rule: Rule | null
+  readonly rule: OptionRule | null
   readonly importance: Importance
   readonly mode: DynamicMode
   /** For tests and experts. DescribeConfigs shows the option only if it is set. */
@@ -54,7 +54,7 @@ export interface Option<T extends OptionValue> {
   readonly valueType?: T
 }
 
-export type AnyOption = Option<OptionValue>
+export type AnyOption = Option<TypedValue>
 
 /** The type of the parsed value of an option. */
 export type ValueOfOption<O> = O extends Option<infer T> ? T : never
@@ -80,7 +80,7 @@ interface Details {
   /** True by default. A test checks that the code reads every effective option. */
   readonly effective?: boolean | 'partly'
   readonly note?: string
-  readonly rule?: Rule
+  readonly rule?: OptionRule
   readonly mode?: DynamicMode
   readonly internal?: boolean
   readonly dynamicOnly?: boolean
@@ -88,9 +88,9 @@ interface Details {
 }
 
 type Default<V> = V | null | typeof REQUIRED
-type Value<D, V extends OptionValue> = D extends null ? V | null : V
+type Value<D, V extends TypedValue> = D extends null ? V | null : V
 
-function option<T extends OptionValue>(
+function option<T extends TypedValue>(
   type: OptionType,
   byDefault: Default<string | number | boolean>,
   doc: string,
@@ -118,7 +118,7 @@ function defaultText(type: OptionType, value: string | number | boolean): string
 }
 
 /** Returns the function that declares options of one type, whose defaults have the type `Given`. */
-function declarer<Given extends string | number | boolean, Parsed extends OptionValue = Given>(type: OptionType) {
+function declarer<Given extends string | number | boolean, Parsed extends TypedValue = Given>(type: OptionType) {
   return <D extends Default<Given>>(byDefault: D, doc: string, details: Details): Option<Value<D, Parsed>> =>
     option(type, byDefault, doc, details)
 }
@@ -138,28 +138,28 @@ export function password(doc: string, details: Details): Option<string | null> {
   return option('PASSWORD', null, doc, details)
 }
 
-export function atLeast(min: number): Rule {
+export function atLeast(min: number): OptionRule {
   return { rule: 'range', min, max: null }
 }
 
-export function between(min: number, max: number): Rule {
+export function between(min: number, max: number): OptionRule {
   return { rule: 'range', min, max }
 }
 
-export function oneOf(values: readonly string[]): Rule {
+export function oneOf(values: readonly string[]): OptionRule {
   return { rule: 'one-of', values, ignoreCase: false }
 }
 
-export function oneOfIgnoringCase(values: readonly string[]): Rule {
+export function oneOfIgnoringCase(values: readonly string[]): OptionRule {
   return { rule: 'one-of', values, ignoreCase: true }
 }
 
 /** A list without blank entries. Duplicates are removed. */
-export const ANY_LIST: Rule = { rule: 'list', of: null, mayBeEmpty: true }
+export const ANY_LIST: OptionRule = { rule: 'list', of: null, mayBeEmpty: true }
 
 /** A list with at least one entry and no blank ones. Duplicates are removed. */
-export const FILLED_LIST: Rule = { rule: 'list', of: null, mayBeEmpty: false }
+export const FILLED_LIST: OptionRule = { rule: 'list', of: null, mayBeEmpty: false }
 
-export function listOf(values: readonly string[], mayBeEmpty: boolean): Rule {
+export function listOf(values: readonly string[], mayBeEmpty: boolean): OptionRule {
   return { rule: 'list', of: values, mayBeEmpty }
 }

@@ -1,4 +1,4 @@
-import type { AnyOption, OptionScope, Rule } from './option.js'
+import type { AnyOption, OptionRule, OptionScope } from './option.js'
 import { optionsOf } from './options.js'
 import { topicOptions } from './topic-options.js'
 import { whyInapplicable } from './warnings.js'
@@ -105,7 +105,7 @@ function validByType(option: AnyOption): string {
   }
 }
 
-function validByRule(rule: Rule): string {
+function validByRule(rule: OptionRule): string {
   switch (rule.rule) {
     case 'range':
       return rule.max === null ? `${rule.min} and more` : `${rule.min} to ${rule.max}`

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from './broker-config.js'
 import { inHashOrder } from './java-text.js'
 import type { ConfigMap } from './layers.js'
-import type { OptionScope, OptionValue } from './option.js'
+import type { OptionScope, TypedValue } from './option.js'
 import { type BrokerOptionName, findOption, optionsOf } from './options.js'
 import { tieredTopicProblem } from './tiering/remote-retention.js'
 import { tieringSettingsOf, whyNoStore } from './tiering/tiering-settings.js'
@@ -10,12 +10,12 @@ import { parseValue, splitList } from './values.js'
 
 interface ParsedOptions {
   readonly problem: string | null
-  readonly values: ReadonlyMap<string, { readonly value: OptionValue; readonly text: string | null }>
+  readonly values: ReadonlyMap<string, { readonly value: TypedValue; readonly text: string | null }>
 }
 
 /** Parses options in the order in which they are declared, and stops at the first invalid one. */
 function parseInOrder(scope: OptionScope, config: ConfigMap): ParsedOptions {
-  const values = new Map<string, { readonly value: OptionValue; readonly text: string | null }>()
+  const values = new Map<string, { readonly value: TypedValue; readonly text: string | null }>()
   for (const [name, option] of Object.entries(optionsOf(scope))) {
     const text = config.get(name)
     if (text === undefined) continue
@@ -117,7 +117,7 @@ export function validateGroupConfigs(config: ConfigMap, broker: BrokerConfig): s
 
 function groupBoundsProblem(
   [name, min, max]: GroupBounds,
-  value: OptionValue | undefined,
+  value: TypedValue | undefined,
   broker: BrokerConfig,
 ): string | null {
   if (typeof value !== 'number') return null

@@ -1,5 +1,5 @@
 import { checkBrokerValues, logDirsOf } from './broker-checks.js'
-import { BrokerConfig, brokerValuesOf, type NodeConfig, type QuorumVoter } from './broker-config.js'
+import { BrokerConfig, type NodeConfig, parseBrokerValues, type QuorumVoter } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
 import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityProtocol } from './listeners.js'
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
@@ -45,7 +45,7 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   const problems: Problem[] = [...unresolved, ...valueProblems(staticConfig)]
   const faulty = new Set(problems.map(found => found.option))
   const sound = new Map([...staticConfig].filter(([name]) => !faulty.has(name)))
-  const values = brokerValuesOf(sound)
+  const values = parseBrokerValues(sound)
   problems.push(...checkBrokerValues(values).filter(found => !faulty.has(found.option)))
   const node = NODE_OPTIONS.some(name => faulty.has(name)) ? { problems: [], node: null } : readNode(values, sound)
   problems.push(...node.problems)

@@ -2,7 +2,7 @@ import type { LogConfig, TopicCompressionType } from '#storage/log/log-config.js
 import type { LogTiering } from '#storage/log/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
-import { longText, type OptionValue } from './option.js'
+import { longText, type TypedValue } from './option.js'
 import { brokerOptionOf, type TopicValues } from './options.js'
 import { logTieringOf } from './tiering/remote-retention.js'
 import { tieringSettingsOf } from './tiering/tiering-settings.js'
@@ -30,7 +30,7 @@ export type SchemaValidation = Readonly<Record<'key' | 'value', SubjectNameStrat
 
 /** A value and its text in DescribeConfigs. */
 export interface TopicDefault {
-  readonly value: OptionValue
+  readonly value: TypedValue
   readonly text: string | null
 }
 
@@ -93,7 +93,7 @@ function durationDefault(broker: BrokerConfig, serverName: string, ms: number): 
 }
 
 function valuesOver(defaults: ReadonlyMap<TopicOptionName, TopicDefault>, overrides: ConfigMap): TopicValues {
-  const values: Record<string, OptionValue> = {}
+  const values: Record<string, TypedValue> = {}
   for (const [name, byDefault] of defaults) {
     const text = overrides.get(name)
     const parsed = text === undefined ? null : parseValue(name, topicOptions[name], text)

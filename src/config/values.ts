@@ -1,10 +1,10 @@
 import { formatDouble, parseDouble, trimText } from './java-text.js'
-import { type AnyOption, LONG_MAX_TEXT, type OptionType, type OptionValue, type Rule } from './option.js'
+import { type AnyOption, LONG_MAX_TEXT, type OptionRule, type OptionType, type TypedValue } from './option.js'
 
 /** A valid value and its text. */
 export interface ParsedValue {
   readonly ok: true
-  readonly value: OptionValue
+  readonly value: TypedValue
   /** The value in the notation of DescribeConfigs: ' 0100 ' -> '100', 'a, b' -> 'a,b', '1e6' -> '1000000.0'. */
   readonly text: string
 }
@@ -91,7 +91,7 @@ export function isKnownClass(name: string): boolean {
 }
 
 /** The error if a value of the right type violates its rule, or null. */
-function ruleProblem(name: string, rule: Rule, parsed: ParsedValue): string | null {
+function ruleProblem(name: string, rule: OptionRule, parsed: ParsedValue): string | null {
   const { value, text } = parsed
   switch (rule.rule) {
     case 'range': {

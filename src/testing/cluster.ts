@@ -23,7 +23,7 @@ import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
 import { HeldListeners } from './held-listeners.js'
-import { loggerOf } from './logger.js'
+import { toLogger } from './logger.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
 import type { ClientCertificate } from './security-options.js'
@@ -100,7 +100,7 @@ export class Cluster {
       const saved = [...this.nodes]
       return async () => {
         const removed = this.nodes.splice(0, this.nodes.length, ...saved).filter(node => !saved.includes(node))
-        this.#keep()
+        this.#saveClusterFile()
         await Promise.all([...removed.map(node => node.closeServers()), ...saved.map(node => node.start())])
       }
     },
@@ -154,8 +154,8 @@ export class Cluster {
       throw new RangeError(`brokers: ${brokers} is not a number of nodes`)
     }
     await this.#security.prepare()
-    if (this.#kept === null) await this.#begin(brokers ?? 3)
-    else await this.#goOn(this.#kept)
+    if (this.#kept === null) await this.#create(brokers ?? 3)
+    else await this.#reopen(this.#kept)
     await this.#security.store(this.#nodeSet.running())
     await applySeed(this.#seed, this.#nodeSet.running, this.#registry)
     this.#controls.lifecycle.saveInitial()
@@ -163,7 +163,7 @@ export class Cluster {
     return Object.assign(this, this.#controls.forClusters)
   }
 
-  async #begin(count: number): Promise<void> {
+  async #create(count: number): Promise<void> {
     this.#expectNew()
     this.#replicasMax = Math.min(REPLICAS_MAX, count)
     for (let nodeId = 1; nodeId <= count; nodeId++) {
@@ -177,14 +177,14 @@ export class Cluster {
     const nodes = this.nodes.map(node => ({ config: this.#prepare(node, options), quorum }))
     const restoring = restore === undefined ? null : await import('./embedded-restore.js')
     const disk = this.#temporary === null ? this.#ports.disk : unsyncedDisk(this.#ports.disk)
-    await restoring?.restoreEmbedded(restore!, { nodes, disk, logger: loggerOf(logger), clusterId: this.clusterId })
+    await restoring?.restoreEmbedded(restore!, { nodes, disk, logger: toLogger(logger), clusterId: this.clusterId })
     for (const [at, node] of this.nodes.entries()) this.#format(node, nodes[at]!.config, quorum, node.directoryId)
-    this.#keep()
+    this.#saveClusterFile()
     await Promise.all(this.nodes.map(node => node.start()))
     await restoring?.untilInSync(this.#nodeSet.running)
   }
 
-  async #goOn({ nodes, hasStaticVoters, replicasMax }: ClusterFile): Promise<void> {
+  async #reopen({ nodes, hasStaticVoters, replicasMax }: ClusterFile): Promise<void> {
     const { brokers, restore } = this.#options
     if (restore !== undefined) {
       throw new Error(`dataDirectory: ${this.#directory} contains a cluster, and a restore never overwrites data`)
@@ -230,17 +230,17 @@ export class Cluster {
     this.nodes.push(node)
     try {
       this.#prepareToJoin(node, { ...this.#options.options, ...options })
-      this.#keep()
+      this.#saveClusterFile()
       await node.start()
       return node
     } catch (error) {
-      await this.#takeBack(node)
+      await this.#removeFailedNode(node)
       throw toStartError(error)
     }
   }
 
   /** Removes a node that could not start, and its data. */
-  async #takeBack(node: EmbeddedNode): Promise<void> {
+  async #removeFailedNode(node: EmbeddedNode): Promise<void> {
     node.retire()
     await node.stop()
     await node.closeServers()
@@ -249,7 +249,7 @@ export class Cluster {
     if (!this.nodes.includes(node)) return
     this.nodes.splice(this.nodes.indexOf(node), 1)
     rmSync(this.#directoryOf(node), { recursive: true, force: true })
-    this.#keep()
+    this.#saveClusterFile()
   }
 
   #directoryOf({ nodeId }: EmbeddedNode): string {
@@ -262,7 +262,7 @@ export class Cluster {
   }
 
   /** Writes cluster.json, which is needed to open the directory again. */
-  #keep(): void {
+  #saveClusterFile(): void {
     if (this.#temporary !== null) return
     const nodes = this.nodes.map(({ nodeId, roles, controllerPort }) => ({ nodeId, roles, controllerPort }))
     const file = {
@@ -328,7 +328,7 @@ export class Cluster {
     const isTemporary =
       this.#temporary !== null && directoriesOf(config).every(path => path === this.#directoryOf(node))
     const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
-    return { ...this.#ports, disk, logger: loggerOf(this.#options.logger).child({ node: node.nodeId }) }
+    return { ...this.#ports, disk, logger: toLogger(this.#options.logger).child({ node: node.nodeId }) }
   }
 
   /** Prepares a node for `start`, and returns its options. */

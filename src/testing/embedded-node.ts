@@ -7,7 +7,7 @@ import { now } from '../runtime/node/real-time.js'
 import type { RegistryAccess } from '../serde/registry/registry-calls.js'
 import { NodeServers } from '../services/node-servers.js'
 import type { Controls } from './controls/controls.js'
-import { RunDisk } from './controls/lifecycle/killable-disk.js'
+import { KillableDisk } from './controls/lifecycle/killable-disk.js'
 import { directoriesOf } from './controls/lifecycle/node-set.js'
 import type { Roles } from './option-texts.js'
 import type { ClusterNode } from './start-cluster.js'
@@ -41,7 +41,7 @@ export class EmbeddedNode implements ClusterNode {
   #brokerPort = 0
   /** The current broker, from the start of the node until it is told to stop. */
   #broker: Broker | null = null
-  #disk: RunDisk | null = null
+  #disk: KillableDisk | null = null
   #starting: NodeStart | null = null
   #stopping: Broker | null = null
   /** Resolves when the previous broker has closed its files and ports. */
@@ -96,7 +96,7 @@ export class EmbeddedNode implements ClusterNode {
       this.#servers ??= this.#startServers(config)
       const { onRun } = await this.#servers
       own.expectNotEnded()
-      this.#disk = new RunDisk(ports.disk)
+      this.#disk = new KillableDisk(ports.disk)
       const broker = controls.createBroker(config, { ...ports, disk: this.#disk.disk, onRun })
       void broker.failed.then(fail)
       this.#broker = broker
@@ -151,7 +151,7 @@ export class EmbeddedNode implements ClusterNode {
   }
 
   stop(): Promise<void> {
-    const broker = this.#letGo('stopped')
+    const broker = this.#detachBroker('stopped')
     if (broker === null) return this.#stopped
     this.#stopping = broker
     const stopped = whileAlive(() => broker.stop())
@@ -163,14 +163,14 @@ export class EmbeddedNode implements ClusterNode {
   }
 
   kill(): void {
-    const broker = this.#letGo('killed') ?? this.#stopping
+    const broker = this.#detachBroker('killed') ?? this.#stopping
     if (broker === null) return
     broker.abandon()
     this.#stopped = Promise.all([this.#stopped, this.#disk!.kill()]).then(() => {})
   }
 
   /** Aborts a start. Returns the broker that must be stopped; null if there is none. */
-  #letGo(how: string): Broker | null {
+  #detachBroker(how: string): Broker | null {
     const broker = this.#broker
     this.#starting?.end(new Error(`node ${this.nodeId} was ${how} before it was ready`))
     this.#starting = null

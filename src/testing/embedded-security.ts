@@ -10,7 +10,7 @@ import { USER_RECORDS_MAX } from '../controller/command.js'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, textSalt } from '../metadata/scram-keys.js'
 import { wallTime } from '../runtime/node/real-time.js'
 import type { CertificateAuthority } from '../security/tls/certificate-authority.js'
-import { aclsOf, principalOfUser } from './controls/acl-rules.js'
+import { parseAclRules, principalOfUser } from './controls/acl-rules.js'
 import { type BrokerOptions, optionTexts } from './option-texts.js'
 import type { ClientCertificate, EmbeddedTls, SecurityOptions } from './security-options.js'
 
@@ -40,7 +40,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     }
     this.#hasTls = tls
     this.#users = users === undefined ? null : checkedUsers(users)
-    this.#acls = aclsOf(acls ?? [])
+    this.#acls = parseAclRules(acls ?? [])
     this.#superUsers = superUsers ?? (acls === undefined ? null : [])
   }
 

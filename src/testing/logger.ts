@@ -10,7 +10,7 @@ export interface ConsoleLogger {
 }
 
 /** Converts the option `logger` to a Logger. For a console, trace and debug lines are dropped. */
-export function loggerOf(given: Logger | ConsoleLogger | undefined): Logger {
+export function toLogger(given: Logger | ConsoleLogger | undefined): Logger {
   if (given === undefined) return silentLogger
   return 'child' in given ? given : consoleLogger(given, {})
 }

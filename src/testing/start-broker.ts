@@ -20,7 +20,7 @@ import { seedOfArguments } from './controls/seed/seed.js'
 import { SingleNode } from './controls/single-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
-import { type ConsoleLogger, loggerOf } from './logger.js'
+import { type ConsoleLogger, toLogger } from './logger.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
@@ -106,7 +106,7 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     await store.close()
   }
   try {
-    const logger = loggerOf(options.logger)
+    const logger = toLogger(options.logger)
     const config = configOf(options, options.dataDirectory ?? temporary!.path, security, store)
     expectRegistry(seed, config)
     const keepsAlive = options.keepAlive ?? !isInTestRunner()

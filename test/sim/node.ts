@@ -1,11 +1,10 @@
 import { AssertionError } from 'node:assert'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerPorts } from '#src/broker/ports.js'
-import { type ClusterIdChoice, Membership } from '#src/cli/node/membership.js'
+import { type ClusterIdChoice, ClusterMembership } from '#src/cli/node/membership.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
-import type { InitialQuorum } from '#src/metadata/format/bootstrap.js'
-import { format } from '#src/metadata/format/bootstrap.js'
+import { format, type InitialQuorum } from '#src/metadata/format/bootstrap.js'
 import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
@@ -230,7 +229,7 @@ export class SimNode {
 
   async #startBroker(ports: BrokerPorts, joinId?: string): Promise<Broker> {
     const { config, clusterIdChoice } = this
-    const membership = clusterIdChoice && new Membership(config, clusterIdChoice, ports.disk, ports.logger)
+    const membership = clusterIdChoice && new ClusterMembership(config, clusterIdChoice, ports.disk, ports.logger)
     const broker = createBroker(config, { ...ports, disk: membership?.disk ?? ports.disk })
     this.broker = broker
     if (membership === null) return broker.start().then(() => broker)

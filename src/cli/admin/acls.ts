@@ -21,7 +21,7 @@ import {
   PermissionType,
   WILDCARD,
 } from '../../metadata/acl/acl-codes.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 
 interface AclOptions {
@@ -47,14 +47,17 @@ const ROLES: Readonly<Record<'producer' | 'consumer', Readonly<Record<number, re
   consumer: { [TOPIC]: [READ, DESCRIBE], [GROUP]: [READ] },
 }
 
-export async function list(session: Session, options: AclOptions): Promise<void> {
+export async function list(session: AdminSession, options: AclOptions): Promise<void> {
   // MATCH also finds the ACLs with wildcards and prefixes, because they too decide who may use a resource.
   const patterns = patternsOf(options).map(one => (options.prefixed ? one : { ...one, patternType: MATCH }))
   const { rows, lines } = shown(await matching(session.client, options, patterns))
   await session.show(rows, lines)
 }
 
-export async function create(session: Session, options: AclOptions & { readonly principal: string }): Promise<void> {
+export async function create(
+  session: AdminSession,
+  options: AclOptions & { readonly principal: string },
+): Promise<void> {
   const patterns = patternsOf(options)
   if (patterns.length === 0) throw usage('add --topic, --group, --transactional-id or --cluster')
   if (options.consumer && !(options.topic && options.group)) throw usage('--consumer needs --topic and --group')
@@ -66,7 +69,7 @@ export async function create(session: Session, options: AclOptions & { readonly 
   const roles = (['producer', 'consumer'] as const).filter(role => options[role])
   const acls = patterns.flatMap(pattern => {
     const ofRoles = roles.flatMap(role => ROLES[role][pattern.resourceType] ?? [])
-    const operations = unique([...(options.operation ?? []).map(operationOf), ...ofRoles])
+    const operations = unique([...(options.operation ?? []).map(parseOperation), ...ofRoles])
     if (operations.length === 0) throw usage(`no operation for '${pattern.resourceName}'; add --operation`)
     return operations.map(operation => ({ ...pattern, ...subject, operation }))
   })
@@ -75,7 +78,7 @@ export async function create(session: Session, options: AclOptions & { readonly 
   await session.show(rows, [...lines, `Created ${counted(rows.length, 'ACL')}.`])
 }
 
-export async function remove(session: Session, options: AclOptions): Promise<void> {
+export async function remove(session: AdminSession, options: AclOptions): Promise<void> {
   const patterns = patternsOf(options)
   if (patterns.length === 0 && options.principal === undefined) {
     throw usage('add --principal, --topic, --group, --transactional-id or --cluster')
@@ -89,7 +92,7 @@ export async function remove(session: Session, options: AclOptions): Promise<voi
 }
 
 async function matching(client: Client, options: AclOptions, patterns: readonly Pattern[]): Promise<Acl[]> {
-  const operations = options.operation?.map(operationOf)
+  const operations = options.operation?.map(parseOperation)
   const wanted = {
     ...(options.principal && { principal: principalOf(options.principal) }),
     ...(options.host && { host: parseHost(options.host, '--host') }),
@@ -114,7 +117,7 @@ function patternsOf({ topic, group, transactionalId, cluster, prefixed }: AclOpt
 }
 
 /** Parses the name of an ACL operation in any spelling: describe-configs, DescribeConfigs or DESCRIBE_CONFIGS. */
-function operationOf(text: string): number {
+function parseOperation(text: string): number {
   const letters = (name: string) => name.toLowerCase().replace(/[-_]/g, '')
   const found = Object.entries(AclOperation).find(([name]) => letters(name) === letters(text))
   if (found !== undefined) return found[1]

@@ -12,12 +12,12 @@ import { Survey } from '../../kafka-client/admin/survey.js'
 import { HEALTHS, healthOf, worstHealth } from '../../kafka-client/admin/topics.js'
 import { checked } from '../../kafka-client/failure.js'
 import { findTopics, getTopics } from '../../kafka-client/partitions.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { type Columns, counted, sizeText, table } from './table.js'
 
 const POLL_MS = 500
 
-export async function describe(session: Session): Promise<void> {
+export async function describe(session: AdminSession): Promise<void> {
   const { client } = session
   const metadata = await client.metadata([])
   const topics = await findTopics(client, null)
@@ -42,7 +42,7 @@ export async function describe(session: Session): Promise<void> {
   ])
 }
 
-export async function quorum(session: Session, options: { readonly verbose?: boolean }): Promise<void> {
+export async function quorum(session: AdminSession, options: { readonly verbose?: boolean }): Promise<void> {
   const { nodes, isStatic } = await describeQuorum(session.client)
   const rows = nodes.map(({ node, role, lag, end, directoryId, endpoints }) => {
     return { node, role, lag, end, directoryId, endpoints: endpoints.map(endpointText), static: isStatic }
@@ -60,7 +60,7 @@ export async function quorum(session: Session, options: { readonly verbose?: boo
   ])
 }
 
-export async function logDirs(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
+export async function logDirs(session: AdminSession, _options: unknown, names: readonly string[]): Promise<void> {
   const { client, terminal } = session
   const chosen = (await getTopics(client, names)).map(({ name, partitions }) => ({
     topic: name,
@@ -84,7 +84,7 @@ export async function logDirs(session: Session, _options: unknown, names: readon
   })
 }
 
-export async function reassignments(session: Session, options: { readonly wait?: boolean }): Promise<void> {
+export async function reassignments(session: AdminSession, options: { readonly wait?: boolean }): Promise<void> {
   const { client, terminal } = session
   let rows: Awaited<ReturnType<typeof withCopiedBytes>> = []
   await poll(Infinity, POLL_MS, async () => {

@@ -12,7 +12,16 @@ import { addBackup } from './backup/commands.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
 import * as configs from './configs.js'
-import { type Add, careful, numbers, POSITIONS, type Run, registryOption, type Task, tiering } from './definition.js'
+import {
+  type AddCommand,
+  type CommandTask,
+  numbers,
+  POSITIONS,
+  type RunTask,
+  registryOption,
+  withConfirmationFlags,
+  withTieringFlags,
+} from './definition.js'
 import { addElections } from './elections/commands.js'
 import { addExamples } from './examples.js'
 import * as features from './features.js'
@@ -41,13 +50,13 @@ export interface Host extends Stdio {
 
 const MSK_IAM = 'log in at Amazon MSK with IAM; auto finds the region'
 const TIMEOUT_MS = 30_000
-const INT16_MAX = 32767
+const INT16_MAX = 32_767
 const names = repeated(nonEmpty)
 
 /** Adds the admin commands to `program`, and the admin subcommands to the existing command `ottla cluster`. */
 export function addAdminCommands(program: Command, cluster: Command, host: Host): void {
   const runIn =
-    (env: Environment): Run =>
+    (env: Environment): RunTask =>
     task =>
       async function () {
         const options = this.optsWithGlobals<never>()
@@ -57,17 +66,17 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const run = runIn(host.env)
   const bare = (syntax: string, about: string) =>
     program.command(syntax).description(about).helpGroup('Commands for any Kafka cluster:')
-  const add: Add = (syntax, about, json) => connecting(bare(syntax, about), host, json)
-  const family = (name: string, about: string, list?: Task) => {
+  const add: AddCommand = (syntax, about, json) => withConnectionFlags(bare(syntax, about), host, json)
+  const family = (name: string, about: string, list?: CommandTask) => {
     const command = add(name, about).configureHelp({ showGlobalOptions: true })
-    return list === undefined ? command : listing(command, run(list))
+    return list === undefined ? command : listByDefault(command, run(list))
   }
   addTopics(family('topics', 'list, describe, create and delete topics', topics.list), run)
   addProduce(add, run)
   addConsume(add, run)
   const schemas = bare('schemas', 'list, register, check, compare and delete the schemas of a registry')
-  connecting(schemas, host, undefined, registryOption()).configureHelp({ showGlobalOptions: true })
-  addSchemas(listing(schemas, run(listSubjects)), run)
+  withConnectionFlags(schemas, host, undefined, registryOption()).configureHelp({ showGlobalOptions: true })
+  addSchemas(listByDefault(schemas, run(listSubjects)), run)
   addGroups(family('groups', 'show the lag of groups, and reset their offsets', groups.list), run)
   addTransactions(family('transactions', 'list and abort transactions, and find hanging ones', listTransactions), run)
   addConfigs(family('configs', 'show and change options and quotas'), run)
@@ -81,10 +90,10 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const backup = add('backup', 'save a cluster to a folder or bucket', 'print a line of JSON for each backup')
   // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.
   addBackup(backup, run, runIn({ OTTLA_PROFILE: '' }))
-  addProfiles(printing(bare('profiles', 'name the clusters that you work with'), host), host)
+  addProfiles(withOutputFlags(bare('profiles', 'name the clusters that you work with'), host), host)
   const setAside = program.command('set-aside').description('list, export and delete records that a node had to drop')
-  addSetAside(printing(setAside, host), host)
-  addCluster(syntax => connecting(cluster.command(syntax), host), run)
+  addSetAside(withOutputFlags(setAside, host), host)
+  addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCompletion(program, host, host.env)
   addExamples(program)
@@ -101,7 +110,7 @@ function refuseNodeOptions(cluster: Command, subcommand: Command): void {
 }
 
 /** Adds the connection and output flags to a command. `place` is the flag with the server's address. */
-function connecting(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
+function withConnectionFlags(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
   command
     .addOption(place)
     .option('--command-config <file>', "TLS and SASL settings, as for Kafka's tools (env: OTTLA_COMMAND_CONFIG)")
@@ -112,7 +121,7 @@ function connecting(command: Command, host: Host, json?: string, place = bootstr
         .argParser(timeout)
         .default(TIMEOUT_MS, '30s'),
     )
-  return printing(command, host, json)
+  return withOutputFlags(command, host, json)
 }
 
 function bootstrapOption(): Option {
@@ -120,7 +129,7 @@ function bootstrapOption(): Option {
   return new Option('-b, --bootstrap-server <host:port>', about)
 }
 
-function printing(command: Command, host: Host, json = 'print JSON instead of a table'): Command {
+function withOutputFlags(command: Command, host: Host, json = 'print JSON instead of a table'): Command {
   return command
     .option('--json', json)
     .showHelpAfterError('Add --help to see all options.')
@@ -136,7 +145,7 @@ function printing(command: Command, host: Host, json = 'print JSON instead of a 
  * Makes `command` run `list` if no subcommand is given. Commander's default subcommand is not used, because it would
  * take a typo for an argument.
  */
-function listing(command: Command, list: ReturnType<Run>): Command {
+function listByDefault(command: Command, list: ReturnType<RunTask>): Command {
   return command
     .usage('[command] [options]')
     .argument('[command...]')
@@ -148,10 +157,10 @@ function listing(command: Command, list: ReturnType<Run>): Command {
     })
 }
 
-function addTopics(parent: Command, run: Run): void {
+function addTopics(parent: Command, run: RunTask): void {
   const forceable = (command: Command) =>
     command.option('--force', 'allow this for a topic _schemas or __remote_log_metadata that is no longer used')
-  const changing = (syntax: string) => forceable(careful(parent.command(syntax)))
+  const changing = (syntax: string) => forceable(withConfirmationFlags(parent.command(syntax)))
   parent
     .command('list')
     .description('list topics with their health')
@@ -162,7 +171,7 @@ function addTopics(parent: Command, run: Run): void {
     .description('show options, leaders, replicas, offsets and health')
     .option('--unhealthy', 'only partitions that are offline or lack in-sync replicas')
     .action(run(topics.describe))
-  tiering(parent.command('create <names...>'))
+  withTieringFlags(parent.command('create <names...>'))
     .description('create topics, and wait until they have leaders')
     .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
     .option(
@@ -190,14 +199,14 @@ function addTopics(parent: Command, run: Run): void {
     .action(run(topics.remove))
 }
 
-function addGroups(parent: Command, run: Run): void {
+function addGroups(parent: Command, run: RunTask): void {
   parent
     .command('list')
     .description('list groups with their state and lag')
     .option('--topic <topic>', 'only groups that read this topic, with their lag in it', once(nonEmpty))
     .action(run(groups.list))
   parent.command('describe <groups...>').description('show members, offsets and lag').action(run(groups.describe))
-  careful(parent.command('reset-offsets <group>'))
+  withConfirmationFlags(parent.command('reset-offsets <group>'))
     .description('set the offsets of a group without members')
     .option('--to <position>', POSITIONS, position)
     .addOption(
@@ -208,14 +217,16 @@ function addGroups(parent: Command, run: Run): void {
     .option('--topic <topic>', 'default: all topics of the group (repeatable)', names)
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(groups.resetOffsets))
-  careful(parent.command('delete-offsets <group>'))
+  withConfirmationFlags(parent.command('delete-offsets <group>'))
     .description('delete the offsets of topics that a group no longer reads')
     .requiredOption('--topic <topic>', 'a topic (repeatable)', names)
     .action(run(groups.deleteOffsets))
-  careful(parent.command('delete <groups...>')).description('delete groups without members').action(run(groups.remove))
+  withConfirmationFlags(parent.command('delete <groups...>'))
+    .description('delete groups without members')
+    .action(run(groups.remove))
 }
 
-function addConfigs(parent: Command, run: Run): void {
+function addConfigs(parent: Command, run: RunTask): void {
   const add = (syntax: string) =>
     parent
       .command(syntax)
@@ -230,13 +241,15 @@ function addConfigs(parent: Command, run: Run): void {
     .description('show the options that are set, or the named ones')
     .option('--all', 'include defaults')
     .action(run(configs.list))
-  careful(add('set <name=value...>'))
+  withConfirmationFlags(add('set <name=value...>'))
     .description('set options; times and sizes may have units, such as 7d and 10GiB')
     .action(run(configs.set))
-  careful(add('unset <names...>')).description('return options to their defaults').action(run(configs.unset))
+  withConfirmationFlags(add('unset <names...>'))
+    .description('return options to their defaults')
+    .action(run(configs.unset))
 }
 
-function addAcls(parent: Command, run: Run): void {
+function addAcls(parent: Command, run: RunTask): void {
   const add = (name: string) =>
     parent
       .command(name)
@@ -260,10 +273,12 @@ function addAcls(parent: Command, run: Run): void {
     .option('--producer', 'the operations that a producer needs')
     .option('--consumer', 'the operations that a consumer needs')
     .action(run(acls.create))
-  careful(add('delete')).description('delete the ACLs that match the options exactly').action(run(acls.remove))
+  withConfirmationFlags(add('delete'))
+    .description('delete the ACLs that match the options exactly')
+    .action(run(acls.remove))
 }
 
-function addUsers(parent: Command, run: Run): void {
+function addUsers(parent: Command, run: RunTask): void {
   const mechanism = () =>
     new Option('--mechanism <name>', 'default: both').choices(SCRAM_MECHANISMS.map(({ name }) => name))
   parent.command('list').description('list the users that have SCRAM passwords').action(run(users.list))
@@ -278,18 +293,20 @@ function addUsers(parent: Command, run: Run): void {
       SCRAM_ITERATIONS_MIN,
     )
     .action(run(users.set))
-  careful(parent.command('delete <users...>'))
+  withConfirmationFlags(parent.command('delete <users...>'))
     .description('delete the passwords of users; their ACLs stay')
     .addOption(mechanism())
     .action(run(users.remove))
 }
 
-function addFeatures(parent: Command, run: Run): void {
+function addFeatures(parent: Command, run: RunTask): void {
   parent.command('list').description('list features with their levels').action(run(features.list))
-  careful(parent.command('upgrade [name=level...]'))
+  withConfirmationFlags(parent.command('upgrade [name=level...]'))
     .description('raise levels (default: all but kraft.version, to the highest)')
     .action(run(features.upgrade))
-  careful(parent.command('downgrade <name=level...>')).description('lower levels').action(run(features.downgrade))
+  withConfirmationFlags(parent.command('downgrade <name=level...>'))
+    .description('lower levels')
+    .action(run(features.downgrade))
 }
 
 function addProfiles(parent: Command, host: Host): void {
@@ -306,7 +323,7 @@ function addProfiles(parent: Command, host: Host): void {
         host.exitCode = reportFailure(terminal, error)
       }
     }
-  listing(parent.configureHelp({ showGlobalOptions: true }), run(profiles.list))
+  listByDefault(parent.configureHelp({ showGlobalOptions: true }), run(profiles.list))
   parent.command('list').description('list the profiles').action(run(profiles.list))
   parent
     .command('add <name>')
@@ -327,7 +344,7 @@ function addProfiles(parent: Command, host: Host): void {
   parent.command('remove <profile>').alias('delete').description('delete a profile').action(run(profiles.remove))
 }
 
-function addCluster(add: (syntax: string) => Command, run: Run): void {
+function addCluster(add: (syntax: string) => Command, run: RunTask): void {
   add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
   add('quorum')
     .description('show the nodes that replicate the metadata, with their lag')

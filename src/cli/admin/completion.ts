@@ -9,7 +9,7 @@ import { topicNames } from '../../kafka-client/partitions.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { subjectNames } from '../../serde/registry/subjects.js'
 import { Profiles } from '../connection/profile-store.js'
-import { type Target, targetOf } from '../connection/target.js'
+import { resolveTarget, type Target } from '../connection/target.js'
 import { say } from '../output.js'
 import { type Stdio, Terminal } from './terminal.js'
 
@@ -124,7 +124,7 @@ async function valuesFor(placeholder: string | undefined, { values, env }: Place
   try {
     if (placeholder === 'profile') return new Profiles(env).names()
     if (lookUp === undefined) return []
-    const names = await lookUp(await targetOf(flags, env, LOOKUP_MS), end.signal)
+    const names = await lookUp(await resolveTarget(flags, env, LOOKUP_MS), end.signal)
     return names.filter(name => PLAIN_WORD.test(name))
   } catch {
     // Offer no completions. The user sees the error when running the command.

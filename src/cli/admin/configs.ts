@@ -13,7 +13,7 @@ import { type QuotaOwner, quotaResource } from '../../kafka-client/admin/quotas.
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, suggestion, usage } from '../../kafka-client/failure.js'
 import { getTopics } from '../../kafka-client/partitions.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 
 interface ResourceOptions extends QuotaOwner {
@@ -27,8 +27,8 @@ interface ResourceOptions extends QuotaOwner {
 
 const HIDDEN = '(hidden)'
 
-export async function list(session: Session, options: ResourceOptions, names: readonly string[]): Promise<void> {
-  const entries = await (await resourceOf(session.client, options)).read()
+export async function list(session: AdminSession, options: ResourceOptions, names: readonly string[]): Promise<void> {
+  const entries = await (await findResource(session.client, options)).read()
   const known = entries.map(({ name }) => name)
   for (const name of names) if (!known.includes(name)) throw missing('option', name, known)
   const rows = entries.filter(({ name, source }) =>
@@ -41,7 +41,7 @@ export async function list(session: Session, options: ResourceOptions, names: re
   })
 }
 
-export function set(session: Session, options: ResourceOptions, pairs: readonly string[]): Promise<void> {
+export function set(session: AdminSession, options: ResourceOptions, pairs: readonly string[]): Promise<void> {
   const changes = pairs.map((text, index) => {
     const at = text.indexOf('=')
     // The text may be part of a password, so the message does not quote it.
@@ -52,13 +52,17 @@ export function set(session: Session, options: ResourceOptions, pairs: readonly 
   return change(session, options, changes)
 }
 
-export function unset(session: Session, options: ResourceOptions, names: readonly string[]): Promise<void> {
+export function unset(session: AdminSession, options: ResourceOptions, names: readonly string[]): Promise<void> {
   const changes = names.map(name => ({ name, value: null }))
   return change(session, options, changes)
 }
 
-async function change(session: Session, options: ResourceOptions, changes: readonly ConfigChange[]): Promise<void> {
-  const resource = await resourceOf(session.client, options)
+async function change(
+  session: AdminSession,
+  options: ResourceOptions,
+  changes: readonly ConfigChange[],
+): Promise<void> {
+  const resource = await findResource(session.client, options)
   const entries = new Map((await resource.read()).map(entry => [entry.name, entry]))
   await resource.change(changes, true).catch(error => {
     throw options.topic === undefined ? error : withOptionHint(error, changes)
@@ -89,7 +93,7 @@ async function change(session: Session, options: ResourceOptions, changes: reado
  * value, it knows the option.
  */
 async function warnOfUnknown(
-  { client, terminal }: Session,
+  { client, terminal }: AdminSession,
   resource: ConfigTarget,
   changes: readonly ConfigChange[],
 ): Promise<void> {
@@ -106,7 +110,7 @@ async function warnOfUnknown(
   }
 }
 
-async function resourceOf(client: Client, options: ResourceOptions): Promise<ConfigTarget> {
+async function findResource(client: Client, options: ResourceOptions): Promise<ConfigTarget> {
   const { topic, broker, cluster, group } = options
   const chosen = [topic, broker, cluster, group, options.user ?? options.client, options.ip]
   if (chosen.filter(one => one !== undefined).length !== 1) {

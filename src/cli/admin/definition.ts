@@ -1,29 +1,29 @@
 /** Types and flags that the definitions of the admin commands share. */
 import { type Command, Option } from 'commander'
 import { integer, listed, nonEmpty, once, repeated } from '../flag-values.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 
 /** The work of one command. Commander's options and arguments are untyped, so each task declares its own types. */
-export type Task = (session: Session, options: never, ...args: never[]) => Promise<void>
-export type Run = (task: Task) => (this: Command) => Promise<void>
+export type CommandTask = (session: AdminSession, options: never, ...args: never[]) => Promise<void>
+export type RunTask = (task: CommandTask) => (this: Command) => Promise<void>
 /** Adds a command that has the connection flags. `json` is the help text of its --json flag. */
-export type Add = (syntax: string, about: string, json?: string) => Command
+export type AddCommand = (syntax: string, about: string, json?: string) => Command
 
 export const POSITIONS = 'earliest, latest, an offset, -10 (before the end), 2h (ago) or a time'
 export const numbers = listed(integer(0))
 
 /** Wraps a task whose code is imported only when it runs, so that other commands do not load that code. */
-export function lazy(load: () => Promise<Task>): Task {
+export function lazy(load: () => Promise<CommandTask>): CommandTask {
   return async (...args) => (await load())(...args)
 }
 
-/** Adds --dry-run and --yes to a command that calls `Session.confirm`. */
-export function careful(command: Command): Command {
+/** Adds --dry-run and --yes to a command that calls `AdminSession.confirm`. */
+export function withConfirmationFlags(command: Command): Command {
   return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
 }
 
 /** Adds the options with which `topics create` and `topics alter` tier a topic. */
-export function tiering(command: Command): Command {
+export function withTieringFlags(command: Command): Command {
   const about = 'what stays on local disks, such as 1h or 10GiB for each partition; implies --tiered (repeatable)'
   return command
     .option('--tiered', "move closed segments to the brokers' object store")

@@ -6,7 +6,7 @@ import { sortedBy } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { KRAFT_VERSION } from '../../metadata/supported-features.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 
 const UPGRADE_TYPES = { upgrade: 1, downgrade: 2 } as const
@@ -24,8 +24,8 @@ interface Change {
   readonly level: number
 }
 
-export async function list(session: Session): Promise<void> {
-  await session.showTable(await featuresOf(session.client), {
+export async function list(session: AdminSession): Promise<void> {
+  await session.showTable(await readFeatures(session.client), {
     FEATURE: row => row.feature,
     LEVEL: row => row.level,
     MIN: row => row.min,
@@ -33,20 +33,20 @@ export async function list(session: Session): Promise<void> {
   })
 }
 
-export async function upgrade(session: Session, _options: unknown, levels: readonly string[]): Promise<void> {
-  const features = await featuresOf(session.client)
+export async function upgrade(session: AdminSession, _options: unknown, levels: readonly string[]): Promise<void> {
+  const features = await readFeatures(session.client)
   // kraft.version is left out, because it changes how voters rejoin. `cluster add-voter` raises it when it is needed.
   const highest = features
     .filter(({ feature }) => feature !== KRAFT_VERSION)
     .map(({ feature, level, max }) => ({ feature, previous: level, level: max }))
-  await change(session, 'upgrade', levels.length === 0 ? highest : changesOf(levels, features))
+  await change(session, 'upgrade', levels.length === 0 ? highest : parseChanges(levels, features))
 }
 
-export async function downgrade(session: Session, _options: unknown, levels: readonly string[]): Promise<void> {
-  await change(session, 'downgrade', changesOf(levels, await featuresOf(session.client)))
+export async function downgrade(session: AdminSession, _options: unknown, levels: readonly string[]): Promise<void> {
+  await change(session, 'downgrade', parseChanges(levels, await readFeatures(session.client)))
 }
 
-async function featuresOf(client: Client): Promise<Feature[]> {
+async function readFeatures(client: Client): Promise<Feature[]> {
   const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
   const response = await client.retrying(async () => checked(await client.toAny(ApiVersions, request), 'features'))
   const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
@@ -58,7 +58,7 @@ async function featuresOf(client: Client): Promise<Feature[]> {
   }))
 }
 
-function changesOf(levels: readonly string[], features: readonly Feature[]): Change[] {
+function parseChanges(levels: readonly string[], features: readonly Feature[]): Change[] {
   const changes = new Map<string, Change>()
   for (const text of levels) {
     const [, feature, digits] = /^([^=]+)=(\d+)$/.exec(text) ?? []
@@ -79,7 +79,11 @@ function changesOf(levels: readonly string[], features: readonly Feature[]): Cha
   return [...changes.values()]
 }
 
-async function change(session: Session, verb: keyof typeof UPGRADE_TYPES, changes: readonly Change[]): Promise<void> {
+async function change(
+  session: AdminSession,
+  verb: keyof typeof UPGRADE_TYPES,
+  changes: readonly Change[],
+): Promise<void> {
   const { client } = session
   const rows = changes.filter(({ previous, level }) => previous !== level)
   if (rows.length === 0) return session.show([], [`Nothing to ${verb}.`])

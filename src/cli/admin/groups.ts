@@ -15,15 +15,14 @@ import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { planReset } from '../../kafka-client/admin/offset-reset.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
-import type { LogPosition } from '../../kafka-client/offsets.js'
-import { LATEST, listRanges } from '../../kafka-client/offsets.js'
+import { LATEST, type LogPosition, listRanges } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 
 const GROUPS_AT_ONCE = 50
 
-export async function list(session: Session, options: { readonly topic?: string }): Promise<void> {
+export async function list(session: AdminSession, options: { readonly topic?: string }): Promise<void> {
   const { client, terminal } = session
   // Fail if the topic does not exist. For a misspelled name, an empty list would suggest that nobody reads it.
   if (options.topic !== undefined) await getTopics(client, [options.topic])
@@ -53,7 +52,7 @@ export async function list(session: Session, options: { readonly topic?: string 
   })
 }
 
-export async function describe(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
+export async function describe(session: AdminSession, _options: unknown, names: readonly string[]): Promise<void> {
   const groups = await readLags(session, await getGroups(session.client, names))
   const lines = groups.flatMap(({ group, state, members, lag, partitions }) => {
     const clientIds = new Map<string | null, string>(members.map(({ id, clientId }) => [id, clientId]))
@@ -90,7 +89,7 @@ async function getGroups(client: Client, names: readonly string[]): Promise<Foun
   return groups
 }
 
-async function readLags({ client, terminal }: Session, groups: readonly FoundGroup[], onlyTopic?: string) {
+async function readLags({ client, terminal }: AdminSession, groups: readonly FoundGroup[], onlyTopic?: string) {
   const consumed = await allFinished(
     groups.map(async group => {
       const committed = await groupOffsets(client, group.group, group.type).read()
@@ -111,7 +110,7 @@ interface ResetOptions {
   readonly dryRun?: boolean
 }
 
-export async function resetOffsets(session: Session, options: ResetOptions, group: string): Promise<void> {
+export async function resetOffsets(session: AdminSession, options: ResetOptions, group: string): Promise<void> {
   const { client, terminal } = session
   const { to, shiftBy } = options
   if (to === undefined && shiftBy === undefined) throw usage('add --to POSITION or --shift-by NUMBER')
@@ -142,7 +141,11 @@ export async function resetOffsets(session: Session, options: ResetOptions, grou
   await session.show(rows, [...lines, `Reset ${what}.`])
 }
 
-export async function deleteOffsets(session: Session, options: { readonly topic: readonly string[] }, group: string) {
+export async function deleteOffsets(
+  session: AdminSession,
+  options: { readonly topic: readonly string[] },
+  group: string,
+) {
   const { client } = session
   const [found] = await getGroups(client, [group])
   const stored = groupOffsets(client, group, found!.type)
@@ -156,7 +159,7 @@ export async function deleteOffsets(session: Session, options: { readonly topic:
   await session.show(rows, [...lines, `Deleted ${what}.`])
 }
 
-export async function remove(session: Session, _options: unknown, names: readonly string[]): Promise<void> {
+export async function remove(session: AdminSession, _options: unknown, names: readonly string[]): Promise<void> {
   const { client } = session
   const groups = await getGroups(client, names)
   groups.forEach(expectNoMembers)

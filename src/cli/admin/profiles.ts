@@ -3,9 +3,9 @@ import { resolve } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
 import { addressText } from '../../kafka-client/address.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
-import { settingsOf } from '../connection/client-settings.js'
+import { loadClientSettings } from '../connection/client-settings.js'
 import type { Profiles } from '../connection/profile-store.js'
-import { registryOf } from '../connection/registry-settings.js'
+import { loadRegistrySettings } from '../connection/registry-settings.js'
 import { table } from './table.js'
 
 /** The output of a command: `data` is printed with --json, and `lines` otherwise. */
@@ -70,10 +70,15 @@ export async function add(profiles: Profiles, options: AddOptions, name: string)
   const { bootstrapServer, commandConfig, mskIam, replace = false, use = false } = options
   const exists = profiles.has(name)
   if (exists && !replace) throw new Failure(`profile '${name}' exists already; add --replace to replace all of it`)
-  const { bootstrap, properties: given } = await settingsOf({ bootstrapServer, commandConfig, mskIam, timeout: 0 })
+  const { bootstrap, properties: given } = await loadClientSettings({
+    bootstrapServer,
+    commandConfig,
+    mskIam,
+    timeout: 0,
+  })
   if (bootstrapServer === undefined && !given.has('bootstrap.servers'))
     throw usage('a profile needs --bootstrap-server')
-  const registry = await registryOf(options.registry, given)
+  const registry = await loadRegistrySettings(options.registry, given)
   const properties = new Map(given)
   // Make paths absolute, because the profile is also used from other working directories.
   for (const [option, value] of given) {

@@ -6,7 +6,7 @@ import { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
-import { type Target, type TargetFlags, targetOf } from '../connection/target.js'
+import { resolveTarget, type Target, type TargetFlags } from '../connection/target.js'
 import { onSignals } from '../signals.js'
 import { type Columns, table } from './table.js'
 import { type Stdio, Terminal } from './terminal.js'
@@ -20,7 +20,7 @@ export interface SessionOptions extends TargetFlags {
 }
 
 /** The context of one run of a command: the client for its cluster, and the terminal of its user. */
-export class Session {
+export class AdminSession {
   readonly client: Client
   readonly terminal: Terminal
   readonly target: Target
@@ -122,12 +122,12 @@ export async function runSession(
   stdio: Stdio,
   env: Environment,
   options: SessionOptions,
-  command: (session: Session) => Promise<void>,
+  command: (session: AdminSession) => Promise<void>,
 ): Promise<number> {
   const terminal = new Terminal(stdio)
-  let session: Session | undefined
+  let session: AdminSession | undefined
   try {
-    session = new Session(await targetOf(options, env, options.timeout), terminal, options)
+    session = new AdminSession(await resolveTarget(options, env, options.timeout), terminal, options)
     await command(session)
     return Status.OK
   } catch (error) {

@@ -17,7 +17,7 @@ import { surveyTiers, type Tiers, type TierTotals } from '../../kafka-client/adm
 import { expectNotInternal } from '../../kafka-client/admin/topics.js'
 import { EARLIEST } from '../../kafka-client/offsets.js'
 import { getTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { type Columns, counted, durationText, sizeText } from './table.js'
 
 export interface TierFlags {
@@ -31,7 +31,10 @@ const POLL_MS = 50
 const DAY_MS = 86_400_000
 
 /** Reads the local and remote state of each partition of the tiered topics. The keys are partition names. */
-export async function readTiers({ client, terminal }: Session, topics: readonly Topic[]): Promise<Map<string, Tiers>> {
+export async function readTiers(
+  { client, terminal }: AdminSession,
+  topics: readonly Topic[],
+): Promise<Map<string, Tiers>> {
   const tiered = await tieredTopics(client, topics)
   const partitions = topics.flatMap(topic => (tiered.has(topic.name) ? topic.partitions : []))
   const survey = new Survey(client)
@@ -60,7 +63,7 @@ export function uploadProblems({ failure, waitingMs }: TierTotals): string[] {
 }
 
 /** `ottla topics alter` with --tiered, --no-tiered or --local-retention. */
-export async function alterTiering(session: Session, flags: TierFlags, name: string): Promise<void> {
+export async function alterTiering(session: AdminSession, flags: TierFlags, name: string): Promise<void> {
   const { client } = session
   const topics = await getTopics(client, [name])
   expectNotInternal(topics)
@@ -74,7 +77,7 @@ export async function alterTiering(session: Session, flags: TierFlags, name: str
       throw withOptionHint(error, changes)
     })
   await change(true)
-  if (!tiered && !(await session.confirm(await lossOf(session, topics[0]!), result, []))) return
+  if (!tiered && !(await session.confirm(await describeLoss(session, topics[0]!), result, []))) return
   if (tiered && flags.dryRun && !(await session.confirm(`tier ${name}`, result, []))) return
   await change(false)
   // Wait until the change is visible, because a broker may still describe the old options for a moment.
@@ -85,7 +88,7 @@ export async function alterTiering(session: Session, flags: TierFlags, name: str
   await session.show(result, [tiered ? await tieringText(session, name) : `Topic ${name} is not tiered.`])
 }
 
-async function lossOf(session: Session, topic: Topic): Promise<string> {
+async function describeLoss(session: AdminSession, topic: Topic): Promise<string> {
   const { client } = session
   const starts = await new Survey(client).offsets(topic.partitions, EARLIEST)
   const tiers = await readTiers(session, [topic])
@@ -97,7 +100,7 @@ async function lossOf(session: Session, topic: Topic): Promise<string> {
 }
 
 /** Describes a tiered topic's local and total retention. Users easily forget that the total retention still applies. */
-export async function tieringText({ client }: Session, name: string): Promise<string> {
+export async function tieringText({ client }: AdminSession, name: string): Promise<string> {
   const tiering = (await tieredTopics(client, [{ name }])).get(name)
   return `Topic ${name} is tiered.${tiering === undefined ? '' : retentionSentences(tiering)}`
 }

@@ -36,11 +36,11 @@ import {
   type Topic,
   type TopicPartition,
 } from '../../kafka-client/partitions.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 import { readTiers, SIZE_COLUMNS, type TierFlags, tieringText, uploadProblems } from './tiering.js'
 
-export async function list(session: Session, options: { readonly internal?: boolean }): Promise<void> {
+export async function list(session: AdminSession, options: { readonly internal?: boolean }): Promise<void> {
   const topics = (await findTopics(session.client, null)).filter(({ isInternal }) => options.internal || !isInternal)
   const configs = await topicConfigs(session.client, topics, ['min.insync.replicas'])
   const tiers = await readTiers(session, topics)
@@ -63,7 +63,11 @@ export async function list(session: Session, options: { readonly internal?: bool
   })
 }
 
-export async function describe(session: Session, options: { readonly unhealthy?: boolean }, names: readonly string[]) {
+export async function describe(
+  session: AdminSession,
+  options: { readonly unhealthy?: boolean },
+  names: readonly string[],
+) {
   const { client } = session
   const topics = await (names.length > 0 ? getTopics(client, names) : findTopics(client, null))
   const configs = await topicConfigs(client, topics, null)
@@ -111,7 +115,7 @@ export async function describe(session: Session, options: { readonly unhealthy?:
 }
 
 /** Reads the start and end offsets, and returns a lookup by partition. An offset is null if no leader reported it. */
-async function readRanges({ client, terminal }: Session, topics: readonly Topic[]) {
+async function readRanges({ client, terminal }: AdminSession, topics: readonly Topic[]) {
   const partitions = topics.flatMap(topic => topic.partitions)
   const [starts, ends] = await listKnownOffsets(client, partitions, [EARLIEST, LATEST], line => terminal.note(line))
   return (one: TopicPartition) => ({ start: starts!.get(nameOf(one)) ?? null, end: ends!.get(nameOf(one)) ?? null })
@@ -121,7 +125,7 @@ interface CreateOptions extends TopicOptions, TierFlags {
   readonly ifNotExists?: boolean
 }
 
-export async function create(session: Session, options: CreateOptions, names: readonly string[]): Promise<void> {
+export async function create(session: AdminSession, options: CreateOptions, names: readonly string[]): Promise<void> {
   const config = (options.config ?? []).map(([name, text]) => [name, toPlainValue(name, text)] as const)
   const isTiered = options.tiered === true || options.localRetention !== undefined
   for (const { name, value } of isTiered ? tierOptions(options.localRetention ?? []) : []) {
@@ -144,7 +148,7 @@ export async function create(session: Session, options: CreateOptions, names: re
 }
 
 /** Waits until the leaders serve new partitions, so that the next command can use them. */
-async function untilUsable({ client, terminal }: Session, topic: string, count: number): Promise<void> {
+async function untilUsable({ client, terminal }: AdminSession, topic: string, count: number): Promise<void> {
   const warning = await untilLed(client, topic, count)
   if (warning !== null) terminal.note(warning)
 }
@@ -173,7 +177,11 @@ async function changeableTopic(client: Client, name: string, options: Forceable)
   return topics[0]!
 }
 
-export async function alter(session: Session, options: Forceable & { readonly partitions: number }, topic: string) {
+export async function alter(
+  session: AdminSession,
+  options: Forceable & { readonly partitions: number },
+  topic: string,
+) {
   const { client } = session
   const { partitions } = options
   // Refuse internal topics: their partition count decides which coordinator has a group or transaction.
@@ -196,7 +204,7 @@ interface TruncateOptions extends Forceable {
   readonly before: LogPosition & { readonly text: string }
 }
 
-export async function truncate(session: Session, options: TruncateOptions, topic: string): Promise<void> {
+export async function truncate(session: AdminSession, options: TruncateOptions, topic: string): Promise<void> {
   const { client } = session
   const found = await changeableTopic(client, topic, options)
   const ranges = await listRanges(client, await getPartitions(client, [topic], options.partition))
@@ -219,7 +227,7 @@ export async function truncate(session: Session, options: TruncateOptions, topic
   await deleteAfterConsent(session, found, rows, [])
 }
 
-export async function empty(session: Session, options: Forceable, name: string): Promise<void> {
+export async function empty(session: AdminSession, options: Forceable, name: string): Promise<void> {
   const topic = await changeableTopic(session.client, name, options)
   const rows = await planEmptying(session.client, topic)
   const kept = keptBy(rows)
@@ -228,7 +236,7 @@ export async function empty(session: Session, options: Forceable, name: string):
 }
 
 async function deleteAfterConsent(
-  session: Session,
+  session: AdminSession,
   topic: Topic,
   rows: readonly Truncation[],
   notes: readonly string[],
@@ -246,7 +254,7 @@ async function deleteAfterConsent(
 }
 
 export async function remove(
-  session: Session,
+  session: AdminSession,
   options: Forceable & { readonly ifExists?: boolean },
   names: readonly string[],
 ) {

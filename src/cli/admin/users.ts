@@ -2,19 +2,19 @@ import { decodeText } from '../../config/text-file.js'
 import { type Credential, credentials, deleteCredential, setPassword } from '../../kafka-client/admin/users.js'
 import { missing, usage } from '../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
-import type { Session } from './session.js'
+import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
 import { readAll, type Terminal } from './terminal.js'
 
-const PASSWORD_BYTES_MAX = 65536
+const PASSWORD_BYTES_MAX = 64 * 1024
 
-export async function list(session: Session): Promise<void> {
+export async function list(session: AdminSession): Promise<void> {
   const rows = await credentials(session.client)
   await session.show(rows, linesOf(rows))
 }
 
 export async function set(
-  session: Session,
+  session: AdminSession,
   options: { readonly mechanism?: string; readonly iterations: number },
   user: string,
 ) {
@@ -28,7 +28,11 @@ export async function set(
   )
 }
 
-export async function remove(session: Session, options: { readonly mechanism?: string }, names: readonly string[]) {
+export async function remove(
+  session: AdminSession,
+  options: { readonly mechanism?: string },
+  names: readonly string[],
+) {
   const all = (await credentials(session.client)).filter(
     ({ mechanism }) => mechanism === (options.mechanism ?? mechanism),
   )

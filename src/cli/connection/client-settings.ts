@@ -14,18 +14,20 @@ export interface ConnectionOptions {
 }
 
 /** Converts the connection flags to client settings. Also returns the properties of --command-config. */
-export async function settingsOf(options: ConnectionOptions): Promise<ClientSettings & { properties: ConfigMap }> {
+export async function loadClientSettings(
+  options: ConnectionOptions,
+): Promise<ClientSettings & { properties: ConfigMap }> {
   const path = options.commandConfig || undefined
   const { security, properties } = await readCommandConfig(path, options.mskIam).catch(error => {
     throw usage(error.message)
   })
   const servers = options.bootstrapServer ?? properties.get('bootstrap.servers') ?? 'localhost:9092'
   const clientId = properties.get('client.id')?.trim() ?? 'ottla'
-  return { bootstrap: servers.split(',').map(addressOf), security, clientId, timeoutMs: options.timeout, properties }
+  return { bootstrap: servers.split(',').map(parseServer), security, clientId, timeoutMs: options.timeout, properties }
 }
 
 /** Parses host:port. A prefix such as PLAINTEXT:// is ignored, as in Kafka's clients. */
-function addressOf(text: string): Address {
+function parseServer(text: string): Address {
   const match = /^(?:\w+:\/\/)?(?:\[([\w:.%]+)\]|([\w.-]+)):(\d{1,5})$/.exec(text.trim())
   const port = Number(match?.[3])
   if (match === null || port < 1 || port > PORT_MAX) {

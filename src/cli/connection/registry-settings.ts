@@ -9,7 +9,7 @@ import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
 const PREFIX = 'schema.registry.'
 
 /** Reads the registry settings. `given` overrides the URLs in the properties. Returns null if there is no URL. */
-export async function registryOf(
+export async function loadRegistrySettings(
   given: string | undefined,
   properties: ConfigMap,
   source = '--registry',
@@ -18,7 +18,7 @@ export async function registryOf(
   const own = new Map(prefixed.map(([name, value]) => [name.slice(PREFIX.length), value]))
   const text = given ?? own.get('url')
   if (text === undefined) return null
-  const urls = registryUrlsOf(text, given === undefined ? `${PREFIX}url` : source)
+  const urls = parseRegistryUrls(text, given === undefined ? `${PREFIX}url` : source)
   const hasTls = [...own.keys()].some(name => name.startsWith('ssl.'))
   const refuse = (error: Error) => Promise.reject(usage(`${PREFIX}ssl.*: ${error.message}`))
   return {
@@ -29,7 +29,7 @@ export async function registryOf(
 }
 
 /** Parses comma-separated URLs. Errors name `source` instead of quoting the text, which may contain a password. */
-export function registryUrlsOf(text: string, source: string): string[] {
+export function parseRegistryUrls(text: string, source: string): string[] {
   return text.split(',').map(part => {
     const full = part.includes('://') ? part.trim() : `http://${part.trim()}`
     if (!/^https?:/i.test(full) || !URL.canParse(full)) {

@@ -15,9 +15,9 @@ import { addressText } from '../../kafka-client/address.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
 import { usage } from '../../kafka-client/failure.js'
 import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
-import { settingsOf } from './client-settings.js'
+import { loadClientSettings } from './client-settings.js'
 import { Profiles } from './profile-store.js'
-import { registryOf, registryUrlsOf } from './registry-settings.js'
+import { loadRegistrySettings, parseRegistryUrls } from './registry-settings.js'
 
 export interface TargetFlags {
   readonly profile?: string | undefined
@@ -45,11 +45,11 @@ export interface Target {
 
 const REGISTRY_URL = 'schema.registry.url'
 
-export async function targetOf(flags: TargetFlags, env: Environment, timeoutMs: number): Promise<Target> {
-  const profile = profileOf(flags, env)
+export async function resolveTarget(flags: TargetFlags, env: Environment, timeoutMs: number): Promise<Target> {
+  const profile = chooseProfile(flags, env)
   if (profile !== null) return targetOfProfile(profile, flags, env, timeoutMs)
   const { bootstrapServer = env.OTTLA_BOOTSTRAP_SERVER, commandConfig = env.OTTLA_COMMAND_CONFIG } = flags
-  const { properties, ...settings } = await settingsOf({
+  const { properties, ...settings } = await loadClientSettings({
     bootstrapServer,
     commandConfig,
     mskIam: flags.mskIam,
@@ -65,12 +65,12 @@ export async function targetOf(flags: TargetFlags, env: Environment, timeoutMs: 
     profile,
     commandConfig: commandConfig || undefined,
     namesRegistry: typeof urls === 'string',
-    registry: async () => (urls === false ? null : registryOf(urls, properties, source)),
+    registry: async () => (urls === false ? null : loadRegistrySettings(urls, properties, source)),
   }
 }
 
 /** The name of the profile that applies, if any. */
-function profileOf(flags: TargetFlags, env: Environment): string | null {
+function chooseProfile(flags: TargetFlags, env: Environment): string | null {
   if (flags.profile !== undefined) return flags.profile
   if (flags.bootstrapServer !== undefined || flags.commandConfig !== undefined) return null
   // An empty OTTLA_BOOTSTRAP_SERVER counts as set, so that a faulty script fails instead of using the active profile.
@@ -95,18 +95,19 @@ async function targetOfProfile(profile: string, flags: TargetFlags, env: Environ
   if (flags.mskIam !== undefined)
     throw usage(`--msk-iam cannot be used with profile '${profile}', which has its own login`)
   const commandConfig = new Profiles(env).existing(profile)
-  const { properties, ...own } = await settingsOf({ commandConfig, timeout: timeoutMs })
+  const { properties, ...own } = await loadClientSettings({ commandConfig, timeout: timeoutMs })
   if (!properties.has('bootstrap.servers')) throw usage(`${commandConfig}: a profile needs bootstrap.servers`)
   const { bootstrapServer, registry: urls } = flags
-  const { bootstrap } = bootstrapServer === undefined ? own : await settingsOf({ bootstrapServer, timeout: timeoutMs })
+  const { bootstrap } =
+    bootstrapServer === undefined ? own : await loadClientSettings({ bootstrapServer, timeout: timeoutMs })
   const foreign = bootstrap.map(addressText).find(text => !own.bootstrap.map(addressText).includes(text))
   if (foreign) throw usage(`${foreign} is not a bootstrap server of profile '${profile}'; leave out one of the two`)
   const registry = async () => {
     if (urls === false) return null
-    if (urls === undefined) return registryOf(undefined, properties)
-    const ownUrls = properties.has(REGISTRY_URL) ? registryUrlsOf(properties.get(REGISTRY_URL)!, REGISTRY_URL) : []
-    const isOwn = registryUrlsOf(urls, '--registry').every(url => ownUrls.includes(url))
-    return registryOf(urls, isOwn ? properties : new Map())
+    if (urls === undefined) return loadRegistrySettings(undefined, properties)
+    const ownUrls = properties.has(REGISTRY_URL) ? parseRegistryUrls(properties.get(REGISTRY_URL)!, REGISTRY_URL) : []
+    const isOwn = parseRegistryUrls(urls, '--registry').every(url => ownUrls.includes(url))
+    return loadRegistrySettings(urls, isOwn ? properties : new Map())
   }
   const namesRegistry = urls === undefined ? properties.has(REGISTRY_URL) : urls !== false
   return { settings: { ...own, bootstrap }, properties, profile, commandConfig, namesRegistry, registry }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { singleNodeProfile } from '../../config/profiles.js'
 import type { ConfigSource, Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
-import { configOf, devProfile, type LoadedConfig } from '../node/load-config.js'
+import { buildConfig, devProfile, type LoadedConfig } from '../node/load-config.js'
 import { type ImageOptions, readImageOptions } from './image-environment.js'
 
 /** Where the apache/kafka image keeps its data by default. */
@@ -22,7 +22,7 @@ export function loadImageConfig(
   if (!options.ok) return options
   // As in the apache/kafka image, the image's defaults apply only if the user sets no Kafka option at all.
   const profile = options.sources.every(isOnlyForServers) ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
-  const loaded = configOf(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
+  const loaded = buildConfig(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
   return loaded.ok ? { ok: true, config: { options, loaded } } : loaded
 }
 

@@ -7,7 +7,7 @@ import { printable } from '../../runtime/text.js'
 import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
-import { targetOf, withoutVariablesIfNamed } from '../connection/target.js'
+import { resolveTarget, withoutVariablesIfNamed } from '../connection/target.js'
 import { say } from '../output.js'
 import { reportJson, reportText } from './report.js'
 
@@ -60,7 +60,7 @@ async function clusterOf(address: string | undefined, options: DoctorOptions) {
   if (address !== undefined && profile === undefined) return { servers: address, commandConfig }
   const flags = { bootstrapServer: address, commandConfig, profile, mskIam }
   const env = withoutVariablesIfNamed(flags, process.env)
-  const target = await targetOf(flags, env, 0)
+  const target = await resolveTarget(flags, env, 0)
   if (env.OTTLA_BOOTSTRAP_SERVER === undefined && !target.properties.has('bootstrap.servers')) {
     throw new Error("missing required argument 'address'; give host:port, or --profile")
   }

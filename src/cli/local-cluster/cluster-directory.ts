@@ -5,11 +5,11 @@ import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
-import { readStoredMetadata, type StoredMetadata } from '../recovery/stored-metadata.js'
-import { controllersOf, type Layout, NODES_MAX, nodeIdOf, type Shape, VOTERS } from './cluster-layout.js'
+import { type MetadataOnDisk, readStoredMetadata } from '../recovery/stored-metadata.js'
+import { type ClusterShape, controllersOf, NODES_MAX, type NodesLayout, nodeIdOf, VOTERS } from './cluster-layout.js'
 
 /** The content of nodes.json, which describes the cluster in a data directory. */
-export interface NodesFile extends Shape {
+export interface NodesFile extends ClusterShape {
   readonly clusterId: string
   /** The number of nodes whose folders are formatted, and may therefore have data. */
   readonly nodes: number
@@ -17,7 +17,7 @@ export interface NodesFile extends Shape {
 
 export const NODES_FILE = 'nodes.json'
 
-export function folderOf(directory: string, shape: Shape, index: number): string {
+export function folderOf(directory: string, shape: ClusterShape, index: number): string {
   return join(directory, `node-${nodeIdOf(shape, index)}`)
 }
 
@@ -66,7 +66,7 @@ export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): 
  * Throws if a start with this layout would leave records behind, or could form a second quorum. Returns the content of
  * nodes.json without the nodes that `ottla cluster remove` has removed.
  */
-export function checkedStart(disk: Disk, directory: string, kept: NodesFile, layout: Layout): NodesFile {
+export function checkedStart(disk: Disk, directory: string, kept: NodesFile, layout: NodesLayout): NodesFile {
   const { nodes, shape } = layout
   if (placeOf(kept) !== placeOf(shape)) {
     throw new Error(
@@ -113,7 +113,7 @@ function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: num
 }
 
 /** Reads the metadata logs of the possible voters, and returns the most advanced; null if none has metadata. */
-function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): StoredMetadata | null {
+function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): MetadataOnDisk | null {
   const all = Array.from({ length: Math.min(nodes, VOTERS) }, (_, index) => {
     return readStoredMetadata(disk, folderOf(directory, kept, index))
   })
@@ -121,13 +121,13 @@ function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: n
   return newest.image.features.hasMetadataVersion ? newest : null
 }
 
-function isMember({ image, voters }: StoredMetadata, kept: NodesFile, id: number): boolean {
+function isMember({ image, voters }: MetadataOnDisk, kept: NodesFile, id: number): boolean {
   const isVoter = voters?.some(({ key }) => key.id === id) ?? (kept.machine === 0 && id <= controllersOf(kept))
   if (isVoter || image.cluster.brokers.has(id)) return true
   return [...image.topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))
 }
 
-function placeOf({ machine, voterHosts }: Shape): string {
+function placeOf({ machine, voterHosts }: ClusterShape): string {
   return machine === 0 ? 'a cluster on one machine' : `machine ${machine} of the cluster of ${voterHosts.join(',')}`
 }
 

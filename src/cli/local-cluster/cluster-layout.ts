@@ -17,7 +17,7 @@ export interface NodesFlags extends ServiceFlags {
   readonly override: Readonly<Record<string, string>>
 }
 
-export interface Layout {
+export interface NodesLayout {
   readonly nodes: number
   /** The host on which the nodes listen. An IPv6 address is in brackets. */
   readonly host: string
@@ -26,11 +26,11 @@ export interface Layout {
   /** The first node's HTTP address. `prefix` is either empty or 'host:'. */
   readonly http: { readonly prefix: string; readonly port: number } | null
   /** The shape that the cluster gets if its data directory is new. */
-  readonly shape: Shape
+  readonly shape: ClusterShape
 }
 
 /** The settings that the first start decides. Only the removal of nodes can lower the replication factor. */
-export interface Shape {
+export interface ClusterShape {
   /** The position in --machines, from 1; 0 for a cluster on one machine. */
   readonly machine: number
   /** The machines whose first nodes are the voters; empty for a cluster on one machine. */
@@ -61,29 +61,29 @@ const RESERVED = new Map([
   ['metadata.log.dir', '--data'],
 ])
 
-export function layoutOf(flags: NodesFlags): Layout {
+export function parseLayout(flags: NodesFlags): NodesLayout {
   for (const [name, flag] of RESERVED) {
     if (name in flags.override) throw usage(`--override ${name}: use ${flag}, or properties files without --nodes`)
   }
   if (flags.clusterId !== undefined && !/^[\w.-]+$/.test(flags.clusterId)) {
     throw usage(`--cluster-id '${flags.clusterId}': allowed are letters, digits, dots, dashes and underscores`)
   }
-  const nodes = numberOf('--nodes', flags.nodes ?? '', NODES_MAX)
-  const port = numberOf('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)
-  const host = hostOf('--host', flags.host ?? 'localhost')
+  const nodes = parseNumber('--nodes', flags.nodes ?? '', NODES_MAX)
+  const port = parseNumber('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)
+  const host = parseHost('--host', flags.host ?? 'localhost')
   const shape =
     flags.machines === undefined
       ? { machine: 0, voterHosts: [], replicas: Math.min(nodes, VOTERS) }
       : shapeOfMachines(flags.machines, flags.host === undefined ? null : host)
-  return { nodes, host, port, shape, http: flags.http === undefined ? null : httpOf(flags.http, nodes, port) }
+  return { nodes, host, port, shape, http: flags.http === undefined ? null : parseHttp(flags.http, nodes, port) }
 }
 
-function numberOf(flag: string, text: string, max: number): number {
+function parseNumber(flag: string, text: string, max: number): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
   throw usage(`${flag} '${text}': allowed is a number from 1 to ${max}`)
 }
 
-function hostOf(flag: string, text: string): string {
+function parseHost(flag: string, text: string): string {
   const host = text
     .trim()
     .toLowerCase()
@@ -94,8 +94,8 @@ function hostOf(flag: string, text: string): string {
   return isIPv6(host) ? `[${host}]` : host
 }
 
-function shapeOfMachines(text: string, host: string | null): Shape {
-  const machines = text.split(',').map(machine => hostOf('--machines', machine))
+function shapeOfMachines(text: string, host: string | null): ClusterShape {
+  const machines = text.split(',').map(machine => parseHost('--machines', machine))
   if (new Set(machines).size < machines.length) throw usage('--machines names a machine twice')
   if (machines.length < VOTERS) {
     throw usage(`--machines: allowed are ${VOTERS} or more, because fewer cannot continue when one fails`)
@@ -111,9 +111,9 @@ function shapeOfMachines(text: string, host: string | null): Shape {
   return { machine: machines.indexOf(host) + 1, voterHosts: machines.slice(0, VOTERS), replicas: VOTERS }
 }
 
-function httpOf(text: string, nodes: number, clientPort: number): Layout['http'] {
+function parseHttp(text: string, nodes: number, clientPort: number): NodesLayout['http'] {
   const prefix = text.slice(0, text.lastIndexOf(':') + 1)
-  const port = numberOf('the port of --http', text.slice(prefix.length), PORT_MAX - nodes + 1)
+  const port = parseNumber('the port of --http', text.slice(prefix.length), PORT_MAX - nodes + 1)
   for (const [first, count] of [
     [clientPort, nodes],
     [clientPort + BLOCK, VOTERS],
@@ -127,17 +127,17 @@ function httpOf(text: string, nodes: number, clientPort: number): Layout['http']
 }
 
 /** Returns the id of the node at position `index` on its machine, counted from 0. */
-export function nodeIdOf({ machine }: Shape, index: number): number {
+export function nodeIdOf({ machine }: ClusterShape, index: number): number {
   return machine * BLOCK + index + 1
 }
 
 /** Returns the number of controllers on one machine: three or one, since two tolerate no more failures than one. */
-export function controllersOf({ replicas, controllers }: Shape): number {
+export function controllersOf({ replicas, controllers }: ClusterShape): number {
   return controllers ?? (replicas === VOTERS ? VOTERS : 1)
 }
 
 /** Returns the controller port of the first node. */
-function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
+function controllerPortOf({ port }: Pick<NodesLayout, 'port'>): number {
   return port + BLOCK
 }
 
@@ -145,14 +145,14 @@ function controllerPortOf({ port }: Pick<Layout, 'port'>): number {
  * Returns the addresses of the initial voters by node id. On a single machine, they are on localhost. If the voters
  * change later, nodes use this list only to find the quorum.
  */
-function votersOf(shape: Shape, port: number): Map<number, string> {
+function votersOf(shape: ClusterShape, port: number): Map<number, string> {
   const first = controllerPortOf({ port })
   if (shape.machine > 0) return new Map(shape.voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${first}`]))
   return new Map(Array.from({ length: controllersOf(shape) }, (_, index) => [index + 1, `localhost:${first + index}`]))
 }
 
 /** The options of a node, except its directory. */
-export function nodeOptionsOf({ host, port, shape }: Layout, index: number): Record<string, string> {
+export function nodeOptionsOf({ host, port, shape }: NodesLayout, index: number): Record<string, string> {
   const nodeId = nodeIdOf(shape, index)
   const voters = votersOf(shape, port)
   const controller = voters.get(nodeId)

@@ -11,14 +11,14 @@ import { usage } from '../../kafka-client/failure.js'
 import { availableMemory } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
-import { configOf } from '../node/load-config.js'
+import { buildConfig } from '../node/load-config.js'
 import { checkedStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
 import {
-  type Layout,
-  layoutOf,
+  type ClusterShape,
   type NodesFlags,
+  type NodesLayout,
   nodeOptionsOf,
-  type Shape,
+  parseLayout,
   serviceArguments,
 } from './cluster-layout.js'
 
@@ -37,7 +37,7 @@ export interface PreparedNodes {
   readonly lock: Lock
 }
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 const NODE_MIB_MIN = 128
 /** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
 const HEAP_SHARE = 1 / 2
@@ -45,7 +45,7 @@ const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Chan
 
 /** Checks the flags and the directory, formats new nodes and writes all properties files. */
 export function prepareNodes(flags: NodesFlags): PreparedNodes {
-  const layout = layoutOf(flags)
+  const layout = parseLayout(flags)
   const env = memoryVariables(layout.nodes, availableMemory(), process.env.NODE_OPTIONS)
   const directory = clusterDirectoryOf(flags)
   const disk = nodeDisk()
@@ -100,18 +100,18 @@ export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions 
 }
 
 /** The folder and the options of each node on this machine. */
-export function configuredNodes(directory: string, layout: Layout, override: NodesFlags['override']) {
+export function configuredNodes(directory: string, layout: NodesLayout, override: NodesFlags['override']) {
   return Array.from({ length: layout.nodes }, (_, index) => {
     const folder = folderOf(directory, layout.shape, index)
     const options = { ...nodeOptionsOf(layout, index), 'log.dirs': folder, ...override }
     const properties = new Map(Object.entries(options))
-    const loaded = configOf([{ properties, originOf: name => (name in override ? '--override' : '--nodes') }], {})
+    const loaded = buildConfig([{ properties, originOf: name => (name in override ? '--override' : '--nodes') }], {})
     if (!loaded.ok) throw new Error(loaded.lines.join('; '))
     return { folder, properties, config: loaded.config }
   })
 }
 
-function writeNodes(disk: Disk, directory: string, layout: Layout, { override, clusterId }: NodesFlags) {
+function writeNodes(disk: Disk, directory: string, layout: NodesLayout, { override, clusterId }: NodesFlags) {
   const fresh = { clusterId: clusterId ?? newClusterId(layout.shape), nodes: 0, ...layout.shape }
   const found = readNodesFile(disk, directory) ?? fresh
   if (clusterId !== undefined && clusterId !== found.clusterId) {
@@ -133,7 +133,7 @@ function writeNodes(disk: Disk, directory: string, layout: Layout, { override, c
 }
 
 /** Returns a random id for a single machine. Several machines each derive the same id from the voters' hosts. */
-function newClusterId({ voterHosts }: Shape): string {
+function newClusterId({ voterHosts }: ClusterShape): string {
   if (voterHosts.length === 0) return createNodeRandom().uuid()
   return clusterIdOfVoters(voterHosts.map((host, nodeId) => ({ nodeId, host, port: 0 })))
 }

@@ -1,7 +1,7 @@
 import { StringDecoder } from 'node:string_decoder'
 
 /** Longer lines are split, which bounds the buffer. */
-const LINE_CHARS_MAX = 65536
+const LINE_CHARS_MAX = 64 * 1024
 
 /** Adds a prefix to each line of a stream. */
 export class PrefixedLines {

@@ -38,7 +38,7 @@ export function otherControllers({ nodeId, quorumVoters, quorumBootstrapServers 
  * that counts as a refusal only for a node with empty directories (`isNew`). Otherwise one of two voters would exit
  * because the other has a new disk.
  */
-export function verdictOf(node: NodeConfig, answers: Answers, isNew: boolean): 'accepted' | 'refused' | 'open' {
+export function judgeAnswers(node: NodeConfig, answers: Answers, isNew: boolean): 'accepted' | 'refused' | 'open' {
   const { accepting, refusals } = answers
   const all = node.quorumVoters.length || node.quorumBootstrapServers.length
   const own = all - otherControllers(node).length

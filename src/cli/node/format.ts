@@ -34,7 +34,7 @@ export async function format(file: string | undefined, options: FormatOptions): 
   try {
     const choices = {
       clusterId: options.clusterId ?? clusterIdThere(loaded.config) ?? random.uuid(),
-      quorum: await quorumOf(loaded.config, options),
+      quorum: await chooseInitialQuorum(loaded.config, options),
       releaseVersion: options.releaseVersion ?? null,
       features,
       addScram: options.addScram ?? [],
@@ -63,7 +63,7 @@ function clusterIdThere({ node }: BrokerConfig): string | null {
 }
 
 /** The first voters according to the flags. Throws FormatError if they do not fit the options of the node. */
-export async function quorumOf({ node }: BrokerConfig, options: QuorumFlags): Promise<InitialQuorum> {
+export async function chooseInitialQuorum({ node }: BrokerConfig, options: QuorumFlags): Promise<InitialQuorum> {
   const { standalone = false, initialControllers } = options
   const hasVoters = node.quorumVoters.length > 0
   if (standalone && initialControllers !== undefined) {

@@ -41,9 +41,9 @@ export async function health(address: string | undefined, commandConfig?: string
   if (address === undefined && commandConfig !== undefined)
     return complainOfUsage(['--command-config needs an address'])
   try {
-    const target = address === undefined ? await targetOfImage() : targetOf(address)
+    const target = address === undefined ? await targetOfImage() : parseTarget(address)
     if (typeof target === 'string') return address === undefined ? complain([target]) : complainOfUsage([target])
-    const problem = await problemOf(
+    const problem = await probeNode(
       commandConfig === undefined ? target : { ...target, security: await accessOfFile(commandConfig) },
     )
     return problem === null ? 0 : complain([problem])
@@ -52,7 +52,7 @@ export async function health(address: string | undefined, commandConfig?: string
   }
 }
 
-function targetOf(address: string): Target | string {
+function parseTarget(address: string): Target | string {
   const match = /^\[?([^\]]+?)\]?:(\d{1,5})$/.exec(address)
   const port = Number(match?.[2])
   if (match === null || port < 1 || port > PORT_MAX)
@@ -97,7 +97,7 @@ function targetOfNode(node: NodeConfig): Target | string {
 }
 
 /** Probes the node, and returns its problem or null if it is healthy. Rejects with PeerError if it does not respond. */
-async function problemOf({ host, port, brokerId, security, lacksLogin }: Target): Promise<string | null> {
+async function probeNode({ host, port, brokerId, security, lacksLogin }: Target): Promise<string | null> {
   const options = { host, port, clientId: 'ottla-health', connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS }
   const clock = createNodeClock()
   const dialer = createDialer({

@@ -89,12 +89,12 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   }
   sources.push(overrides)
   sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
-  const loaded = configOf(sources, dev)
+  const loaded = buildConfig(sources, dev)
   return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
 }
 
 /** Checks options. Later sources override earlier ones, and all override the profile. */
-export function configOf(sources: readonly ConfigSource[], profile: Readonly<Record<string, string>>): LoadedConfig {
+export function buildConfig(sources: readonly ConfigSource[], profile: Readonly<Record<string, string>>): LoadedConfig {
   const { properties, origins } = mergeSources(sources)
   return checked({ properties, origins, profile })
 }

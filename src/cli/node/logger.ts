@@ -55,7 +55,7 @@ export async function createLogger(
 }
 
 /** While standard output is blocked, this many bytes of log lines are kept. Further lines are dropped. */
-const UNWRITTEN_BYTES_MAX = 1048576
+const UNWRITTEN_BYTES_MAX = 1024 * 1024
 
 type Destination = ReturnType<typeof pino.destination>
 

@@ -8,9 +8,9 @@ import {
   type Answers,
   askControllers,
   describeRefusals,
+  judgeAnswers,
   otherControllers,
   prevailingId,
-  verdictOf,
 } from './cluster-id-check.js'
 import { clusterIdOfVoters, formatNewNode } from './first-format.js'
 import { ProvisionalFormat } from './provisional-format.js'
@@ -30,7 +30,7 @@ export interface ClusterIdChoice {
 export type OtherCluster = { readonly joinId: string } | { readonly problem: string }
 
 /** Gives a node the id of its cluster: formats new directories, and compares the id with that of the controllers. */
-export class Membership {
+export class ClusterMembership {
   /** The disk that the node must use. */
   readonly disk: Disk
   readonly #config: BrokerConfig
@@ -85,7 +85,7 @@ export class Membership {
       const answers = await askControllers(this.#config.node, { network, clock, clusterId, signal })
       if (signal.aborted) break
       this.#provisional?.confirmIfDecided()
-      const verdict = verdictOf(this.#config.node, answers, this.#isNew)
+      const verdict = judgeAnswers(this.#config.node, answers, this.#isNew)
       if (verdict === 'accepted') this.#accepted()
       if (signal.aborted || answers.refusals.length === 0) continue
       const found = `this node has the cluster id ${clusterId}, but ${describeRefusals(answers.refusals)}`

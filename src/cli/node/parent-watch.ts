@@ -1,7 +1,7 @@
 import { fstatSync } from 'node:fs'
 
 /** How often the parent process is looked up, ms. */
-const LOOK_MS = 200
+const POLL_MS = 200
 
 export const PARENT_ENDED = 'the parent process ended'
 
@@ -29,7 +29,7 @@ export class ParentWatch {
     this.#timer = setInterval(() => {
       // Unix gives an orphan a new parent id. Windows keeps the old id, so also check that the process exists.
       if (process.ppid !== parent || !exists(parent)) onEnd(PARENT_ENDED)
-    }, LOOK_MS)
+    }, POLL_MS)
     const onInputEnd = (): void => {
       if (this.#isReady) onEnd('standard input was closed')
     }

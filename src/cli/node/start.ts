@@ -24,7 +24,7 @@ import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { advertisedHostName } from './host-name.js'
 import { type ConfigChoices, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
-import { type ClusterIdChoice, Membership, type OtherCluster } from './membership.js'
+import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './membership.js'
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
 import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
 
@@ -127,7 +127,7 @@ export async function runBroker(
   const hostname = await advertisedHostName(config.node, line => logging.logger.warn({}, line))
   const ports = processPorts(logging, hostname)
   for (let joinId: string | undefined; ; ) {
-    const membership = new Membership(config, clusterId, ports.disk, logging.logger)
+    const membership = new ClusterMembership(config, clusterId, ports.disk, logging.logger)
     let node: ProcessNode
     try {
       loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)

@@ -22,7 +22,7 @@ import { advertisedHostName } from '../node/host-name.js'
 import { loadConfig } from '../node/load-config.js'
 import { orphanedPartitions, writeNewQuorum } from './new-quorum.js'
 import { findRunningNodes } from './running-nodes.js'
-import { readStoredMetadata, type StoredMetadata } from './stored-metadata.js'
+import { type MetadataOnDisk, readStoredMetadata } from './stored-metadata.js'
 
 export interface RecoverOptions {
   readonly override: Readonly<Record<string, string>>
@@ -47,9 +47,9 @@ interface Invocation {
 interface Survivor {
   readonly node: NodeConfig
   readonly key: ReplicaKey
-  readonly own: StoredMetadata
+  readonly own: MetadataOnDisk
   /** The metadata to recover from: this node's, or the copy in --from if that is more advanced. */
-  readonly best: StoredMetadata
+  readonly best: MetadataOnDisk
 }
 
 /** Runs `ottla recover-quorum`. Resolves with the exit status. */
@@ -66,12 +66,12 @@ export async function recoverQuorum(
     if (!loaded.ok) throw new Failure(loaded.lines.join('; '))
     const { node } = loaded.config
     const invocation = { disk, network, node, options, terminal }
-    const lost = options.lost === undefined ? null : lostOf(options.lost)
+    const lost = options.lost === undefined ? null : parseLost(options.lost)
     if (options.follow && (lost !== null || options.from !== undefined))
       throw usage('--follow cannot be combined with --lost or --from')
     if (options.ignoreReachable && lost === null) throw usage('--ignore-reachable needs --lost')
     if (options.follow) await whileLocked(invocation, () => follow(invocation))
-    else if (lost === null) await terminal.print(reportOf(survivorOf(disk, node, options.from)))
+    else if (lost === null) await terminal.print(reportOf(readSurvivor(disk, node, options.from)))
     else await whileLocked(invocation, () => recover(invocation, lost))
     return Status.OK
   } catch (error) {
@@ -80,13 +80,13 @@ export async function recoverQuorum(
   }
 }
 
-function lostOf(text: string): number[] {
+function parseLost(text: string): number[] {
   if (!/^\d{1,9}(,\d{1,9})*$/.test(text)) throw usage(`--lost '${text}': allowed are node ids, such as 2,3`)
   return ascending(unique(text.split(',').map(Number)))
 }
 
-function survivorOf(disk: Disk, node: NodeConfig, from: string | undefined): Survivor {
-  const { clusterId, directoryId } = ownerOf(disk, node)
+function readSurvivor(disk: Disk, node: NodeConfig, from: string | undefined): Survivor {
+  const { clusterId, directoryId } = readOwner(disk, node)
   const key = replicaKey(node.nodeId, directoryId)
   const own = readStoredMetadata(disk, node.metadataLogDir)
   if (from === undefined) return { node, key, own, best: own }
@@ -106,7 +106,7 @@ function survivorOf(disk: Disk, node: NodeConfig, from: string | undefined): Sur
   return { node, key, own, best: compareSnapshots(other.end, own.end) > 0 ? other : own }
 }
 
-function ownerOf(disk: Disk, { metadataLogDir: path, nodeId }: NodeConfig) {
+function readOwner(disk: Disk, { metadataLogDir: path, nodeId }: NodeConfig) {
   const properties = disk.exists(path) ? readMetaProperties(disk, path) : null
   if (!properties?.clusterId || !properties.directoryId) throw new Failure(`${path} is not formatted`)
   expectOwner(path, properties, { clusterId: properties.clusterId, nodeId })
@@ -134,7 +134,7 @@ function stateLines(survivor: Survivor): string[] {
 }
 
 /** Says when the quorum was founded and recovered. Two nodes' offsets are comparable only if these lines match. */
-function historyLines({ history: { spans } }: StoredMetadata): string[] {
+function historyLines({ history: { spans } }: MetadataOnDisk): string[] {
   const at = (timeMs: number) => dateOf(timeMs).toISOString()
   return [
     ...(spans[0]?.startOffset === 0 ? [`Founded at ${at(spans[0].timeMs)}`] : []),
@@ -152,7 +152,7 @@ function reportOf(survivor: Survivor): string[] {
 }
 
 async function whileLocked({ disk, node }: Invocation, work: () => Promise<void>): Promise<void> {
-  ownerOf(disk, node)
+  readOwner(disk, node)
   const lock = disk.lock(`${node.metadataLogDir}/${lockName}`)
   if (lock === null) throw new Failure(`node ${node.nodeId} is running. Stop it and all other nodes first`)
   try {
@@ -164,7 +164,7 @@ async function whileLocked({ disk, node }: Invocation, work: () => Promise<void>
 
 async function recover(invocation: Invocation, lost: number[]): Promise<void> {
   const { disk, node, options, terminal } = invocation
-  const survivor = survivorOf(disk, node, options.from)
+  const survivor = readSurvivor(disk, node, options.from)
   const { key, own, best } = survivor
   if (isOnlyVoter(survivor)) {
     return await terminal.print([`Node ${key.id} is the only voter already.`])
@@ -192,7 +192,7 @@ async function recover(invocation: Invocation, lost: number[]): Promise<void> {
   ])
 }
 
-async function expectOthersStopped({ network, node, options }: Invocation, best: StoredMetadata, lost: number[]) {
+async function expectOthersStopped({ network, node, options }: Invocation, best: MetadataOnDisk, lost: number[]) {
   const running = options.ignoreReachable ? [] : await findRunningNodes(network, node, best, lost)
   if (running.length === 0) return
   throw new Failure(
@@ -204,7 +204,7 @@ async function expectOthersStopped({ network, node, options }: Invocation, best:
 
 /** Stores the consent of --follow. The node sets its metadata aside later, when it fetches the recovered metadata. */
 async function follow({ disk, node, options, terminal }: Invocation): Promise<void> {
-  const survivor = survivorOf(disk, node, undefined)
+  const survivor = readSurvivor(disk, node, undefined)
   const { key, own } = survivor
   if (own.end.endOffset === 0) throw new Failure(`node ${key.id} has no metadata, so it needs no --follow`)
   if (isOnlyVoter(survivor)) {

@@ -3,7 +3,7 @@ import type { NodeConfig } from '../../config/broker-config.js'
 import { addressText } from '../../kafka-client/address.js'
 import type { Address } from '../../metadata/voters.js'
 import type { Network } from '../../runtime/ports.js'
-import type { StoredMetadata } from './stored-metadata.js'
+import type { MetadataOnDisk } from './stored-metadata.js'
 
 const CONNECT_MS_MAX = 3000
 
@@ -14,7 +14,7 @@ const CONNECT_MS_MAX = 3000
 export async function findRunningNodes(
   network: Network,
   node: NodeConfig,
-  { voters, image }: StoredMetadata,
+  { voters, image }: MetadataOnDisk,
   lost: readonly number[],
 ): Promise<string[]> {
   const places = new Map<string, Address & { readonly name: string }>()

@@ -21,7 +21,7 @@ import { HistoryReader } from '../../raft/history/history-reader.js'
 import { decodeQuorumChanges } from '../../raft/network/wire-calls.js'
 
 /** The contents of a node's metadata log on disk, including uncommitted records. */
-export interface StoredMetadata {
+export interface MetadataOnDisk {
   readonly folder: string
   readonly image: MetadataImage
   /** The end offset, with the epoch of the last record. */
@@ -37,7 +37,7 @@ export interface StoredMetadata {
   readonly history: LogHistory
 }
 
-type Reading = { -readonly [Key in Exclude<keyof StoredMetadata, 'history'>]: StoredMetadata[Key] } & {
+type Reading = { -readonly [Key in Exclude<keyof MetadataOnDisk, 'history'>]: MetadataOnDisk[Key] } & {
   readonly image: MetadataState
 }
 
@@ -49,7 +49,7 @@ export function metadataFolderOf(logDirectory: string): string {
  * Reads a node's newest metadata snapshot and the log after it. It takes no lock and changes no file, so the node may
  * be running. Throws if the snapshot is damaged or a record is unknown, because the image would be incomplete.
  */
-export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMetadata {
+export function readStoredMetadata(disk: Disk, logDirectory: string): MetadataOnDisk {
   const folder = metadataFolderOf(logDirectory)
   const image = new MetadataState()
   const end = { endOffset: 0, epoch: 0 }
@@ -76,7 +76,7 @@ function readSegment(disk: Disk, path: string, read: Reading, history: HistoryRe
   const batches = readBatches(disk, path)
   try {
     for (;;) {
-      const next = nextOf(batches)
+      const next = nextBatch(batches)
       if (next === null || typeof next === 'string') return next && `${path}: ${next}`
       const { buffer, position } = next
       const [offset, epoch] = [batch.baseOffset(buffer, position), batch.partitionLeaderEpoch(buffer, position)]
@@ -98,7 +98,7 @@ function readSegment(disk: Disk, path: string, read: Reading, history: HistoryRe
 }
 
 /** Returns the next batch, null at the end, or a message for malformed bytes. Throws file system errors. */
-function nextOf(batches: ReturnType<typeof readBatches>) {
+function nextBatch(batches: ReturnType<typeof readBatches>) {
   try {
     return batches.next().value ?? null
   } catch (error) {

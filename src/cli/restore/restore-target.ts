@@ -8,12 +8,12 @@ import type { RestoredBroker } from '../../tools/backup/restore/plan-types.js'
 import type { RestoreOptions } from '../../tools/backup/restore/restore.js'
 import { loadImageConfig } from '../container/image-config.js'
 import { NODES_FILE, writeNodesFile } from '../local-cluster/cluster-directory.js'
-import { layoutOf, type NodesFlags, nodeIdOf } from '../local-cluster/cluster-layout.js'
+import { type NodesFlags, nodeIdOf, parseLayout } from '../local-cluster/cluster-layout.js'
 import { clusterDirectoryOf, configuredNodes } from '../local-cluster/cluster-nodes.js'
-import { type QuorumFlags, quorumOf } from '../node/format.js'
+import { chooseInitialQuorum, type QuorumFlags } from '../node/format.js'
 import { type LoadedConfig, loadConfig } from '../node/load-config.js'
 
-export interface TargetFlags
+export interface RestoreTargetFlags
   extends QuorumFlags,
     Pick<NodesFlags, 'data' | 'nodes' | 'machines' | 'host' | 'override'> {
   readonly config?: string
@@ -28,7 +28,7 @@ export interface RestoreTarget
   readonly startCommand: string
 }
 
-export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
+export async function resolveRestoreTarget(flags: RestoreTargetFlags): Promise<RestoreTarget> {
   if (flags.data === '') throw usage('--data: allowed is the path of a directory')
   const target = flags.nodes === undefined ? await oneNode(flags) : severalNodes(flags)
   const local = target.nodes.map(({ config }) => config.node.nodeId)
@@ -51,24 +51,24 @@ export async function targetOf(flags: TargetFlags): Promise<RestoreTarget> {
   return { ...target, sharesLabel, label: flags.label || drawn, salt: sharesLabel ? '' : drawn }
 }
 
-async function oneNode(flags: TargetFlags) {
+async function oneNode(flags: RestoreTargetFlags) {
   const stray = (['machines', 'host'] as const).find(flag => flags[flag] !== undefined)
   if (stray !== undefined) throw usage(`--${stray} needs --nodes`)
   const config = configOfNode(flags)
-  const quorum = await quorumOf(config, flags)
+  const quorum = await chooseInitialQuorum(config, flags)
   const { nodeId, roles, quorumVoters } = config.node
   const isOnlyVoter = quorum.kind === 'standalone' || (quorumVoters.length === 1 && quorumVoters[0]!.nodeId === nodeId)
   const isAlone = roles.broker && isOnlyVoter
   if (!isAlone && flags.brokers === undefined) {
     throw usage(`node ${nodeId} is not the whole cluster, so add --brokers with the ids of all brokers, such as 1,2,3`)
   }
-  const brokers = flags.brokers === undefined ? [{ id: nodeId, rack: null }] : brokersOf(flags.brokers)
+  const brokers = flags.brokers === undefined ? [{ id: nodeId, rack: null }] : parseBrokers(flags.brokers)
   const words = [...(flags.config === undefined ? [] : [flags.config]), ...wordsOf(flags, 'data')]
   const startCommand = flags.container ? 'ottla docker-start' : commandOf('start', words, flags)
   return { nodes: [{ config, quorum }], brokers, isAlone, startCommand }
 }
 
-function configOfNode(flags: TargetFlags): BrokerConfig {
+function configOfNode(flags: RestoreTargetFlags): BrokerConfig {
   if (flags.container) {
     if (Object.keys(flags.override).length > 0) throw usage('with --container, options are KAFKA_* variables')
     const read = loadImageConfig(process.env, [])
@@ -84,9 +84,9 @@ function checked(loaded: LoadedConfig): BrokerConfig {
 }
 
 /** Describes the nodes for `ottla cluster --nodes`. Without --brokers, every machine gets the same number of nodes. */
-function severalNodes(flags: TargetFlags) {
+function severalNodes(flags: RestoreTargetFlags) {
   if (flags.data === undefined) throw usage('--nodes needs --data')
-  const layout = layoutOf(flags)
+  const layout = parseLayout(flags)
   const path = clusterDirectoryOf(flags)
   const nodes = configuredNodes(path, layout, flags.override).map(({ config }) => ({
     config,
@@ -102,11 +102,11 @@ function severalNodes(flags: TargetFlags) {
     writeFile: (disk, clusterId) => writeNodesFile(disk, path, { clusterId, nodes: layout.nodes, ...layout.shape }),
   }
   const startCommand = commandOf('cluster', wordsOf(flags, 'nodes', 'data', 'machines', 'host'), flags)
-  const brokers = flags.brokers === undefined ? all : brokersOf(flags.brokers)
+  const brokers = flags.brokers === undefined ? all : parseBrokers(flags.brokers)
   return { nodes, brokers, folder, isAlone: false, startCommand }
 }
 
-function brokersOf(text: string): RestoredBroker[] {
+function parseBrokers(text: string): RestoredBroker[] {
   const brokers = text.split(',').map(part => {
     const [, id, rack = null] = /^(\d{1,9})(?:@(.+))?$/.exec(part.trim()) ?? []
     if (id === undefined) throw usage(`--brokers '${part}': allowed is an id, or an id with its rack such as 1@east`)
@@ -116,12 +116,12 @@ function brokersOf(text: string): RestoredBroker[] {
   return brokers
 }
 
-function wordsOf(flags: TargetFlags, ...names: readonly ('nodes' | 'data' | 'machines' | 'host')[]): string[] {
+function wordsOf(flags: RestoreTargetFlags, ...names: readonly ('nodes' | 'data' | 'machines' | 'host')[]): string[] {
   return names.flatMap(name => (flags[name] === undefined ? [] : [`--${name}`, flags[name]]))
 }
 
 /** Formats the command that starts the nodes. It omits the values of --override, which may be secrets. */
-function commandOf(name: string, words: readonly string[], { override }: TargetFlags): string {
+function commandOf(name: string, words: readonly string[], { override }: RestoreTargetFlags): string {
   const overrides = Object.keys(override).map(option => ` --override ${option}=...`)
   return `ottla ${name} ${words.map(shellWord).join(' ')}${overrides.join('')}`
 }

@@ -10,14 +10,14 @@ import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { integer, listed, nonEmpty, position, refusal } from '../flag-values.js'
-import { type RestoreTarget, type TargetFlags, targetOf } from './restore-target.js'
+import { type RestoreTarget, type RestoreTargetFlags, resolveRestoreTarget } from './restore-target.js'
 
 /** The limit on open files. It is low because a shell often allows fewer open files than a node's service does. */
 const OPEN_FILES_MAX = 512
 const DAMAGE_REMEDY =
   'Restore an earlier backup with --backup, or add --exclude with the topics that `ottla backup verify` names'
 
-export interface RestoreFlags extends TargetFlags {
+export interface RestoreFlags extends RestoreTargetFlags {
   readonly backup?: string
   readonly at?: string
   readonly topics?: readonly string[]
@@ -34,7 +34,7 @@ export async function restore(source: string, flags: RestoreFlags, stdio: Stdio)
   let isDone = false
   try {
     const choices = choicesOf(flags)
-    const target = await targetOf(flags)
+    const target = await resolveRestoreTarget(flags)
     await withDestination(source, async (store, signal) => {
       const restore = await Restore.prepare({
         ...choices,

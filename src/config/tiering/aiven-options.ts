@@ -46,7 +46,7 @@ export function expectPlainSegments(options: PluginOptions): void {
 }
 
 /** Returns the folder or bucket that the plugin's options describe. Throws UnusableOption. */
-export function aivenLocationOf(options: PluginOptions): StoreLocation {
+export function readAivenLocation(options: PluginOptions): StoreLocation {
   const backend = options.required(BACKEND_OPTION).replace(/^.*\./, '')
   const prefix = checked(options, 'key.prefix', expectPrefix) ?? ''
   if (backend === 'FileSystemStorage') return { kind: 'folder', path: options.required('storage.root'), prefix }

@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../broker-config.js'
 import { tieredOptions } from '../broker-options/tiered.js'
 import type { ConfigMap } from '../layers.js'
 import { type Problem, problem } from '../problem.js'
-import { AIVEN_PLUGIN, aivenLocationOf, BACKEND_OPTION, expectPlainSegments, whyUnused } from './aiven-options.js'
+import { AIVEN_PLUGIN, BACKEND_OPTION, expectPlainSegments, readAivenLocation, whyUnused } from './aiven-options.js'
 import { PluginOptions, UnusableOption } from './plugin-options.js'
 import { brokerRetentionProblem } from './remote-retention.js'
 import { parseStoreUrl, type StoreLocation, StoreUrlError } from './store-url.js'
@@ -107,7 +107,7 @@ function locationOf(config: BrokerConfig, options: PluginOptions): StoreLocation
       : `names a Java class that Ottla cannot load. It knows only the objects and options of ${AIVEN_PLUGIN}`
     throw new UnusableOption(pluginOption, reason)
   }
-  if (url === null && hasBackend) return aivenLocationOf(options)
+  if (url === null && hasBackend) return readAivenLocation(options)
   if (url === null) throw new UnusableOption(URL_OPTION, 'must name a folder or a bucket')
   if (hasBackend) options.refuse(BACKEND_OPTION, `must not be set together with ${URL_OPTION}`)
   return locationOfUrl(url)

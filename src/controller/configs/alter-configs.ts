@@ -1,10 +1,10 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import {
+  type AlterError,
   type Altered,
   type AlterTarget,
   alterIncrementally,
   alterLegacy,
-  type ConfigError,
   type ConfigOperation,
   DUPLICATE_RESOURCE,
   entriesProblem,
@@ -170,7 +170,7 @@ function alterOne<Entry extends NamedValue>(
   return NO_ERROR
 }
 
-function refused({ name, message }: ConfigError): ItemError {
+function refused({ name, message }: AlterError): ItemError {
   return itemError(ErrorCode[name], message)
 }
 

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { groupOptions } from '../../config/group-options.js'
 import type { ConfigMap } from '../../config/layers.js'
-import type { OptionValue, ValueOfOption } from '../../config/option.js'
+import type { TypedValue, ValueOfOption } from '../../config/option.js'
 import type { BrokerOptionName, BrokerValues } from '../../config/options.js'
 import { GROUP_BOUNDS } from '../../config/resource-checks.js'
 import { parseValue } from '../../config/values.js'
@@ -49,7 +49,7 @@ export class ClusterView {
 }
 
 function parseGroupValues(broker: BrokerValues, overrides: ConfigMap): GroupValues {
-  const values: Record<string, OptionValue> = {}
+  const values: Record<string, TypedValue> = {}
   for (const [name, option] of Object.entries(groupOptions)) {
     const parse = (text: string | null | undefined) => {
       const parsed = text == null ? null : parseValue(name, option, text)

@@ -1,4 +1,4 @@
-import { type BrokerConfig, brokerValuesOf } from '../../config/broker-config.js'
+import { type BrokerConfig, parseBrokerValues } from '../../config/broker-config.js'
 import { sslOptions } from '../../config/broker-options/ssl.js'
 import type { SecurityProtocol } from '../../config/listeners.js'
 import type { BrokerValues } from '../../config/options.js'
@@ -9,7 +9,7 @@ export type SslValues = Pick<BrokerValues, keyof typeof sslOptions>
 
 /** Parses the `ssl.*` options. Throws for an invalid value, because using the default could weaken security. */
 export function parseSslValues(textOf: (name: string) => string | undefined): SslValues {
-  const defaults = brokerValuesOf(new Map())
+  const defaults = parseBrokerValues(new Map())
   const entries = Object.entries(sslOptions).map(([name, option]) => {
     const text = textOf(name)
     if (text === undefined) return [name, defaults[name as keyof SslValues]]

@@ -33,18 +33,18 @@ const RESOURCES = {
 const PERMISSIONS = { deny: PermissionType.DENY, allow: PermissionType.ALLOW } as const
 
 /** Converts the option `acls` to Kafka ACLs. An invalid rule throws TypeError, as skipping it could allow too much. */
-export function aclsOf(rules: readonly AclRule[]): Creation[] {
+export function parseAclRules(rules: readonly AclRule[]): Creation[] {
   if (!Array.isArray(rules)) throw new TypeError('acls: allowed is a list of rules')
   return rules.flatMap((rule: AclRule, index) => {
     try {
-      return aclsOfRule(rule)
+      return parseAclRule(rule)
     } catch (error) {
       throw new TypeError(`acls[${index}]: ${(error as Error).message}`)
     }
   })
 }
 
-export function aclsOfRule(rule: AclRule): Creation[] {
+export function parseAclRule(rule: AclRule): Creation[] {
   const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host']
   const unknown = Object.keys(rule).find(name => !known.includes(name))
   if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${known.join(', ')}`)
@@ -61,7 +61,7 @@ export function aclsOfRule(rule: AclRule): Creation[] {
     }
   })
   const permissions = entriesOf(PERMISSIONS).flatMap(([kind, permissionType]) =>
-    [rule[kind] ?? []].flat().map(name => ({ permissionType, operation: operationOf(name) })),
+    [rule[kind] ?? []].flat().map(name => ({ permissionType, operation: parseOperation(name) })),
   )
   if (resources.length === 0) throw new Error('a rule needs topic, group, transactionalId or cluster')
   if (permissions.length === 0) throw new Error('a rule needs allow or deny')
@@ -74,7 +74,7 @@ export function principalOfUser(user: string): string {
 }
 
 /** Returns Kafka's code for an operation in any spelling: describeConfigs, DescribeConfigs or DESCRIBE_CONFIGS. */
-function operationOf(name: string): number {
+function parseOperation(name: string): number {
   const letters = String(name).replace(/[-_]/g, '').toLowerCase()
   const found = entriesOf(OPERATIONS).find(([known]) => known.toLowerCase() === letters)
   if (found === undefined) throw new Error(`${name} is no operation; allowed are ${Object.keys(OPERATIONS).join(', ')}`)

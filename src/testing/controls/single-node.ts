@@ -3,7 +3,7 @@ import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { Controls, type ControlsOptions } from './controls.js'
-import { RunDisk } from './lifecycle/killable-disk.js'
+import { KillableDisk } from './lifecycle/killable-disk.js'
 import type { NodeSwitch } from './lifecycle/lifecycle-types.js'
 import { directoriesOf, type NodeSet } from './lifecycle/node-set.js'
 import { SamePorts } from './lifecycle/same-ports.js'
@@ -22,7 +22,7 @@ export class SingleNode implements NodeSet {
   readonly #ports: BrokerPorts
   readonly #samePorts = new SamePorts()
   #fail: (error: Error) => void = () => {}
-  #run: { readonly broker: Broker; readonly disk: RunDisk }
+  #run: { readonly broker: Broker; readonly disk: KillableDisk }
   #isRunning = false
 
   constructor(config: BrokerConfig, ports: BrokerPorts, { temporary, ...options }: SingleNodeOptions) {
@@ -103,7 +103,7 @@ export class SingleNode implements NodeSet {
   }
 
   #create() {
-    const disk = new RunDisk(this.#ports.disk)
+    const disk = new KillableDisk(this.#ports.disk)
     const network = this.#samePorts.networkOf(this.#ports.network)
     const broker = this.controls.createBroker(this.#config, { ...this.#ports, network, disk: disk.disk })
     void broker.failed.then(this.#fail)

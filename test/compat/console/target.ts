@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
 import { freePort } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
@@ -51,7 +51,7 @@ export async function startTarget(isKafka: boolean, defer: Defer): Promise<Targe
 }
 
 export async function clientOf(bootstrapServer: string): Promise<Client> {
-  return new Client(await settingsOf({ bootstrapServer, timeout: 60_000 }), () => {})
+  return new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
 }
 
 export function untilServing(url: string): Promise<void> {

@@ -4,7 +4,7 @@ import { electUncleanLeaders } from '#src/cli/admin/elections/unclean.js'
 import { remove as removeNodes } from '#src/cli/admin/nodes/remove.js'
 import { safeToStop } from '#src/cli/admin/nodes/safe-to-stop.js'
 import { add as addVoter, remove as removeVoter } from '#src/cli/admin/nodes/voters.js'
-import { reportFailure, Session } from '#src/cli/admin/session.js'
+import { AdminSession, reportFailure } from '#src/cli/admin/session.js'
 import { type Stdio, Terminal } from '#src/cli/admin/terminal.js'
 import { recoverQuorum } from '#src/cli/recovery/recover-quorum.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
@@ -62,7 +62,7 @@ export class Commands {
 
   async #run(
     commandLine: string,
-    command: (session: Session) => Promise<void>,
+    command: (session: AdminSession) => Promise<void>,
     onQuestion: (lines: readonly string[]) => void = () => {},
   ): Promise<boolean> {
     this.#world.note(HOST, `$ ottla cluster ${commandLine}`)
@@ -90,7 +90,7 @@ export class Commands {
     return status === Status.OK
   }
 
-  #openSession(): Session {
+  #openSession(): AdminSession {
     const { bootstrap, network } = this.#world
     const target = {
       settings: {
@@ -106,7 +106,7 @@ export class Commands {
       namesRegistry: false,
       registry: async () => null,
     }
-    return new Session(target, new Terminal(this.#stdio()), { timeout: TIMEOUT_MS })
+    return new AdminSession(target, new Terminal(this.#stdio()), { timeout: TIMEOUT_MS })
   }
 
   /** The output goes to the trace. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
 import { Consumer } from '#src/kafka-client/consumer.js'
 import { fetchFromLeader, LATEST, listFromLeader, produceToLeader } from '#src/kafka-client/leader-requests.js'
@@ -20,7 +20,7 @@ type Nodes = Awaited<ReturnType<typeof startNodes>>
 const TRANSPORTS: Record<string, (t: TestContext, nodes: Nodes) => Promise<Transport>> = {
   TCP: async (t, { cluster }) => {
     const client = new Client(
-      await settingsOf({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
+      await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
       () => {},
     )
     t.after(() => client.close())

@@ -4,7 +4,7 @@ import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { compareBackup } from '../../../tools/backup/compare/compare.js'
 import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, instantText } from '../table.js'
 
 const DIFFERENT_STATUS = 4
@@ -23,7 +23,7 @@ interface Verified {
 
 /** Compares a backup with the cluster and prints the result. With `isStrict`, changes since the backup fail too. */
 export async function verifyAgainst(
-  session: Session,
+  session: AdminSession,
   { store, manifest, data, lines }: Verified,
   isStrict: boolean,
   signal: AbortSignal,

@@ -1,7 +1,7 @@
 /** The definitions of `ottla backup` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
-import { careful, lazy, type Run, registryOption } from '../definition.js'
+import { lazy, type RunTask, registryOption, withConfirmationFlags } from '../definition.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users']
 const PLACE = 'a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
@@ -9,15 +9,15 @@ const KEEP = 'delete the backups that are older, such as 30d, but not the last c
 const INTERVAL_MS_MAX = 7 * 86_400_000
 
 /** Defines `ottla backup` and its subcommands. `runAlone` runs the subcommands that need no cluster. */
-export function addBackup(backup: Command, run: Run, runAlone: Run): void {
+export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): void {
   backup
     .usage('[options] <destination> | <command> <destination>')
     .argument('<destination>', PLACE, nonEmpty)
     .option('--topics <topics>', 'only these, separated by commas; * stands for any text', listed(nonEmpty))
     .option('--exclude <topics>', 'not these', listed(nonEmpty))
-    .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(partOf))
+    .option('--without <parts>', `leave out some of ${PARTS.join(', ')}`, listed(parsePart))
     .addOption(
-      new Option('--follow [interval]', 'make a backup after each interval').argParser(intervalOf).preset('1m'),
+      new Option('--follow [interval]', 'make a backup after each interval').argParser(parseInterval).preset('1m'),
     )
     .option('--keep <duration>', KEEP, once(parseKeep))
     .option('--full', 'copy all records again, instead of continuing the newest backup')
@@ -40,7 +40,7 @@ export function addBackup(backup: Command, run: Run, runAlone: Run): void {
     .addOption(new Option('--all', 'all backups').conflicts('backup'))
   addAgainst(verify, run, runAlone)
   // Commander stores the value of --keep on the parent command, which has the same flag and parses it.
-  careful(subcommand('prune', 'delete old backups, and what no other backup needs'))
+  withConfirmationFlags(subcommand('prune', 'delete old backups, and what no other backup needs'))
     .option('--keep <duration>', KEEP)
     .option('--drop-last-copies', 'also delete old backups that have something that the newer ones lack')
 }
@@ -54,12 +54,12 @@ function refuseOptions(backup: Command, subcommand: Command): void {
   if (given) subcommand.error(`error: ${given.long} is for making a backup, not for \`${subcommand.name()}\``)
 }
 
-function partOf(text: string): string {
+function parsePart(text: string): string {
   if (PARTS.includes(text)) return text
   throw new InvalidArgumentError(`Allowed are ${PARTS.join(', ')}.`)
 }
 
-function intervalOf(text: string): number {
+function parseInterval(text: string): number {
   const ms = duration(text)
   if (ms >= 1 && ms <= INTERVAL_MS_MAX) return ms
   throw new InvalidArgumentError('Allowed is a duration from 1ms to 7d.')
@@ -68,7 +68,7 @@ function intervalOf(text: string): number {
 const CONNECTION_FLAGS = ['--bootstrap-server', '--command-config', '--profile', '--msk-iam', '--timeout']
 
 /** Adds --against to `ottla backup verify`. Without that flag, the command ignores profiles and OTTLA_* variables. */
-function addAgainst(verify: Command, run: Run, runAlone: Run): Command {
+function addAgainst(verify: Command, run: RunTask, runAlone: RunTask): Command {
   const backup = verify.parent!
   const about = 'also compare it with its source or a restored cluster (default: as for other commands)'
   verify

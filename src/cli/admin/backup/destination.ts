@@ -1,8 +1,7 @@
 import { sum } from '../../../base/lists.js'
 import { StoreUrlError } from '../../../config/tiering/store-url.js'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { openStore } from '../../../object-store/open-store.js'
 import { selectionOf, selectionText } from '../../../tools/backup/coverage.js'
 import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
@@ -26,7 +25,7 @@ export async function withDestination(url: string, work: (store: ObjectStore, si
 }
 
 /** Summarizes a backup for the output of commands. */
-export function summaryOf(manifest: BackupManifest) {
+export function summarizeBackup(manifest: BackupManifest) {
   const { id, clusterId, topics, addedBytes, hasExactOffsets, problems, notes } = manifest
   const partitions = topics.flatMap(topic => topic.partitions)
   return {
@@ -49,7 +48,7 @@ export function summaryOf(manifest: BackupManifest) {
   }
 }
 
-export function prunedOf({ expired, lastCopies, kept, objects, bytes }: PrunePlan) {
+export function summarizePrune({ expired, lastCopies, kept, objects, bytes }: PrunePlan) {
   const data = { backups: expired.map(({ id }) => id), lastCopies, kept, objects: objects.length, bytes }
   const text = `${counted(expired.length, 'backup')} and ${counted(objects.length, 'object')} (${sizeText(bytes)})`
   const notes = lastCopies.map(({ id, reason }) =>

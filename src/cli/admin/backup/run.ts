@@ -11,9 +11,9 @@ import { BackupJob, PruneError } from '../../../tools/backup/job.js'
 import { type Keep, monthsAdvice } from '../../../tools/backup/keep.js'
 import { commitMark } from '../../../tools/backup/mark.js'
 import type { PrunePlan } from '../../../tools/backup/prune.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, sizeText } from '../table.js'
-import { prunedOf, summaryOf, withDestination } from './destination.js'
+import { summarizeBackup, summarizePrune, withDestination } from './destination.js'
 
 const INCOMPLETE_STATUS = 4
 const RETRY_MS_MAX = 60_000
@@ -30,7 +30,7 @@ interface Options {
   readonly group: boolean
 }
 
-export async function run(session: Session, options: Options, destination: string): Promise<void> {
+export async function run(session: AdminSession, options: Options, destination: string): Promise<void> {
   const similar = /^[a-z]+$/.test(destination) ? suggestion(destination, ['list', 'verify', 'prune']) : ''
   if (similar) throw usage(`for a folder of this name, write ./${destination}${similar}`)
   const advice = options.keep && monthsAdvice(options.keep)
@@ -38,7 +38,7 @@ export async function run(session: Session, options: Options, destination: strin
   await withDestination(destination, async (store, signal) => {
     // Closing the client ends the requests in progress.
     signal.addEventListener('abort', () => session.client.close())
-    const rounds = new Rounds(session, options, store, signal)
+    const rounds = new BackupRunner(session, options, store, signal)
     try {
       if (options.follow !== undefined) return await rounds.follow(options.follow)
       const { problems } = await rounds.next()
@@ -50,8 +50,8 @@ export async function run(session: Session, options: Options, destination: strin
   })
 }
 
-class Rounds {
-  readonly #session: Session
+class BackupRunner {
+  readonly #session: AdminSession
   readonly #options: Options
   readonly #store: ObjectStore
   readonly #signal: AbortSignal
@@ -59,7 +59,7 @@ class Rounds {
   /** The warnings of the previous backup. They are not printed again. */
   #warnings = new Set<string>()
 
-  constructor(session: Session, options: Options, store: ObjectStore, signal: AbortSignal) {
+  constructor(session: AdminSession, options: Options, store: ObjectStore, signal: AbortSignal) {
     this.#session = session
     this.#options = options
     this.#store = store
@@ -109,7 +109,7 @@ class Rounds {
 
   async #announce(manifest: BackupManifest): Promise<void> {
     const session = this.#session
-    const summary = summaryOf(manifest)
+    const summary = summarizeBackup(manifest)
     const contents = [counted(summary.topics, 'topic'), counted(summary.groups, 'group')].join(' and ')
     const line = `Backup ${summary.id} has ${contents} as of ${summary.time}. It added ${sizeText(summary.addedBytes)}.`
     await session.show(summary, [line])
@@ -143,7 +143,7 @@ class Rounds {
 
   #announcePrune(plan: PrunePlan): void {
     const { terminal } = this.#session
-    const { text, notes } = prunedOf(plan)
+    const { text, notes } = summarizePrune(plan)
     if (plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${text}.`)
     for (const note of notes) terminal.note(`Note: ${note}`)
   }

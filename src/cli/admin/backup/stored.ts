@@ -11,14 +11,14 @@ import { expectMeant, type Keep } from '../../../tools/backup/keep.js'
 import { allBackups, prune as carryOut, isEmptyPlan, planPrune } from '../../../tools/backup/prune.js'
 import { chooseBackup } from '../../../tools/backup/restore/choice.js'
 import { type ObjectFault, Verifier } from '../../../tools/backup/verify.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, sizeText, table } from '../table.js'
-import { prunedOf, summaryOf, withDestination } from './destination.js'
+import { summarizeBackup, summarizePrune, withDestination } from './destination.js'
 
 const LISTED_MAX = 20
 const DAMAGED_STATUS = 4
 
-export function list(session: Session, options: { readonly all?: boolean }, destination: string): Promise<void> {
+export function list(session: AdminSession, options: { readonly all?: boolean }, destination: string): Promise<void> {
   return withDestination(destination, async (store, signal) => {
     const names: BackupName[] = []
     let hasMore = false
@@ -27,10 +27,10 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
       if (hasMore) break
       names.push(name)
     }
-    const rows: ReturnType<typeof summaryOf>[] = []
+    const rows: ReturnType<typeof summarizeBackup>[] = []
     const unreadable: string[] = []
     const read = (name: BackupName) =>
-      readManifest(store, name, signal).then(summaryOf, error => {
+      readManifest(store, name, signal).then(summarizeBackup, error => {
         if (!isDamage(error)) throw error
         // Report only damaged manifests. A missing manifest means that the backup has just been pruned.
         if (error.kind === 'damaged') unreadable.push(error.message)
@@ -55,7 +55,7 @@ export function list(session: Session, options: { readonly all?: boolean }, dest
 }
 
 export function verify(
-  session: Session,
+  session: AdminSession,
   options: {
     readonly all?: boolean
     readonly backup?: string
@@ -102,7 +102,7 @@ function lineOf({ kind, key, backup, topics }: ObjectFault): string {
 }
 
 export function prune(
-  session: Session,
+  session: AdminSession,
   { keep, dropLastCopies }: { readonly keep?: Keep; readonly dropLastCopies?: boolean },
   destination: string,
 ): Promise<void> {
@@ -115,7 +115,7 @@ export function prune(
       },
     )
     expectMeant(keep, plan.expired, wallTime())
-    const { data, text, notes } = prunedOf(plan)
+    const { data, text, notes } = summarizePrune(plan)
     for (const note of notes) session.terminal.note(note)
     if (isEmptyPlan(plan)) {
       return session.show(data, [`There is nothing to delete in ${store.url}.`])

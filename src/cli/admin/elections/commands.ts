@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { careful, lazy, numbers, type Run } from '../definition.js'
+import { lazy, numbers, type RunTask, withConfirmationFlags } from '../definition.js'
 
 export interface ElectionOptions {
   readonly unclean?: boolean
@@ -8,11 +8,11 @@ export interface ElectionOptions {
   readonly yes?: boolean
 }
 
-export function addElections(add: (syntax: string) => Command, run: Run): void {
+export function addElections(add: (syntax: string) => Command, run: RunTask): void {
   const preferred = lazy(async () => (await import('./preferred.js')).electPreferredLeaders)
   const unclean = lazy(async () => (await import('./unclean.js')).electUncleanLeaders)
   const noteBlockedWrites = lazy(async () => (await import('./unclean.js')).noteBlockedWrites)
-  careful(add('elect-leaders [topics...]'))
+  withConfirmationFlags(add('elect-leaders [topics...]'))
     .description('return partitions to their preferred leaders')
     .option('--unclean', 'instead, give partitions without a leader one that is out of sync, which loses records')
     .option('-p, --partition <numbers>', 'only these partitions', numbers)

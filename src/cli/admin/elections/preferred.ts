@@ -2,7 +2,7 @@ import { errorName } from '#protocol/errors.js'
 import { lacksPreferredLeader, runElection } from '../../../kafka-client/admin/elections.js'
 import { checked } from '../../../kafka-client/failure.js'
 import { choosePartitions, nameOf } from '../../../kafka-client/partitions.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, table } from '../table.js'
 import type { ElectionOptions } from './commands.js'
 
@@ -15,7 +15,7 @@ interface Row {
 }
 
 /** Elects the preferred leaders. No records can be lost, so the command does not ask for confirmation. */
-export async function electPreferredLeaders(session: Session, options: ElectionOptions, names: readonly string[]) {
+export async function electPreferredLeaders(session: AdminSession, options: ElectionOptions, names: readonly string[]) {
   const { client } = session
   const moved = (await choosePartitions(client, names, options.partition)).filter(lacksPreferredLeader)
   if (moved.length === 0) return session.show([], ['All partitions have their preferred leader.'])

@@ -13,7 +13,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, shellWord } from '../../../kafka-client/failure.js'
 import { choosePartitions, findTopics, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { abridged } from '../../../runtime/text.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, instantText } from '../table.js'
 import type { ElectionOptions } from './commands.js'
 
@@ -35,7 +35,7 @@ const INTERNAL_LOSSES: Readonly<Record<string, string>> = {
   [REMOTE_METADATA_TOPIC]: 'Tiered topics lose the remote segments that those records describe.',
 }
 
-export async function electUncleanLeaders(session: Session, options: ElectionOptions, names: readonly string[]) {
+export async function electUncleanLeaders(session: AdminSession, options: ElectionOptions, names: readonly string[]) {
   const { client } = session
   const examine = async (survey: Survey) => {
     const offline = (await choosePartitions(client, names, options.partition)).filter(({ leader }) => leader === null)
@@ -44,8 +44,8 @@ export async function electUncleanLeaders(session: Session, options: ElectionOpt
   const survey = new Survey(client, client.timeoutMs)
   const leaderless = await examine(survey)
   if (leaderless.length === 0) return session.show([], ['All partitions have a leader.'])
-  const losses = await lossesOf(survey, leaderless)
-  const lines = [...losses.flatMap(statementOf), ...survey.gaps.map(gap => `Warning: ${gap}`)]
+  const losses = await estimateLosses(survey, leaderless)
+  const lines = [...losses.flatMap(describeLoss), ...survey.gaps.map(gap => `Warning: ${gap}`)]
   const electable = losses.filter(({ leader }) => leader !== null)
   const hopeless = new Failure(`no replica runs for ${counted(losses.length - electable.length, 'partition')}`)
   if (electable.length === 0) {
@@ -63,7 +63,7 @@ export async function electUncleanLeaders(session: Session, options: ElectionOpt
     client,
     electable.map(one => current.get(nameOf(one))!),
   )
-  const leaders = await leadersOf(
+  const leaders = await waitForLeaders(
     client,
     electable.filter(one => !failures.has(nameOf(one))),
   )
@@ -75,7 +75,7 @@ export async function electUncleanLeaders(session: Session, options: ElectionOpt
   if (electable.length < losses.length) throw hopeless
 }
 
-async function lossesOf(survey: Survey, leaderless: readonly Leaderless[]): Promise<Loss[]> {
+async function estimateLosses(survey: Survey, leaderless: readonly Leaderless[]): Promise<Loss[]> {
   const offsets = await offsetsOfGroups(survey, await listGroups(survey))
   const committed = groupBy(
     [...offsets].flatMap(([group, some]) => some.map(one => ({ ...one, group }))),
@@ -95,7 +95,7 @@ async function lossesOf(survey: Survey, leaderless: readonly Leaderless[]): Prom
   })
 }
 
-function statementOf(loss: Loss): string[] {
+function describeLoss(loss: Loss): string[] {
   const { survivors, complete, replicas, groups, lostAtLeast } = loss
   const [best, ...others] = survivors
   const back = complete.length > 0 ? complete : replicas.filter(node => !survivors.some(one => one.node === node))
@@ -133,7 +133,10 @@ function resultOf(loss: Loss, elected: number): string[] {
 }
 
 /** Waits until the brokers know the new leaders. */
-async function leadersOf(client: Client, partitions: readonly TopicPartition[]): Promise<Map<string, number | null>> {
+async function waitForLeaders(
+  client: Client,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, number | null>> {
   const names = unique(partitions.map(({ topic }) => topic))
   let leaders = new Map<string, number | null>()
   const isKnown = await poll(client.timeoutMs, POLL_MS, async () => {
@@ -147,7 +150,11 @@ async function leadersOf(client: Client, partitions: readonly TopicPartition[]):
 }
 
 /** Warns of topics that have leaders, but too few running replicas for min.insync.replicas. */
-export async function noteBlockedWrites({ client, terminal }: Session, _options: unknown, names: readonly string[]) {
+export async function noteBlockedWrites(
+  { client, terminal }: AdminSession,
+  _options: unknown,
+  names: readonly string[],
+) {
   const running = new Set((await client.metadata([])).brokers.map(({ nodeId }) => nodeId))
   const topics = await findTopics(client, names.length > 0 ? names : null)
   const configs = await topicConfigs(client, topics, ['min.insync.replicas'])

@@ -12,18 +12,18 @@ import { planAssignments, sharingRacks, type WantedReplicas } from '../../../too
 import { knownPlaces } from '../../../tools/balance/cordon.js'
 import { readLayout, UNKNOWN_MIN_ISR } from '../../../tools/balance/read-layout.js'
 import { partitionsText } from '../../../tools/balance/texts.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import type { MoveFlags } from './flags.js'
 import { runPlan } from './run-plan.js'
 
 /** The size limit of a reassignment file. It is enough for half a million partitions. */
-const FILE_BYTES_MAX = 64 * 2 ** 20
+const FILE_BYTES_MAX = 64 * 1024 * 1024
 /** The number of mistakes that are shown. It is small because locating each mistake parses the file again. */
 const SHOWN_REFUSALS_MAX = 5
 
-export async function assignment(session: Session, _flags: unknown, names: readonly string[]): Promise<void> {
+export async function assignment(session: AdminSession, _flags: unknown, names: readonly string[]): Promise<void> {
   const { client, terminal } = session
   const { nodes, partitions } = await readLayout(
     client,
@@ -40,7 +40,7 @@ export async function assignment(session: Session, _flags: unknown, names: reado
   await terminal.write(assignmentText(assignments))
 }
 
-export async function reassign(session: Session, flags: MoveFlags, path: string): Promise<void> {
+export async function reassign(session: AdminSession, flags: MoveFlags, path: string): Promise<void> {
   const name = path === '-' ? 'standard input' : path
   const { assignments, place } = await readAssignments(session, path, name)
   await runPlan(session, flags, {
@@ -63,7 +63,7 @@ export async function reassign(session: Session, flags: MoveFlags, path: string)
   })
 }
 
-async function readAssignments({ terminal }: Session, path: string, name: string): Promise<AssignmentFile> {
+async function readAssignments({ terminal }: AdminSession, path: string, name: string): Promise<AssignmentFile> {
   const input = path === '-' ? terminal.stdio.stdin : createReadStream(path)
   const bytes = await readAll(input, FILE_BYTES_MAX).catch(error => {
     throw new Failure(`cannot read ${name}: ${error.message}`)
@@ -84,7 +84,7 @@ interface DiskFlags extends MoveFlags {
   readonly partition?: readonly number[]
 }
 
-export async function move(session: Session, flags: DiskFlags, names: readonly string[]): Promise<void> {
+export async function move(session: AdminSession, flags: DiskFlags, names: readonly string[]): Promise<void> {
   const { node, toDir, fromDir, partition: numbers } = flags
   const chosen = await getPartitions(session.client, names, numbers)
   const wanted = new Set(chosen.map(nameOf))
@@ -127,7 +127,7 @@ function diskAssignments(
 
 /** Changes the replication factor. Internal topics are allowed, because every key stays in its partition. */
 export async function changeFactor(
-  session: Session,
+  session: AdminSession,
   flags: MoveFlags & { readonly replicationFactor: number },
   topic: string,
 ) {

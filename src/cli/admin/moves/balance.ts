@@ -12,7 +12,7 @@ import { knownPlaces, placeText, uncordon as uncordonPlace } from '../../../tool
 import { drain as drainPlaces, drainPlan, expectAllVisible, placesToCordon } from '../../../tools/balance/drain.js'
 import { readLayout } from '../../../tools/balance/read-layout.js'
 import { partitionsText } from '../../../tools/balance/texts.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
 import type { MoveFlags } from './flags.js'
 import { runPlan } from './run-plan.js'
@@ -26,7 +26,7 @@ interface PlaceFlags extends MoveFlags {
   readonly dir?: string
 }
 
-export async function balance(session: Session, flags: BalanceFlags, names: readonly string[]): Promise<void> {
+export async function balance(session: AdminSession, flags: BalanceFlags, names: readonly string[]): Promise<void> {
   const { client } = session
   await getTopics(client, names)
   const { leaders, fullPercent } = flags
@@ -52,7 +52,7 @@ export async function balance(session: Session, flags: BalanceFlags, names: read
   })
 }
 
-export async function drain(session: Session, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
+export async function drain(session: AdminSession, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
   const { client } = session
   const places = placesOf(nodes, flags)
   const subject = places.map(placeText).join(', ')
@@ -70,7 +70,7 @@ export async function drain(session: Session, flags: PlaceFlags, nodes: readonly
   })
 }
 
-export async function uncordon(session: Session, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
+export async function uncordon(session: AdminSession, flags: PlaceFlags, nodes: readonly number[]): Promise<void> {
   const { client } = session
   const layout = await readLayout(client, [])
   const cordoned = []
@@ -87,7 +87,7 @@ export async function uncordon(session: Session, flags: PlaceFlags, nodes: reado
   await session.show(places, [`Uncordoned ${subject}. To move replicas there, run \`ottla cluster balance\`.`])
 }
 
-export async function cancel(session: Session, flags: MoveFlags): Promise<void> {
+export async function cancel(session: AdminSession, flags: MoveFlags): Promise<void> {
   const { client } = session
   const moving = (await readLayout(client)).partitions.filter(({ isMoving }) => isMoving)
   const isTaken = await isClaimed(client)

@@ -2,19 +2,19 @@
 import { type Command, Option } from 'commander'
 import { FULL_PERCENT, HEADROOM_PERCENT } from '../../../planner/goal.js'
 import { integer, nonEmpty, once, repeated } from '../../flag-values.js'
-import { careful, lazy, numbers, type Run, tiering } from '../definition.js'
+import { lazy, numbers, type RunTask, withConfirmationFlags, withTieringFlags } from '../definition.js'
 import { alterTiering } from '../tiering.js'
 import * as topics from '../topics.js'
-import { moving } from './flags.js'
+import { withMoveFlags } from './flags.js'
 
-export function addBalancing(add: (syntax: string) => Command, run: Run): void {
+export function addBalancing(add: (syntax: string) => Command, run: RunTask): void {
   const task = (name: keyof typeof import('./balance.js')) =>
     run(lazy(async () => (await import('./balance.js'))[name]))
   const ofNodes = (name: string) =>
     add(name)
       .argument('<nodes...>', 'ids of brokers', repeated(integer(0)))
       .option('--dir <path>', 'only this log directory', once(nonEmpty))
-  moving(add('balance [topics...]'))
+  withMoveFlags(add('balance [topics...]'))
     .description('even out replicas, leaders and bytes over nodes and disks')
     .option('--leaders', 'only the leaders, which copies nothing')
     .addOption(
@@ -23,23 +23,29 @@ export function addBalancing(add: (syntax: string) => Command, run: Run): void {
         .conflicts('leaders'),
     )
     .action(task('balance'))
-  moving(ofNodes('drain')).description('cordon nodes or disks, and move all their replicas away').action(task('drain'))
-  careful(ofNodes('uncordon')).description('let drained nodes or disks get replicas again').action(task('uncordon'))
-  careful(add('cancel')).description('cancel the moves in progress, and remove their throttles').action(task('cancel'))
+  withMoveFlags(ofNodes('drain'))
+    .description('cordon nodes or disks, and move all their replicas away')
+    .action(task('drain'))
+  withConfirmationFlags(ofNodes('uncordon'))
+    .description('let drained nodes or disks get replicas again')
+    .action(task('uncordon'))
+  withConfirmationFlags(add('cancel'))
+    .description('cancel the moves in progress, and remove their throttles')
+    .action(task('cancel'))
 }
 
-const FACTOR_MAX = 32767
+const FACTOR_MAX = 32_767
 
 const assignTask = (name: keyof typeof import('./assign.js')) => lazy(async () => (await import('./assign.js'))[name])
 
-export function addAssigning(add: (syntax: string) => Command, run: Run): void {
+export function addAssigning(add: (syntax: string) => Command, run: RunTask): void {
   add('assignment [topics...]')
     .description("print where the replicas are, as Kafka's JSON for `cluster reassign`")
     .action(run(assignTask('assignment')))
-  moving(add('reassign <file>'))
+  withMoveFlags(add('reassign <file>'))
     .description("place replicas as a file with Kafka's JSON says; - is standard input")
     .action(run(assignTask('reassign')))
-  moving(
+  withMoveFlags(
     add('move <topics...>')
       .description('move replicas between the disks of a node')
       .addOption(new Option('--node <id>', 'the broker').argParser(once(integer(0))).makeOptionMandatory())
@@ -50,18 +56,21 @@ export function addAssigning(add: (syntax: string) => Command, run: Run): void {
 }
 
 /** Defines `ottla topics alter`. One run changes either the partitions, the replication factor or the tiering. */
-export function addAlter(command: Command, run: Run): Command {
+export function addAlter(command: Command, run: RunTask): Command {
   const ofMoves = ['replicationFactor', 'throttle', 'parallel', 'savePlan']
   const partitions = new Option('-p, --partitions <count>', 'the new total').argParser(integer(1)).conflicts(ofMoves)
   command
     .description('add partitions, change the replication factor, or turn tiered storage on or off')
     .addOption(partitions)
     .option('-r, --replication-factor <count>', 'copy or delete replicas to reach this', integer(1, FACTOR_MAX))
-  tiering(command).option('--no-tiered', 'delete the records that only the object store has, and stop using it')
+  withTieringFlags(command).option(
+    '--no-tiered',
+    'delete the records that only the object store has, and stop using it',
+  )
   for (const option of command.options.filter(({ long }) => /tiered|local-retention/.test(long!))) {
     option.conflicts(['partitions', ...ofMoves])
   }
-  return moving(command).action(() => {
+  return withMoveFlags(command).action(() => {
     const given = command.opts()
     if (given.partitions !== undefined) return run(topics.alter).call(command)
     if (given.replicationFactor !== undefined) return run(assignTask('changeFactor')).call(command)

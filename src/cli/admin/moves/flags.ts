@@ -4,7 +4,7 @@ import { withoutUnit } from '../../../config/units.js'
 import { PARALLEL_MAX } from '../../../planner/goal.js'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE, THROTTLE_BYTES_MIN } from '../../../tools/balance/settings.js'
 import { integer, nonEmpty, once } from '../../flag-values.js'
-import { careful } from '../definition.js'
+import { withConfirmationFlags } from '../definition.js'
 import { sizeText } from '../table.js'
 
 export interface MoveFlags {
@@ -17,10 +17,10 @@ export interface MoveFlags {
 }
 
 /** Adds --dry-run, --yes, --throttle, --parallel and --save-plan to a command that calls `runPlan`. */
-export function moving(command: Command): Command {
+export function withMoveFlags(command: Command): Command {
   const rate = `bytes per second for each node, such as 200MiB, or none (default: ${sizeText(DEFAULT_THROTTLE)})`
   const count = `partitions that copy at the same time (default: ${DEFAULT_PARALLEL})`
-  return careful(command)
+  return withConfirmationFlags(command)
     .option('--throttle <rate>', rate, throttle)
     .option('--parallel <count>', count, integer(1, PARALLEL_MAX))
     .option('--save-plan <file>', "write the plan as Kafka's JSON for `cluster reassign`", once(nonEmpty))

@@ -16,7 +16,7 @@ import type { MoveProgress } from '../../../tools/balance/progress.js'
 import { type ClusterLayout, readLayout } from '../../../tools/balance/read-layout.js'
 import { DEFAULT_THROTTLE } from '../../../tools/balance/settings.js'
 import { summarizePlan } from '../../../tools/balance/summary.js'
-import { interruptible, type Session } from '../session.js'
+import { type AdminSession, interruptible } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import type { Terminal } from '../terminal.js'
 import type { MoveFlags } from './flags.js'
@@ -42,7 +42,7 @@ export interface Job {
 const LINE_INTERVAL_MS = 10_000
 
 /** Plans a job, asks for confirmation and makes the moves. Rejects if a move of the plan is blocked. */
-export async function runPlan(session: Session, flags: MoveFlags, job: Job): Promise<void> {
+export async function runPlan(session: AdminSession, flags: MoveFlags, job: Job): Promise<void> {
   const { client, terminal } = session
   const throttle = flags.throttle === 'none' ? null : (flags.throttle ?? DEFAULT_THROTTLE)
   terminal.progress('Reading the cluster')

@@ -2,27 +2,27 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseEndpoint } from '../../../kafka-client/admin/controllers.js'
 import { integer, listed, nonEmpty, once, timeout } from '../../flag-values.js'
-import { careful, lazy, numbers, type Run } from '../definition.js'
-import { moving } from '../moves/flags.js'
+import { lazy, numbers, type RunTask, withConfirmationFlags } from '../definition.js'
+import { withMoveFlags } from '../moves/flags.js'
 
-export function addNodeCommands(add: (syntax: string) => Command, run: Run): void {
+export function addNodeCommands(add: (syntax: string) => Command, run: RunTask): void {
   add('safe-to-stop')
     .description('check that nodes can stop without an outage; exit status 0 if they can')
     .argument('<nodes...>', 'node ids', numbers)
     .option('--wait [duration]', 'wait until they can; default: without a limit', timeout)
     .option('--accept-downtime', 'accept partitions and quorums that have no spare replica or voter')
     .action(run(lazy(async () => (await import('./safe-to-stop.js')).safeToStop)))
-  moving(add('remove'))
+  withMoveFlags(add('remove'))
     .description('drain nodes, remove them from the voters, and unregister them')
     .argument('<nodes...>', 'node ids', numbers)
     .action(run(lazy(async () => (await import('./remove.js')).remove)))
-  careful(add('add-voter'))
+  withConfirmationFlags(add('add-voter'))
     .description('make a running controller a voter, also after its disk was replaced')
     .argument('<node>', 'a node id', integer(0))
     .option('--endpoint <name://host:port>', 'its controller listeners; default: ask the cluster', listed(endpoint))
     .option('--directory-id <id>', 'the directory.id of its metadata; default: ask the cluster', once(nonEmpty))
     .action(run(lazy(async () => (await import('./voters.js')).add)))
-  careful(add('remove-voter'))
+  withConfirmationFlags(add('remove-voter'))
     .description('remove a node from the voters; it stays a broker')
     .argument('<node>', 'a node id', integer(0))
     .action(run(lazy(async () => (await import('./voters.js')).remove)))

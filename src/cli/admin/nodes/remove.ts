@@ -22,14 +22,14 @@ import { drain, drainPlan, expectAllVisible } from '../../../tools/balance/drain
 import { readLayout } from '../../../tools/balance/read-layout.js'
 import type { MoveFlags } from '../moves/flags.js'
 import { runPlan } from '../moves/run-plan.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
 
 const POLL_MS = 100
 /** A running Kafka controller that was unregistered registers again within this time. */
 const REGISTER_AGAIN_MS = 1000
 
-interface Leaver {
+interface LeavingNode {
   readonly id: number
   readonly isBroker: boolean
   readonly isVoter: boolean
@@ -41,11 +41,11 @@ interface Leaver {
   readonly options: VoterOptions | null
 }
 
-export async function remove(session: Session, flags: MoveFlags, given: readonly number[]): Promise<void> {
+export async function remove(session: AdminSession, flags: MoveFlags, given: readonly number[]): Promise<void> {
   const { client, terminal } = session
   const ids = ascending(unique(given))
   const quorum = await currentQuorum(client)
-  const leavers = await leaversOf(client, quorum, ids)
+  const leavers = await inspectNodes(client, quorum, ids)
   expectRemovable(quorum, leavers, (await client.metadata([])).brokers)
   const steps = stepsOf(quorum, leavers)
   const advice: string[] = []
@@ -67,7 +67,7 @@ export async function remove(session: Session, flags: MoveFlags, given: readonly
         options.signal?.throwIfAborted()
         if (leaver.isBroker || leaver.isVoter || leaver.hasTraces) advice.push(...(await unregister(client, leaver)))
       }
-      await moveLatecomers(client, ids, options)
+      await moveLateReplicas(client, ids, options)
       return carried
     },
   })
@@ -78,9 +78,9 @@ export async function remove(session: Session, flags: MoveFlags, given: readonly
   for (const line of [...advice, ...stopLines(leavers)]) terminal.note(line)
 }
 
-async function leaversOf(client: Client, quorum: WatchedQuorum, ids: readonly number[]): Promise<Leaver[]> {
+async function inspectNodes(client: Client, quorum: WatchedQuorum, ids: readonly number[]): Promise<LeavingNode[]> {
   const registered = await registeredBrokers(client)
-  const leavers: Leaver[] = []
+  const leavers: LeavingNode[] = []
   for (const id of ids) {
     const broker = registered.find(({ brokerId }) => brokerId === id)
     const members = quorum.members.filter(({ node }) => node === id)
@@ -103,7 +103,11 @@ function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Locati
   return ids.filter(isThere).map(node => ({ node }))
 }
 
-function expectRemovable(quorum: WatchedQuorum, leavers: readonly Leaver[], brokers: readonly { nodeId: number }[]) {
+function expectRemovable(
+  quorum: WatchedQuorum,
+  leavers: readonly LeavingNode[],
+  brokers: readonly { nodeId: number }[],
+) {
   const ids = leavers.map(({ id }) => id)
   if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
   const joining = leavers.find(({ options }) => options?.isController && options.joinsByItself)
@@ -115,8 +119,8 @@ function expectRemovable(quorum: WatchedQuorum, leavers: readonly Leaver[], brok
   expectUpgradable(quorum, ids)
 }
 
-function stepsOf(quorum: WatchedQuorum, leavers: readonly Leaver[]): string[] {
-  const idsWith = (isWanted: (leaver: Leaver) => boolean) => leavers.filter(isWanted).map(({ id }) => id)
+function stepsOf(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): string[] {
+  const idsWith = (isWanted: (leaver: LeavingNode) => boolean) => leavers.filter(isWanted).map(({ id }) => id)
   const voters = idsWith(({ isVoter }) => isVoter)
   const known = idsWith(({ isBroker, isVoter, hasTraces }) => isBroker || isVoter || hasTraces)
   const left = idsOf(votersOf(quorum)).filter(id => !voters.includes(id))
@@ -146,7 +150,7 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
  * The options include the cordon, so they are deleted last if possible. But Kafka changes only the options of a
  * registered node, so they may have to be deleted first.
  */
-async function unregister(client: Client, { id, address, options }: Leaver): Promise<string[]> {
+async function unregister(client: Client, { id, address, options }: LeavingNode): Promise<string[]> {
   const clearsLast = options?.isController || (await clearThroughOther(client, id, true))
   const isCleared = !clearsLast && (await clearOptions(client, id, address))
   await unregisterBroker(client, id)
@@ -157,7 +161,7 @@ async function unregister(client: Client, { id, address, options }: Leaver): Pro
 }
 
 /** Moves replicas that new topics got on the removed nodes during the drain, which happens without a cordon. */
-async function moveLatecomers(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
+async function moveLateReplicas(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
   const layout = await readLayout(client)
   const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))
   if (holders.length === 0) return
@@ -172,7 +176,7 @@ async function moveLatecomers(client: Client, ids: readonly number[], options: C
  * Unregisters the node as a controller, because a stale registration blocks feature upgrades. Brokers do not list
  * registered controllers, so the request is sent for every node. Returns advice for the user.
  */
-async function forgetController(client: Client, { id, isRunning, isVoter, hasTraces }: Leaver): Promise<string[]> {
+async function forgetController(client: Client, { id, isRunning, isVoter, hasTraces }: LeavingNode): Promise<string[]> {
   const outcome = await unregisterController(client, id)
   const again = `run \`ottla cluster remove ${id}\` again`
   if (outcome === 'unsupported' && (isVoter || hasTraces)) {
@@ -183,7 +187,7 @@ async function forgetController(client: Client, { id, isRunning, isVoter, hasTra
   return isBack ? [`Node ${id} registers as a controller as long as it runs. After its stop, ${again}.`] : []
 }
 
-function stopLines(leavers: readonly Leaver[]): string[] {
+function stopLines(leavers: readonly LeavingNode[]): string[] {
   const running = leavers.filter(({ isRunning }) => isRunning).map(({ id }) => id)
   if (running.length === 0) return []
   return [`Stop ${nodesText(running)} now, for good: a node that starts again joins the cluster again.`]

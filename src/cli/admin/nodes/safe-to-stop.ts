@@ -4,7 +4,7 @@ import type { Risk } from '../../../kafka-client/admin/stop-risks.js'
 import { risksOfStopping } from '../../../kafka-client/admin/stop-survey.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
 import { nodesText } from '../../../runtime/text.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 
 const POLL_MS = 500
 
@@ -14,7 +14,7 @@ interface Options {
   readonly acceptDowntime?: boolean
 }
 
-export async function safeToStop(session: Session, options: Options, ids: readonly number[]): Promise<void> {
+export async function safeToStop(session: AdminSession, options: Options, ids: readonly number[]): Promise<void> {
   const nodes = ascending(unique(ids))
   const question = { stopping: nodes, acceptsDowntime: options.acceptDowntime === true }
   let outcome = [] as Risk[] | Failure

@@ -15,7 +15,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RaftEndpoint } from '../../../metadata/voters.js'
 import { nodesText } from '../../../runtime/text.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 
 const POLL_MS = 200
 
@@ -24,7 +24,7 @@ interface AddOptions {
   readonly directoryId?: string
 }
 
-export async function add(session: Session, options: AddOptions, node: number): Promise<void> {
+export async function add(session: AdminSession, options: AddOptions, node: number): Promise<void> {
   const { client } = session
   const { quorum, member } = await untilCaughtUp(session, node, options.directoryId)
   const own = await readVoterOptions(client, quorum, node)
@@ -41,7 +41,7 @@ export async function add(session: Session, options: AddOptions, node: number): 
   if (old !== undefined) expectMajority(others)
   expectMajority([...others, member])
   expectUpgradable(quorum, [])
-  const endpoints = options.endpoint ?? (await endpointsOf(client, quorum, node, own?.endpoints ?? []))
+  const endpoints = options.endpoint ?? (await findEndpoints(client, quorum, node, own?.endpoints ?? []))
   const directoryId = member.directoryId!
   const data = {
     node,
@@ -67,7 +67,7 @@ export async function add(session: Session, options: AddOptions, node: number): 
   await session.show(data, [`Node ${node} is a voter.`, ...closingLines(voters, old === undefined)])
 }
 
-export async function remove(session: Session, _options: unknown, node: number): Promise<void> {
+export async function remove(session: AdminSession, _options: unknown, node: number): Promise<void> {
   const { client } = session
   const quorum = await currentQuorum(client)
   const others = votersOf(quorum).filter(one => one.node !== node)
@@ -87,7 +87,7 @@ export async function remove(session: Session, _options: unknown, node: number):
 }
 
 /** Waits until the node has the whole metadata log: as a voter, or else as an observer. */
-async function untilCaughtUp(session: Session, node: number, directoryId: string | undefined) {
+async function untilCaughtUp(session: AdminSession, node: number, directoryId: string | undefined) {
   const { client, terminal } = session
   for (let progress = -1; ; ) {
     let quorum!: WatchedQuorum
@@ -121,7 +121,7 @@ function silenceText(quorum: WatchedQuorum, node: number): string {
 }
 
 /** Finds a new voter's endpoints: in its options (`configured`), its registration, or its earlier voter entry. */
-async function endpointsOf(client: Client, quorum: WatchedQuorum, node: number, configured: readonly RaftEndpoint[]) {
+async function findEndpoints(client: Client, quorum: WatchedQuorum, node: number, configured: readonly RaftEndpoint[]) {
   if (configured.length > 0) return configured
   const controllers = await registeredControllers(client, quorum)
   const registered = controllers?.get(node)

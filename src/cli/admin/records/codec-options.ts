@@ -8,7 +8,7 @@ import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup
 import { listVersions } from '../../../serde/registry/subjects.js'
 import { readSchemaFile, type SchemaFile } from '../../../serde/schema-files.js'
 import type { Decoding, Part } from '../../../serde/types.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 
 export interface CodecFlags {
   readonly keyFormat?: Decoding
@@ -29,7 +29,7 @@ interface FileChoice extends PartChoice {
 const PARTS = ['key', 'value'] as const
 
 /** Whether the user has asked for formats or schemas. Otherwise a command reads and prints the bytes as they are. */
-export function wantsCodec(session: Session, flags: CodecFlags): boolean {
+export function wantsCodec(session: AdminSession, flags: CodecFlags): boolean {
   return session.target.namesRegistry || flags.protoPath !== undefined || PARTS.some(part => isChosen(flags, part))
 }
 
@@ -39,12 +39,12 @@ function isChosen(flags: CodecFlags, part: Part): boolean {
 }
 
 /** Caches the parsed choices, so that a command reads its schema files once and not for each topic. */
-const shared = new WeakMap<CodecFlags, ReturnType<typeof choicesOf>>()
+const shared = new WeakMap<CodecFlags, ReturnType<typeof readChoices>>()
 
 /** Opens the codec for reading a topic. It uses any configured registry, even if `wantsCodec` is false. */
-export async function codecOf(session: Session, flags: CodecFlags, topic: string): Promise<RecordCodec> {
+export async function codecOf(session: AdminSession, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
-  if (!shared.has(flags)) shared.set(flags, choicesOf(flags, registry !== null))
+  if (!shared.has(flags)) shared.set(flags, readChoices(flags, registry !== null))
   const { parsed, ...choices } = await shared.get(flags)!
   return new RecordCodec(topic, new SchemaLookup(registry, parsed), choices)
 }
@@ -53,9 +53,9 @@ export async function codecOf(session: Session, flags: CodecFlags, topic: string
  * Opens the codec for `produce`. If a schema file is registered under the topic's subject, records are written with its
  * schema id, because the consumers of such a topic fail on a payload without an id.
  */
-export async function writingCodecOf(session: Session, flags: CodecFlags, topic: string): Promise<RecordCodec> {
+export async function openWritingCodec(session: AdminSession, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
-  const { parsed, ...choices } = await choicesOf(flags, registry !== null)
+  const { parsed, ...choices } = await readChoices(flags, registry !== null)
   for (const part of PARTS) {
     const { file } = choices[part]
     if (registry === null || file === undefined) continue
@@ -73,15 +73,15 @@ export async function writingCodecOf(session: Session, flags: CodecFlags, topic:
   return new RecordCodec(topic, new SchemaLookup(registry, parsed), choices)
 }
 
-async function choicesOf(flags: CodecFlags, hasRegistry: boolean) {
+async function readChoices(flags: CodecFlags, hasRegistry: boolean) {
   if (flags.protoPath !== undefined && (flags.keySchema ?? flags.valueSchema) === undefined) {
     throw usage('--proto-path needs --key-schema or --value-schema')
   }
-  const key = await choiceOf(flags, 'key', hasRegistry)
-  return { key, value: await choiceOf(flags, 'value', hasRegistry), parsed: new SchemaCache() }
+  const key = await readChoice(flags, 'key', hasRegistry)
+  return { key, value: await readChoice(flags, 'value', hasRegistry), parsed: new SchemaCache() }
 }
 
-async function choiceOf(flags: CodecFlags, part: Part, hasRegistry: boolean): Promise<FileChoice> {
+async function readChoice(flags: CodecFlags, part: Part, hasRegistry: boolean): Promise<FileChoice> {
   const [file, subject, message] = [flags[`${part}Schema`], flags[`${part}Subject`], flags[`${part}Message`]]
   const decoding = flags[`${part}Format`]
   const given = (file && 'schema') ?? (subject && 'subject') ?? (message && 'message')

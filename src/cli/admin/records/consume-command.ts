@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import { integer, nonEmpty, once, pair, position, repeated } from '../../flag-values.js'
-import { type Add, keySeparator, lazy, numbers, POSITIONS, type Run } from '../definition.js'
+import { type AddCommand, keySeparator, lazy, numbers, POSITIONS, type RunTask } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 
 const OTHER_OUTPUTS = ['json', 'raw', 'verbose', 'keySeparator']
@@ -11,7 +11,7 @@ function columns(text: string, previous: readonly string[] = []): string[] {
   return [...previous, ...paths.map(path => path.trim())]
 }
 
-export function addConsume(add: Add, run: Run): void {
+export function addConsume(add: AddCommand, run: RunTask): void {
   const command = add('consume <topics...>', 'print the records of topics', 'print each record as a line of JSON')
     .option('--from <position>', `${POSITIONS} (default: earliest)`, position)
     .option('--until <position>', 'stop before this position (default: latest)', position)

@@ -5,12 +5,11 @@ import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.j
 import type { Client } from '../../../kafka-client/client.js'
 import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { LogPosition } from '../../../kafka-client/offsets.js'
-import { listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
+import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
 import { getPartitions, nameOf } from '../../../kafka-client/partitions.js'
-import { interruptible, type Session } from '../session.js'
+import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
-import { type Hidden, hiddenWarning, TransactionWatch } from './open-transactions.js'
+import { type HiddenRange, hiddenWarning, TransactionWatch } from './open-transactions.js'
 import { Selection, type SelectionOptions } from './selection.js'
 
 interface ConsumeOptions extends SelectionOptions {
@@ -20,18 +19,18 @@ interface ConsumeOptions extends SelectionOptions {
   readonly uncommitted?: boolean
 }
 
-export function consume(session: Session, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
+export function consume(session: AdminSession, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
   const work = (signal: AbortSignal) => read(session, options, topics, signal)
   // Without a group there are no offsets to commit, so Ctrl-C may end the process at once.
   return options.group === undefined ? work(new AbortController().signal) : interruptible(work)
 }
 
-async function read(session: Session, options: ConsumeOptions, topics: readonly string[], signal: AbortSignal) {
+async function read(session: AdminSession, options: ConsumeOptions, topics: readonly string[], signal: AbortSignal) {
   const { client, terminal } = session
   const warn = (message: string) => terminal.note(`Warning: ${message}`)
   const selection = new Selection(session, options, signal)
   await selection.open(topics)
-  const { cursors, hidden } = await cursorsOf(client, options, topics, warn)
+  const { cursors, hidden } = await openCursors(client, options, topics, warn)
   const consumer = new Consumer(client, cursors, {
     isCommitted: !options.uncommitted,
     takesNewPartitions: options.follow === true && options.partition === undefined,
@@ -62,12 +61,12 @@ async function read(session: Session, options: ConsumeOptions, topics: readonly 
   await selection.finish()
 }
 
-async function cursorsOf(
+async function openCursors(
   client: Client,
   options: ConsumeOptions,
   topics: readonly string[],
   warn: (message: string) => void,
-): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: Hidden[] }> {
+): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: HiddenRange[] }> {
   const { group, from = { offset: 0 }, until = { beforeEnd: 0 } } = options
   const partitions = await getPartitions(client, topics, options.partition)
   const found = group === undefined ? null : await findGroup(client, group)

@@ -4,21 +4,21 @@ import { Failure, Status } from '../../../kafka-client/failure.js'
 import { ID_HEADERS, readSchemaId } from '../../../serde/framing.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../serde/types.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { type CodecFlags, codecOf } from './codec-options.js'
 
 /** With --follow, the registry is asked again for a missing schema after this time. */
 const FORGET_MS = 1000
 const BACK_OFF = { firstMs: 100, factor: 2, maxMs: 1000 }
 
-export class Decoding {
-  readonly #session: Session
+export class TopicCodecs {
+  readonly #session: AdminSession
   readonly #follows: boolean
   readonly #signal: AbortSignal
   readonly #codecs = new Map<string, RecordCodec>()
   readonly #forgetting = new Deadline(FORGET_MS)
 
-  constructor(session: Session, follows: boolean, signal: AbortSignal) {
+  constructor(session: AdminSession, follows: boolean, signal: AbortSignal) {
     this.#session = session
     this.#follows = follows
     this.#signal = signal
@@ -30,7 +30,7 @@ export class Decoding {
     this.#codecs.set(topic, codec)
     if (!isExport) return
     await codec.loadSubjects()
-    await this.#outlast(codec, () => codec.loadSubjects())
+    await this.#retryDuringOutage(codec, () => codec.loadSubjects())
   }
 
   codecOf(topic: string): RecordCodec {
@@ -39,7 +39,7 @@ export class Decoding {
 
   /** Loads a record's schemas, or returns undefined if they are cached. Rejects if the registry is down. */
   load(record: RecordBytes, codec: RecordCodec): Promise<void> | undefined {
-    return codec.load(record)?.then(() => this.#outlast(codec, () => codec.load(record)))
+    return codec.load(record)?.then(() => this.#retryDuringOutage(codec, () => codec.load(record)))
   }
 
   /** With --follow, lets the codecs retry failed schema lookups. Call it before each Fetch response is decoded. */
@@ -50,7 +50,7 @@ export class Decoding {
   }
 
   /** Handles an outage of the registry: with --follow, retries `work` until the timeout; otherwise fails. */
-  async #outlast(codec: RecordCodec, work: () => Promise<unknown> | undefined): Promise<void> {
+  async #retryDuringOutage(codec: RecordCodec, work: () => Promise<unknown> | undefined): Promise<void> {
     if (codec.outage === null) return
     if (!this.#follows) throw failureOf(codec.outage)
     const { client, terminal } = this.#session

@@ -17,7 +17,7 @@ export interface FilterOptions {
 export type Filter = (record: PlacedRecord, codec: RecordCodec | null) => boolean | string
 
 /** Combines the filter flags: a record must match all. A clear mismatch wins over a filter that cannot decide. */
-export async function filterOf({ key, header = [], grep, filter }: FilterOptions): Promise<Filter> {
+export async function compileFilters({ key, header = [], grep, filter }: FilterOptions): Promise<Filter> {
   const filters = header.map(([name, value]): Filter => {
     const isValue = equalTo(value)
     return ({ headers }) => headers.some(one => one.key === name && isValue(one.value))

@@ -45,7 +45,7 @@ export function addImportOptions(command: Command): Command {
 }
 
 /** Chooses the input format. Flags such as --json and --key-separator take precedence over the file extension. */
-export function inputFormatOf(flags: ImportFlags, note: Note): InputFormat {
+export function chooseInputFormat(flags: ImportFlags, note: Note): InputFormat {
   const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined)
   const ofFile = formatOfFile(flags.file ?? '')
   const implied = csvFlag ? 'csv' : flags.keySeparator === undefined ? undefined : 'lines'

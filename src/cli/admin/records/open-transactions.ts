@@ -5,16 +5,16 @@ import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js
 import { counted } from '../table.js'
 
 /** With --follow, a transaction gets a warning only after it has blocked the consumer for this long. */
-const PATIENCE_MS = 1000
+const WARNING_DELAY_MS = 1000
 
 /** Offsets that the command would read if no transaction were open. */
-export interface Hidden extends TopicPartition {
+export interface HiddenRange extends TopicPartition {
   readonly start: number
   readonly end: number
 }
 
 /** Returns the warning about hidden records, or null. It says "up to" because transaction markers use offsets too. */
-export function hiddenWarning(hidden: readonly Hidden[]): string | null {
+export function hiddenWarning(hidden: readonly HiddenRange[]): string | null {
   const [first, ...others] = hidden.filter(({ start, end }) => start < end)
   if (first === undefined) return null
   const records = `up to ${counted(first.end - first.start, 'record')} of ${nameOf(first)} from offset ${first.start} on`
@@ -33,12 +33,12 @@ export class TransactionWatch {
   }
 
   check(cursors: readonly PartitionCursor[]): void {
-    const hidden: Hidden[] = []
+    const hidden: HiddenRange[] = []
     for (const cursor of cursors) {
       const { offset, lastStableOffset = Infinity, highWatermark = 0 } = cursor
       if (offset < lastStableOffset || offset >= highWatermark || this.#reported.has(cursor)) continue
       const wait = this.#waits.get(cursor)
-      if (wait?.offset !== offset) this.#waits.set(cursor, { offset, patience: new Deadline(PATIENCE_MS) })
+      if (wait?.offset !== offset) this.#waits.set(cursor, { offset, patience: new Deadline(WARNING_DELAY_MS) })
       else if (wait.patience.leftMs <= 0) {
         this.#reported.add(cursor)
         hidden.push({ ...cursor, start: offset, end: highWatermark })

@@ -1,11 +1,11 @@
 import { Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { integer, nonEmpty, once, pair, repeated } from '../../flag-values.js'
-import { type Add, keySeparator, lazy, type Run } from '../definition.js'
+import { type AddCommand, keySeparator, lazy, type RunTask } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 import { addImportOptions } from './import-options.js'
 
-export function addProduce(add: Add, run: Run): void {
+export function addProduce(add: AddCommand, run: RunTask): void {
   const json = 'read records as `consume --json` or `kcat -J` prints them, and print JSON'
   const command = add('produce <topic>', 'write records from lines, JSON or CSV', json)
     .option('--file <file>', 'read this file instead of standard input', once(nonEmpty))

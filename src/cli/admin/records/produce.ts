@@ -13,11 +13,11 @@ import { FormatError } from '../../../serde/formats/format.js'
 import { RecordCodec } from '../../../serde/record-codec.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
 import type { Pair } from '../../flag-values.js'
-import { interruptible, type Session } from '../session.js'
+import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
-import { type CodecFlags, wantsCodec, writingCodecOf } from './codec-options.js'
-import { type ImportFlags, inputFormatOf } from './import-options.js'
+import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
+import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { type ImportedRecord, ImportProgress } from './import-progress.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
@@ -33,7 +33,7 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
 
 /** One run of the command. */
 interface Import {
-  readonly session: Session
+  readonly session: AdminSession
   readonly options: ProduceOptions
   readonly topic: Topic
   readonly codec: RecordCodec
@@ -55,11 +55,11 @@ interface Sink {
 const LISTED_PROBLEMS_MAX = 20
 const OTHER_SUBJECT = '--value-subject names another subject'
 
-export async function produce(session: Session, options: ProduceOptions, name: string): Promise<void> {
+export async function produce(session: AdminSession, options: ProduceOptions, name: string): Promise<void> {
   const note = (message: string) => session.terminal.note(`Note: ${message}.`)
-  const format = inputFormatOf(options, note)
+  const format = chooseInputFormat(options, note)
   const codec = wantsCodec(session, options)
-    ? await writingCodecOf(session, options, name)
+    ? await openWritingCodec(session, options, name)
     : new RecordCodec(name, new SchemaLookup(null, new SchemaCache()))
   const topic = (await getTopics(session.client, [name]))[0]!
   if (options.partition !== undefined) partitionOf(topic, options.partition)

@@ -3,10 +3,10 @@ import type { ConsumedBatch } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { PlacedRecord } from '../../../serde/types.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { type CodecFlags, wantsCodec } from './codec-options.js'
-import { Decoding, seemsToHaveSchema } from './decoding.js'
-import { type Filter, type FilterOptions, filterOf } from './filter.js'
+import { seemsToHaveSchema, TopicCodecs } from './decoding.js'
+import { compileFilters, type Filter, type FilterOptions } from './filter.js'
 import { type PrintOptions, RecordPrinter } from './printer.js'
 import { Problems, placeOf } from './problems.js'
 
@@ -22,16 +22,16 @@ export class Selection {
   printed = 0
   /** The error that ends the command, if any. The partition's cursor stays at the record that caused it. */
   failure: Failure | null = null
-  readonly #session: Session
+  readonly #session: AdminSession
   readonly #options: SelectionOptions
   readonly #signal: AbortSignal
   readonly #printer: RecordPrinter
   readonly #problems: Problems
-  readonly #decoding: Decoding | null
+  readonly #decoding: TopicCodecs | null
   #filter: Filter = () => true
   #wantsHint: boolean
 
-  constructor(session: Session, options: SelectionOptions, signal: AbortSignal) {
+  constructor(session: AdminSession, options: SelectionOptions, signal: AbortSignal) {
     const { terminal } = session
     const { follow = false, raw, key, grep, filter, csv } = options
     this.#session = session
@@ -41,14 +41,14 @@ export class Selection {
     this.#problems = new Problems(message => terminal.note(`Warning: ${message}`), follow)
     const needsContent = !raw || key !== undefined || grep !== undefined
     const decodes = filter !== undefined || csv || (wantsCodec(session, options) && needsContent)
-    this.#decoding = decodes ? new Decoding(session, follow, signal) : null
+    this.#decoding = decodes ? new TopicCodecs(session, follow, signal) : null
     this.#wantsHint = !decodes && needsContent && options.registry !== false
   }
 
   /** Compiles the filters and opens the codecs, so that a mistake in them is reported before any record is read. */
   async open(topics: readonly string[]): Promise<void> {
     const { json, csv, columns } = this.#options
-    this.#filter = await filterOf(this.#options)
+    this.#filter = await compileFilters(this.#options)
     for (const topic of topics) await this.#decoding?.open(topic, this.#options, Boolean(json || (csv && !columns)))
   }
 

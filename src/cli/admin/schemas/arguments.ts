@@ -1,11 +1,10 @@
 /** Finds the registry, the versions and the files that a command of `ottla schemas` names. */
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import { FormatError, type SchemaType } from '../../../serde/formats/format.js'
-import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
-import { NO_REGISTRY, nullFor } from '../../../serde/registry/registry-calls.js'
+import { NO_REGISTRY, nullFor, type RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { listVersions, subjectNames } from '../../../serde/registry/subjects.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 
 /** The exit status for an incompatible or different schema. A script can tell it from a check that failed to run. */
 export const MISMATCH_STATUS = 4
@@ -22,13 +21,13 @@ export interface Versions {
   readonly live: readonly number[]
 }
 
-export async function registryIn(session: Session): Promise<RegistryAccess> {
+export async function registryIn(session: AdminSession): Promise<RegistryAccess> {
   const registry = await session.registry()
   if (registry === null) throw usage(`${NO_REGISTRY} URL, OTTLA_REGISTRY or a profile with a registry`)
   return registry
 }
 
-export async function fileOf(path: string, { type, protoPath }: FileOptions): Promise<SchemaFile> {
+export async function loadSchemaFile(path: string, { type, protoPath }: FileOptions): Promise<SchemaFile> {
   const { readSchemaFile } = await import('../../../serde/schema-files.js')
   return readSchemaFile(path, { type, importPaths: protoPath }).catch((error: unknown) => {
     throw error instanceof FormatError ? new Failure(error.message) : error
@@ -62,7 +61,7 @@ export function isVersion(text: string): boolean {
 }
 
 /** Resolves 'latest' or a number to an existing version. Only a number can name a soft-deleted version. */
-export function numberOf({ subject, all, live }: Versions, text: string): number {
+export function resolveVersion({ subject, all, live }: Versions, text: string): number {
   if (!isVersion(text)) throw usage(`version '${text}': allowed is a number or latest`)
   const number = text === 'latest' ? live.at(-1) : Number(text)
   if (number !== undefined && all.includes(number)) return number

@@ -2,11 +2,11 @@ import { type Command, Option } from 'commander'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import { SCHEMA_TYPES } from '../../../serde/formats/format.js'
 import { integer, once } from '../../flag-values.js'
-import { careful, lazy, protoPath, type Run } from '../definition.js'
+import { lazy, protoPath, type RunTask, withConfirmationFlags } from '../definition.js'
 
 export const listSubjects = lazy(async () => (await import('./subjects.js')).list)
 
-export function addSchemas(parent: Command, run: Run): void {
+export function addSchemas(parent: Command, run: RunTask): void {
   const reading = (syntax: string) =>
     parent
       .command(syntax)
@@ -35,11 +35,11 @@ export function addSchemas(parent: Command, run: Run): void {
   reading('diff <subject> [from] [to]')
     .description('compare versions or files (default: the last two versions); exit status 4 if they differ')
     .action(run(lazy(async () => (await import('./diff.js')).diff)))
-  careful(parent.command('delete <subject> [version]'))
+  withConfirmationFlags(parent.command('delete <subject> [version]'))
     .description('delete a subject or one version; consumers can still read their records')
     .option('--permanent', 'also remove the schemas, so that their records cannot be decoded any more')
     .action(run(lazy(async () => (await import('./subjects.js')).remove)))
-  careful(parent.command('level [subject]'))
+  withConfirmationFlags(parent.command('level [subject]'))
     .description('show or change the compatibility level of a subject, or the global one')
     .addOption(inAnyCase(new Option('--set <level>', 'the new level'), COMPATIBILITY_LEVELS))
     .addOption(new Option('--unset', 'return the subject to the global settings').conflicts('set'))

@@ -4,15 +4,15 @@ import { FormatError, isSchemaType, loadFormat, type ResolvedReference } from '.
 import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { readVersion } from '../../../serde/registry/subjects.js'
 import type { Version } from '../../../serde/registry/types.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import {
   existingVersions,
   type FileOptions,
-  fileOf,
   isVersion,
+  loadSchemaFile,
   MISMATCH_STATUS,
-  numberOf,
   registryIn,
+  resolveVersion,
 } from './arguments.js'
 import { linesOf, printLines } from './text.js'
 
@@ -31,7 +31,7 @@ interface Side {
 }
 
 export async function diff(
-  session: Session,
+  session: AdminSession,
   options: FileOptions & { readonly json?: boolean },
   subject: string,
   from?: string,
@@ -41,8 +41,8 @@ export async function diff(
   const versions = await existingVersions(registry, subject)
   const sideOf = async (text: string): Promise<Side> =>
     isVersion(text)
-      ? sideOfVersion(registry, await readVersion(registry, subject, numberOf(versions, text)))
-      : { ...(await fileOf(text, options)), label: text }
+      ? sideOfVersion(registry, await readVersion(registry, subject, resolveVersion(versions, text)))
+      : { ...(await loadSchemaFile(text, options)), label: text }
   const first = from ?? versions.live.at(-2)?.toString()
   if (first === undefined) throw new Failure(`subject '${subject}' has no two versions; name a file to compare with`)
   const names = to !== undefined ? [first, to] : isVersion(first) ? [first, 'latest'] : ['latest', first]

@@ -2,7 +2,7 @@
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { callRegistry, nullFor } from '../../../serde/registry/registry-calls.js'
 import { configPath, readLevel } from '../../../serde/registry/subjects.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { isNewSubject, registryIn, similarSubject } from './arguments.js'
 
 interface LevelOptions {
@@ -11,7 +11,11 @@ interface LevelOptions {
   readonly dryRun?: boolean
 }
 
-export async function level(session: Session, options: LevelOptions, subject: string | null = null): Promise<void> {
+export async function level(
+  session: AdminSession,
+  options: LevelOptions,
+  subject: string | null = null,
+): Promise<void> {
   const { set, unset } = options
   if (unset && subject === null) throw usage('--unset needs a subject')
   const registry = await registryIn(session)

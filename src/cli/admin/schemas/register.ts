@@ -3,21 +3,37 @@ import { Failure } from '../../../kafka-client/failure.js'
 import { checkSchema, type SubjectVerdict } from '../../../serde/registry/compatibility.js'
 import { type RegisteredSubject, registerSchema } from '../../../serde/registry/register.js'
 import { nullFor } from '../../../serde/registry/registry-calls.js'
-import type { Session } from '../session.js'
-import { type FileOptions, fileOf, isNewSubject, MISMATCH_STATUS, registryIn, similarSubject } from './arguments.js'
+import type { AdminSession } from '../session.js'
+import {
+  type FileOptions,
+  isNewSubject,
+  loadSchemaFile,
+  MISMATCH_STATUS,
+  registryIn,
+  similarSubject,
+} from './arguments.js'
 
 interface RegisterOptions extends FileOptions {
   readonly normalize?: boolean
   readonly dryRun?: boolean
 }
 
-export async function check(session: Session, options: RegisterOptions, subject: string, path: string): Promise<void> {
+export async function check(
+  session: AdminSession,
+  options: RegisterOptions,
+  subject: string,
+  path: string,
+): Promise<void> {
   const registry = await registryIn(session)
-  await report(session, path, await checkSchema(registry, subject, await fileOf(path, options), options.normalize))
+  await report(
+    session,
+    path,
+    await checkSchema(registry, subject, await loadSchemaFile(path, options), options.normalize),
+  )
 }
 
 export async function register(
-  session: Session,
+  session: AdminSession,
   options: RegisterOptions,
   subject: string,
   path: string,
@@ -25,7 +41,7 @@ export async function register(
   if (options.dryRun) return check(session, options, subject, path)
   const { normalize } = options
   const registry = await registryIn(session)
-  const file = await fileOf(path, options)
+  const file = await loadSchemaFile(path, options)
   // Check compatibility first, so that an incompatible schema does not leave its references registered. Skip the check
   // if the user may only write (403).
   const verdicts = await checkSchema(registry, subject, file, normalize).catch(nullFor(403))
@@ -44,7 +60,7 @@ export async function register(
 }
 
 /** Prints the verdicts, and rejects unless all are compatible. */
-async function report(session: Session, path: string, verdicts: readonly SubjectVerdict[]): Promise<void> {
+async function report(session: AdminSession, path: string, verdicts: readonly SubjectVerdict[]): Promise<void> {
   const registry = await registryIn(session)
   const rows = []
   const lines: string[] = []

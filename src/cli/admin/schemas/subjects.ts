@@ -2,13 +2,18 @@
 
 import { HttpError } from '../../../base/http.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
-import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
-import { callRegistry, getSchema, nullFor, segment } from '../../../serde/registry/registry-calls.js'
+import {
+  callRegistry,
+  getSchema,
+  nullFor,
+  type RegistryAccess,
+  segment,
+} from '../../../serde/registry/registry-calls.js'
 import { listSubjects, mapInGroups, readUsage, readVersion, versionsWithId } from '../../../serde/registry/subjects.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { type Columns, counted, table } from '../table.js'
-import { existingVersions, numberOf, registryIn, type Versions } from './arguments.js'
+import { existingVersions, registryIn, resolveVersion, type Versions } from './arguments.js'
 import { linesOf, printLines } from './text.js'
 
 interface GetOptions {
@@ -37,14 +42,23 @@ const VERSION_COLUMNS: Columns<Row & { readonly deleted: boolean }> = {
 }
 
 /** Lists the subjects whose names contain `search`. Plain `ottla schemas` passes an array, which is ignored. */
-export async function list(session: Session, options: { readonly deleted?: boolean }, search: unknown): Promise<void> {
+export async function list(
+  session: AdminSession,
+  options: { readonly deleted?: boolean },
+  search: unknown,
+): Promise<void> {
   const query = { search: typeof search === 'string' ? search : '', deleted: options.deleted === true }
   const { subjects } = await listSubjects(await registryIn(session), { ...query, offset: 0, limit: Infinity })
   const rows = subjects.map(({ subject, latest }) => ({ subject, version: null, id: null, type: null, ...latest }))
   await session.showTable(rows, COLUMNS)
 }
 
-export async function get(session: Session, options: GetOptions, subject?: string, version?: string): Promise<void> {
+export async function get(
+  session: AdminSession,
+  options: GetOptions,
+  subject?: string,
+  version?: string,
+): Promise<void> {
   const { id } = options
   if (subject === undefined && id === undefined) throw usage('name a subject, or use --id')
   if (version !== undefined && (id !== undefined || options.versions)) {
@@ -54,14 +68,14 @@ export async function get(session: Session, options: GetOptions, subject?: strin
   if (id !== undefined) return getById(session, options, id, subject ?? '')
   const versions = await existingVersions(registry, subject!)
   if (options.versions) return session.showTable(await rowsOf(registry, versions, versions.all), VERSION_COLUMNS)
-  const found = await readVersion(registry, subject!, numberOf(versions, version ?? 'latest'))
+  const found = await readVersion(registry, subject!, resolveVersion(versions, version ?? 'latest'))
   const deleted = !versions.live.includes(found.version)
   const title = `Version ${found.version} of ${subject}${deleted ? ' (soft-deleted)' : ''}, id ${found.id}`
   await showSchema(session, options, title, { ...found, deleted })
 }
 
 /** Prints the schema with this id. A non-empty `subject` selects the registry context in which the id is looked up. */
-async function getById(session: Session, options: GetOptions, id: number, subject: string): Promise<void> {
+async function getById(session: AdminSession, options: GetOptions, id: number, subject: string): Promise<void> {
   const registry = await registryIn(session)
   const path = `/schemas/ids/${id}${subject && `?subject=${segment(subject)}`}`
   const found = await getSchema(registry, path).catch(nullFor(404))
@@ -79,7 +93,7 @@ async function getById(session: Session, options: GetOptions, id: number, subjec
 
 /** Prints a schema. Only its text goes to standard output, so that the output can be saved as a schema file. */
 async function showSchema<T extends { type: string; schema: string; references: readonly SchemaReference[] }>(
-  session: Session,
+  session: AdminSession,
   { json }: GetOptions,
   title: string,
   found: T,
@@ -100,7 +114,7 @@ function rowsOf(registry: RegistryAccess, { subject, live }: Versions, numbers: 
 }
 
 export async function remove(
-  session: Session,
+  session: AdminSession,
   { permanent = false }: { readonly permanent?: boolean },
   subject: string,
   version?: string,
@@ -108,7 +122,7 @@ export async function remove(
   const registry = await registryIn(session)
   const versions = await existingVersions(registry, subject)
   // 'latest' becomes a number here, because someone may register a version while the user reads the question.
-  const number = version === undefined ? undefined : numberOf(versions, version)
+  const number = version === undefined ? undefined : resolveVersion(versions, version)
   const named = number === undefined ? versions.all : [number]
   const live = named.filter(one => versions.live.includes(one))
   const numbers = permanent ? named : live

@@ -3,7 +3,7 @@ import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { Status } from '../../../kafka-client/failure.js'
 import { nonEmpty, once, repeated } from '../../flag-values.js'
 import type { Host } from '../commands.js'
-import { careful, numbers } from '../definition.js'
+import { numbers, withConfirmationFlags } from '../definition.js'
 import { reportFailure } from '../session.js'
 import { Terminal } from '../terminal.js'
 
@@ -33,5 +33,5 @@ export function addSetAside(parent: Command, host: Host): void {
   add('export', 'exportRecords', 'print the records of one topic as `ottla consume --json` does')
     .addOption(new Option('--open', 'include records of transactions whose end is not known').conflicts('uncommitted'))
     .option('--uncommitted', 'include records of open and aborted transactions')
-  careful(add('delete', 'remove', 'delete records that were set aside, and stray logs'))
+  withConfirmationFlags(add('delete', 'remove', 'delete records that were set aside, and stray logs'))
 }

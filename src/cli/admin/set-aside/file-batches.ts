@@ -4,7 +4,7 @@ import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt } from '#sto
 
 const CHUNK_BYTES = 1024 * 1024
 /** A batch header that claims more bytes than this counts as damaged. */
-const BATCH_BYTES_MAX = 0x1000_0000
+const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** A segment has no offset further from its base offset than this. */
 const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 

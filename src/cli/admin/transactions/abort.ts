@@ -10,7 +10,7 @@ import { fenceProducer, subjectOf } from '../../../kafka-client/admin/transactio
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, shellWord, usage } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { getTransaction } from './inspect.js'
 import { hangingLines, hangingRow, transactionLines, withAge } from './tables.js'
 
@@ -18,7 +18,7 @@ interface Start extends TopicPartition {
   readonly startOffset: number
 }
 
-export function abort(session: Session, options: Partial<Start> & { readonly fence?: boolean }, id?: string) {
+export function abort(session: AdminSession, options: Partial<Start> & { readonly fence?: boolean }, id?: string) {
   const { topic, partition, startOffset, fence = false } = options
   if (id !== undefined && (topic ?? partition ?? startOffset) === undefined) return abortById(session, id, fence)
   if (id !== undefined || fence || topic === undefined || partition === undefined || startOffset === undefined) {
@@ -27,7 +27,7 @@ export function abort(session: Session, options: Partial<Start> & { readonly fen
   return abortHanging(session, { topic, partition, startOffset })
 }
 
-async function abortById(session: Session, id: string, fencesIdle: boolean): Promise<void> {
+async function abortById(session: AdminSession, id: string, fencesIdle: boolean): Promise<void> {
   const { client } = session
   const shown = withAge(await getTransaction(client, id))
   const subject = subjectOf(id)
@@ -48,7 +48,7 @@ async function abortById(session: Session, id: string, fencesIdle: boolean): Pro
   await done(true, `Fenced the producer of ${id}. What it had not committed is aborted.`)
 }
 
-async function abortHanging(session: Session, start: Start): Promise<void> {
+async function abortHanging(session: AdminSession, start: Start): Promise<void> {
   const { client } = session
   await getPartitions(client, [start.topic], [start.partition])
   const place = `offset ${start.startOffset} of ${nameOf(start)}`

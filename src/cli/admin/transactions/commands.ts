@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { OPEN_STATES, TRANSACTION_STATES } from '../../../kafka-client/admin/transaction-states.js'
 import { duration, integer, listed, nonEmpty, once } from '../../flag-values.js'
-import { careful, lazy, numbers, type Run } from '../definition.js'
+import { lazy, numbers, type RunTask, withConfirmationFlags } from '../definition.js'
 
 export const listTransactions = lazy(async () => (await import('./inspect.js')).list)
 
-export function addTransactions(parent: Command, run: Run): void {
+export function addTransactions(parent: Command, run: RunTask): void {
   parent
     .command('list')
     .description('list transactional ids with the state of their transactions')
@@ -21,7 +21,7 @@ export function addTransactions(parent: Command, run: Run): void {
     .description('find open transactions that no coordinator will end; exits with 4 if there are any')
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(lazy(async () => (await import('./inspect.js')).hanging)))
-  careful(parent.command('abort [id]'))
+  withConfirmationFlags(parent.command('abort [id]'))
     .description('abort the transaction of a transactional id, or one that hangs in a partition')
     .option('--fence', 'fence the producer of the id even if it has no open transaction')
     .option('--topic <topic>', 'the topic of a hanging transaction', once(nonEmpty))

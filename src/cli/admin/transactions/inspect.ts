@@ -7,7 +7,7 @@ import { type FoundTransaction, findTransaction, listTransactions } from '../../
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, missing, Status } from '../../../kafka-client/failure.js'
 import { choosePartitions } from '../../../kafka-client/partitions.js'
-import type { Session } from '../session.js'
+import type { AdminSession } from '../session.js'
 import { counted, durationText } from '../table.js'
 import { hangingLines, hangingRow, transactionLines, withAge } from './tables.js'
 
@@ -18,7 +18,7 @@ interface ListOptions {
   readonly longerThan?: number
 }
 
-export async function list(session: Session, { state, longerThan }: ListOptions): Promise<void> {
+export async function list(session: AdminSession, { state, longerThan }: ListOptions): Promise<void> {
   const survey = new Survey(session.client, session.client.timeoutMs)
   const states = state?.flat() ?? (longerThan === undefined ? [] : OPEN_STATES)
   // Filter by duration here. The brokers' filter also matches ids without a transaction, and old brokers lack it.
@@ -36,7 +36,7 @@ export async function list(session: Session, { state, longerThan }: ListOptions)
   if (survey.gaps.length > 0) throw new Failure(`the list is incomplete. ${survey.gaps.join(' ')}`)
 }
 
-export async function describe(session: Session, _options: unknown, ids: readonly string[]): Promise<void> {
+export async function describe(session: AdminSession, _options: unknown, ids: readonly string[]): Promise<void> {
   const rows = []
   for (const id of ids) rows.push(withAge(await getTransaction(session.client, id)))
   await session.show(rows, rows.flatMap(transactionLines))
@@ -52,7 +52,7 @@ export async function getTransaction(client: Client, id: string): Promise<FoundT
 }
 
 export async function hanging(
-  session: Session,
+  session: AdminSession,
   options: { readonly partition?: readonly number[] },
   names: readonly string[],
 ): Promise<void> {

@@ -8,7 +8,7 @@ import { findTopics, type PartitionInfo, type Topic } from '../../../kafka-clien
 import { printable } from '../../../runtime/text.js'
 import { positiveNumber, type Tool, type ToolArguments, type ToolTask } from './tool.js'
 
-const REPLICATION_FACTOR_MAX = 32767
+const REPLICATION_FACTOR_MAX = 32_767
 
 /** The options of --describe that show only some partitions. */
 const FILTERS: Readonly<Record<string, (partition: PartitionInfo) => boolean>> = {

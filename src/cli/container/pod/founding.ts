@@ -26,7 +26,7 @@ export interface Peers {
 /** The state of a pod's volumes. 'partial' means that the metadata volume is new, but another one has partitions. */
 export type Volumes = 'formatted' | 'partial' | 'empty'
 
-export function volumesOf({ node }: BrokerConfig, disk: Disk): Volumes {
+export function inspectVolumes({ node }: BrokerConfig, disk: Disk): Volumes {
   if (storedId(disk, node.metadataLogDir) !== null) return 'formatted'
   // Throw if a directory has logs but no meta.properties, because the cluster of those logs is unknown.
   const unformatted = node.logDirs.filter(path => storedId(disk, path) === null)
@@ -55,7 +55,7 @@ export async function tryToFormat(
   }
   const waiting = (why: string) => ({ isDone: false, line: `the volume has no metadata, and ${why}` })
 
-  const mayFound = nodeId === 0 && volumesOf(config, disk) === 'empty'
+  const mayFound = nodeId === 0 && inspectVolumes(config, disk) === 'empty'
   const others = mayFound ? idsBelow(replicas).slice(1) : []
   const answers = await Promise.all(others.map(id => peers.saysItIsEmpty(id)))
   const unknown = others.filter((_, index) => !answers[index])

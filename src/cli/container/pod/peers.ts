@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises'
 import { get, type IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { Client } from '../../../kafka-client/client.js'
-import { settingsOf } from '../../connection/client-settings.js'
+import { loadClientSettings } from '../../connection/client-settings.js'
 
 const HTTP_TIMEOUT_MS = 3000
 const KAFKA_TIMEOUT_MS = 5000
@@ -16,7 +16,7 @@ export interface Readiness {
 }
 
 /** Requests /readyz from a pod. Resolves with null if the pod does not respond. */
-export async function readinessOf(host: string, port: number): Promise<Readiness | null> {
+export async function fetchReadiness(host: string, port: number): Promise<Readiness | null> {
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const signal = AbortSignal.timeout(HTTP_TIMEOUT_MS)
@@ -38,6 +38,6 @@ export function isGone(host: string): Promise<boolean> {
 }
 
 export async function withClient<T>(commandConfig: string, use: (client: Client) => Promise<T>): Promise<T> {
-  const client = new Client(await settingsOf({ commandConfig, timeout: KAFKA_TIMEOUT_MS }), () => {})
+  const client = new Client(await loadClientSettings({ commandConfig, timeout: KAFKA_TIMEOUT_MS }), () => {})
   return use(client).finally(() => client.close())
 }

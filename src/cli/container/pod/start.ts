@@ -11,10 +11,10 @@ import { loadConfig } from '../../node/load-config.js'
 import { createLogger } from '../../node/logger.js'
 import { listenForStop, runBroker, type StopRequests } from '../../node/start.js'
 import { complain, say } from '../../output.js'
-import { type Peers, tryToFormat, volumesOf } from './founding.js'
+import { inspectVolumes, type Peers, tryToFormat } from './founding.js'
 import { KeyStore } from './key-store.js'
 import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'
-import { type Readiness, readinessOf, withClient } from './peers.js'
+import { fetchReadiness, type Readiness, withClient } from './peers.js'
 import { apiOf, findPlacement, type PodPlacement } from './placement.js'
 import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 
@@ -72,10 +72,10 @@ async function prepareVolumes(pod: Pod, config: BrokerConfig, logger: Logger, st
   const { nodeId } = config.node
   const disk = nodeDisk()
   const isPaused = (): boolean => pod.settings().paused.includes(nodeId)
-  if (!isPaused() && volumesOf(config, disk) === 'formatted') return true
+  if (!isPaused() && inspectVolumes(config, disk) === 'formatted') return true
   const readiness = (): Readiness => ({
     reasons: [{ code: 'starting', message: 'the pod has not started its node: see its log' }],
-    ...(!isPaused() && volumesOf(config, disk) === 'empty' ? { emptyPod: hostOf(pod.settings(), nodeId) } : {}),
+    ...(!isPaused() && inspectVolumes(config, disk) === 'empty' ? { emptyPod: hostOf(pod.settings(), nodeId) } : {}),
   })
   const routes: Route[] = [
     { method: 'GET', path: '/livez', isPublic: true, handle: () => json({ ok: true, reasons: [] }) },
@@ -84,7 +84,7 @@ async function prepareVolumes(pod: Pod, config: BrokerConfig, logger: Logger, st
   const server = await startHttpServer({ host: '', port: PORTS.HTTP, routes, logger })
   const attempt = async (): Promise<Attempt> => {
     if (isPaused()) return { isDone: false, line: `node ${nodeId} is listed in the value "paused", and does not start` }
-    if (volumesOf(config, disk) === 'formatted') return { isDone: true, line: 'the pause has ended' }
+    if (inspectVolumes(config, disk) === 'formatted') return { isDone: true, line: 'the pause has ended' }
     return tryToFormat(config, pod.settings().replicas, peersOf(pod), disk)
   }
   return repeat(stop, line => logger.info({}, line), attempt).finally(() => server.close())
@@ -96,7 +96,7 @@ function peersOf(pod: Pod): Peers {
       withClient(writeCommandConfig(pod, 'node'), async client => (await client.metadata([])).clusterId!),
     saysItIsEmpty: async nodeId => {
       const host = hostOf(pod.settings(), nodeId)
-      return (await readinessOf(host, PORTS.HTTP))?.emptyPod === host
+      return (await fetchReadiness(host, PORTS.HTTP))?.emptyPod === host
     },
   }
 }

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { risksOfStopping } from '../../../kafka-client/admin/stop-survey.js'
 import { complain } from '../../output.js'
-import { isGone, type Readiness, readinessOf, withClient } from './peers.js'
+import { fetchReadiness, isGone, type Readiness, withClient } from './peers.js'
 import { nodeIdOf, PORTS, type Pod } from './settings.js'
 
 /** A node that has been unready for this long serves nobody, and may stop. Elections and brief fencing end sooner. */
@@ -42,7 +42,7 @@ export async function stop(pod: Pod): Promise<number> {
   const isDone = await waitUntilSafe(stopWaitSeconds * 1000, {
     now: () => performance.now(),
     pause: () => sleep(PAUSE_MS),
-    ownReadiness: () => readinessOf('127.0.0.1', PORTS.HTTP),
+    ownReadiness: () => fetchReadiness('127.0.0.1', PORTS.HTTP),
     // Look up the Service, not the pod: the pod's own name is in /etc/hosts, so it always resolves.
     isUninstalled: () => isGone(settings.domain),
     isSafe: async () => {

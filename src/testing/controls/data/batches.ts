@@ -6,11 +6,11 @@ import type { Millis } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
 import type { InputRecord, TopicRecords } from './record-input.js'
 
-const BATCH_BYTES_MAX = 262144
+const BATCH_BYTES_MAX = 256 * 1024
 /** The most extra bytes that the timestamp and offset deltas take in a record after the first of a batch. */
 const DELTA_BYTES_MAX = 12
 
-export interface Producer {
+export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
 }
@@ -66,7 +66,7 @@ export function byPartition(records: readonly InputRecord[], partitions: number)
 export function batchFrom(
   records: readonly InputRecord[],
   start: number,
-  producer: Producer,
+  producer: ProducerIdentity,
   config: TopicConfig,
   nowMs: Millis,
 ): { readonly batch: Buffer; readonly end: number } {

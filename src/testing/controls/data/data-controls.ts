@@ -10,8 +10,8 @@ import { groupStable } from './group-stable.js'
 import { Operation, type OperationLimits } from './operation.js'
 import { OwnProducer } from './produce.js'
 import { FORMATS, RecordCollector, type RecordsQuery } from './read-records.js'
-import { recordsOf } from './record-input.js'
-import { topicNameOf, topicOf, topicsOf } from './topic-input.js'
+import { parseRecords } from './record-input.js'
+import { parseTopic, parseTopicName, parseTopics } from './topic-input.js'
 
 /** The default timeout of waits. It is below the 5 s of Jest and Vitest, so that users see this error, not theirs. */
 const WAIT_MS = 4000
@@ -45,23 +45,27 @@ export function createDataControls(
     new Operation(title, brokers, limitsOf(at('options').fields(options, [...names, ...WAIT_FIELDS]), defaultMs))
   return {
     async createTopics(given, options = {}) {
-      const topics = topicsOf(given, at('topics'))
+      const topics = parseTopics(given, at('topics'))
       await begin('createTopics', options, [], WRITE_MS).run(operation => createTopics(operation, topics))
     },
     async produce(name, given, options = {}) {
-      const topic = topicOf(name, null, at('topic')).name
+      const topic = parseTopic(name, null, at('topic')).name
       const place = at('records')
       const operation = begin(`produce('${topic}')`, options, WRITING_FIELDS, WRITE_MS)
       const own: GivenOptions = { ...options }
       const mayHaveSchema = support.usesSubjects || hasAny(own, WRITING_FIELDS)
-      const input = { topic, records: recordsOf(Array.isArray(given) ? given : [given], place, mayHaveSchema), place }
+      const input = {
+        topic,
+        records: parseRecords(Array.isArray(given) ? given : [given], place, mayHaveSchema),
+        place,
+      }
       const encode = async () =>
         (await import('../schemas/produced-records.js')).encodeProduced(operation, input, own, support)
       const isPending = input.records.some(record => record.pending !== undefined)
       return await producer.produce(operation, input, isPending ? encode : undefined)
     },
     async records(name, options) {
-      const topic = topicNameOf(name, at('topic'))
+      const topic = parseTopicName(name, at('topic'))
       const operation = begin(`records('${topic}')`, options ?? {}, RECORDS_FIELDS, WAIT_MS)
       const own: GivenOptions = { ...options }
       const query = queryOf(topic, own)
@@ -108,7 +112,7 @@ function queryOf(topic: string, options: GivenOptions): RecordsQuery {
 }
 
 function topicNamesOf(given: unknown, place: Place): string[] {
-  const names = place.list(given).map((name, index) => topicNameOf(name, place.at(index)))
+  const names = place.list(given).map((name, index) => parseTopicName(name, place.at(index)))
   if (names.length === 0) throw place.error('expected at least one topic')
   return [...new Set(names)]
 }

@@ -41,7 +41,7 @@ export function copyOfBytes(value: unknown): Buffer | undefined {
 }
 
 /** Serializes a value to `JsonPieces`. Throws a TypeError with the path of any field that JSON cannot represent. */
-export function piecesOf(root: unknown): JsonPieces {
+export function toJsonPieces(root: unknown): JsonPieces {
   const pieces: (string | Buffer)[] = []
   const parents = new Set<unknown>()
   let text = ''

@@ -12,7 +12,7 @@ import {
 import type { TopicImage } from '../../../metadata/image.js'
 import type { Operation } from './operation.js'
 
-const FETCH_BYTES_MAX = 1048576
+const FETCH_BYTES_MAX = 1024 * 1024
 const REQUEST_TIMEOUT_MS = 30_000
 const TIMESTAMPS = { start: EARLIEST, 'local start': EARLIEST_LOCAL, end: LATEST } as const
 

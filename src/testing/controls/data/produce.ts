@@ -3,13 +3,13 @@ import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
 import { Place, suggestion } from '../../../base/place.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import { ResourceType } from '../../../metadata/image.js'
-import { batchFrom, byPartition, checkRecords, ownProducerId, type Producer } from './batches.js'
+import { batchFrom, byPartition, checkRecords, ownProducerId, type ProducerIdentity } from './batches.js'
 import { applyTopics, existingTopic } from './create-topics.js'
 import type { RecordPosition } from './data-types.js'
 import type { Operation } from './operation.js'
 import { PartitionRequests } from './partition-requests.js'
 import type { TopicRecords } from './record-input.js'
-import { topicOf } from './topic-input.js'
+import { parseTopic } from './topic-input.js'
 
 const EPOCH_MAX = 0x7ffe
 
@@ -20,7 +20,7 @@ const EPOCH_MAX = 0x7ffe
 export class OwnProducer {
   /** For each topic with writes in progress, the promise of the latest call. The next call waits for it. */
   readonly #last = new Map<string, Promise<unknown>>()
-  #producer: Producer = { producerId: -1, producerEpoch: EPOCH_MAX }
+  #producer: ProducerIdentity = { producerId: -1, producerEpoch: EPOCH_MAX }
 
   /** Writes records after all earlier calls for the topic. If given, `encode` first applies formats and schemas. */
   async produce(
@@ -38,7 +38,7 @@ export class OwnProducer {
     }
   }
 
-  #nextEpoch(): Producer {
+  #nextEpoch(): ProducerIdentity {
     const { producerId, producerEpoch } = this.#producer
     this.#producer =
       producerEpoch < EPOCH_MAX
@@ -48,7 +48,7 @@ export class OwnProducer {
   }
 }
 
-async function write(operation: Operation, input: TopicRecords, producer: Producer): Promise<RecordPosition[]> {
+async function write(operation: Operation, input: TopicRecords, producer: ProducerIdentity): Promise<RecordPosition[]> {
   operation.restartTimeout()
   const isMissing = (): boolean => operation.image.topics.byName(input.topic) === undefined
   if (isMissing()) await operation.catchUp()
@@ -82,5 +82,5 @@ async function autoCreate(operation: Operation, input: TopicRecords): Promise<vo
     throw operation.error(`the topic does not exist, and auto.create.topics.enable is false${hint}`)
   }
   checkRecords(input, config.get('num.partitions'), topicConfigOf(config, new Map()), operation.wallTime)
-  await applyTopics(operation, [topicOf(input.topic, null, new Place(['topic']))])
+  await applyTopics(operation, [parseTopic(input.topic, null, new Place(['topic']))])
 }

@@ -28,7 +28,7 @@ export interface RecordsQuery {
 type AnyRecord = TopicRecord<unknown, unknown> & Partial<RecordMetadata>
 
 /** The size limit of a result. Each record and header counts with its bytes plus OBJECT_BYTES. */
-const RESULT_BYTES_MAX = 512 * 1048576
+const RESULT_BYTES_MAX = 512 * 1024 * 1024
 const OBJECT_BYTES = 200
 const SHOWN_RECORDS_MAX = 20
 const SHOWN_BYTES_MAX = 1024
@@ -101,7 +101,7 @@ export class RecordCollector {
     for (const part of [record, ...headers])
       this.#bytes += OBJECT_BYTES + (part.key?.length ?? 0) + (part.value?.length ?? 0)
     if (this.#bytes > RESULT_BYTES_MAX) {
-      const limit = `${RESULT_BYTES_MAX / 1048576} MiB`
+      const limit = `${RESULT_BYTES_MAX / (1024 * 1024)} MiB`
       throw this.#operation.error(`the records need more than ${limit}: use partition, fromOffset or a Kafka client`)
     }
     if (this.#count++ < SHOWN_RECORDS_MAX) this.#lines.push(this.#lineOf(partition, record))

@@ -1,6 +1,14 @@
 import type { RecordHeader } from '#protocol/records/record.js'
 import { kindOf, type Place } from '../../../base/place.js'
-import { copyOfBytes, EMPTIED, exactTextOf, type JsonPieces, jsonOfPieces, LEFT_OUT, piecesOf } from './json-input.js'
+import {
+  copyOfBytes,
+  EMPTIED,
+  exactTextOf,
+  type JsonPieces,
+  jsonOfPieces,
+  LEFT_OUT,
+  toJsonPieces,
+} from './json-input.js'
 
 /** A validated record. Its bytes are copies, so the caller may reuse its buffers. */
 export interface InputRecord {
@@ -40,11 +48,11 @@ const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp']
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /** Validates and encodes a list of `RecordToProduce`. With `mayHaveSchema`, keys and values stay pending. */
-export function recordsOf(given: unknown, place: Place, mayHaveSchema = false): InputRecord[] {
-  return place.list(given).map((record, index) => recordOf(record, index, place.at(index), mayHaveSchema))
+export function parseRecords(given: unknown, place: Place, mayHaveSchema = false): InputRecord[] {
+  return place.list(given).map((record, index) => parseRecord(record, index, place.at(index), mayHaveSchema))
 }
 
-function recordOf(given: unknown, index: number, place: Place, mayHaveSchema: boolean): InputRecord {
+function parseRecord(given: unknown, index: number, place: Place, mayHaveSchema: boolean): InputRecord {
   const own = (typeof given === 'string' ? { value: given } : given) as Readonly<Record<string, unknown>>
   if (kindOf(own) !== 'Object') throw place.error(`expected an object with ${RECORD_FIELDS.join(', ')}`)
   const others = Object.keys(own).filter(name => !RECORD_FIELDS.includes(name) && own[name] !== undefined)
@@ -67,7 +75,7 @@ function recordOf(given: unknown, index: number, place: Place, mayHaveSchema: bo
 }
 
 function pendingOf(record: Readonly<Record<string, unknown>>, others: readonly string[], place: Place): PendingRecord {
-  const jsonOf = (name: string): JsonPieces => asJson(place.at(name), () => piecesOf(record[name]))
+  const jsonOf = (name: string): JsonPieces => asJson(place.at(name), () => toJsonPieces(record[name]))
   const fields = new Map(others.map(name => [name, jsonOfPieces(jsonOf(name))]))
   const contentOf = (name: string): PendingContent | undefined => {
     const content = record[name]
@@ -113,7 +121,7 @@ function plainJsonOf(content: unknown): string {
     hasExactNumbers = true
     return null
   })
-  return hasExactNumbers ? jsonOfPieces(piecesOf(content)) : json
+  return hasExactNumbers ? jsonOfPieces(toJsonPieces(content)) : json
 }
 
 function asJson<T>(place: Place, convert: () => T): T {

@@ -20,22 +20,24 @@ export interface InputTopic {
 const REPLICAS_MAX = 0x7fff
 
 /** Validates the user's `TopicDefinitions`, and converts them to a list. */
-export function topicsOf(given: unknown, place: Place): InputTopic[] {
+export function parseTopics(given: unknown, place: Place): InputTopic[] {
   if (!Array.isArray(given)) {
-    return place.entries(given, '{ orders: 3 }').map(([name, definition]) => topicOf(name, definition, place.at(name)))
+    return place
+      .entries(given, '{ orders: 3 }')
+      .map(([name, definition]) => parseTopic(name, definition, place.at(name)))
   }
-  const topics = place.list(given).map((name, index) => topicOf(name, null, place.at(index)))
+  const topics = place.list(given).map((name, index) => parseTopic(name, null, place.at(index)))
   return [...new Map(topics.map(topic => [topic.name, topic])).values()]
 }
 
-export function topicOf(name: unknown, definition: unknown, place: Place): InputTopic {
+export function parseTopic(name: unknown, definition: unknown, place: Place): InputTopic {
   const isCount = typeof definition !== 'object' && definition !== undefined
   const names = ['partitions', 'replicationFactor', 'config'] as const
   const { partitions, replicationFactor, config } = place.fields(
     isCount ? { partitions: definition } : (definition ?? {}),
     names,
   )
-  const checkedName = topicNameOf(name, place)
+  const checkedName = parseTopicName(name, place)
   if (checkedName === METADATA_TOPIC || INTERNAL_TOPICS.includes(checkedName)) {
     throw place.error('only brokers create this internal topic and write to it')
   }
@@ -43,19 +45,19 @@ export function topicOf(name: unknown, definition: unknown, place: Place): Input
     name: checkedName,
     partitions: (isCount ? place : place.at('partitions')).integer(partitions, 1, USER_PARTITIONS_MAX),
     replicationFactor: place.at('replicationFactor').integer(replicationFactor, 1, REPLICAS_MAX),
-    config: configOf('topic', config ?? {}, place.at('config')),
+    config: parseConfig('topic', config ?? {}, place.at('config')),
     place,
   }
 }
 
-export function topicNameOf(name: unknown, place: Place): string {
+export function parseTopicName(name: unknown, place: Place): string {
   const problem = typeof name === 'string' ? topicNameProblem(name) : 'expected the name of a topic'
   if (problem !== null) throw place.error(problem)
   return name as string
 }
 
 /** Checks the name and the value of each option. */
-export function configOf(scope: 'topic' | 'broker', given: unknown, place: Place): ConfigMap {
+export function parseConfig(scope: 'topic' | 'broker', given: unknown, place: Place): ConfigMap {
   const config = new Map<string, string>()
   for (const [name, value] of place.entries(given, "{ 'min.insync.replicas': 2 }")) {
     const at = place.at(name)

@@ -4,7 +4,7 @@ import type { Millis } from '../../../runtime/ports.js'
 import { CLIENT_APIS, OPENING_APIS } from '../../../services/trace/client-apis.js'
 import type { RequestFilter } from '../../../services/trace/client-request.js'
 import { canFilter } from '../../../services/trace/layouts.js'
-import { FILTER_OPTIONS, filterOf, optionsOf, shown, unknownName } from './request-filter.js'
+import { checkOptions, FILTER_OPTIONS, parseRequestFilter, shown, unknownName } from './request-filter.js'
 
 const SWITCHES = ['disconnect', 'noResponse', 'loseResponse'] as const
 const OPTIONS = [...FILTER_OPTIONS, 'partition', 'error', ...SWITCHES, 'delay', 'times', 'probability', 'seed']
@@ -24,15 +24,15 @@ export interface FaultRule extends RequestFilter {
 }
 
 /** Validates the options of a fault. Throws TypeError or RangeError if they are invalid or could never match. */
-export function faultRuleOf(given: unknown, nodeIds: ReadonlySet<number>): FaultRule {
-  const options = optionsOf('fault', given, OPTIONS)
+export function parseFaultRule(given: unknown, nodeIds: ReadonlySet<number>): FaultRule {
+  const options = checkOptions('fault', given, OPTIONS)
   const number = (name: string, expected: string, isValid: (value: number) => boolean): number | undefined => {
     const value = options[name]
     if (value === undefined || (typeof value === 'number' && isValid(value))) return value
     throw new RangeError(`fault: ${name} must be ${expected}, not ${shown(value)}`)
   }
   const filter = {
-    ...filterOf('fault', options, nodeIds),
+    ...parseRequestFilter('fault', options, nodeIds),
     partition: number('partition', 'an integer from 0', value => Number.isInteger(value) && value >= 0),
   }
   return {

@@ -21,7 +21,7 @@ export function unknownName(what: string, name: unknown, names: Iterable<string>
 }
 
 /** Checks that the argument of `call` is an object with only these options. */
-export function optionsOf(call: string, given: unknown, names: readonly string[]): Record<string, unknown> {
+export function checkOptions(call: string, given: unknown, names: readonly string[]): Record<string, unknown> {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new TypeError(`${call}: the options must be an object, not ${shown(given)}`)
   }
@@ -35,7 +35,11 @@ export function knownNodeId(call: string, nodeId: unknown, nodeIds: ReadonlySet<
   throw new RangeError(`${call}: ${shown(nodeId)} is not the id of a node: use ${[...nodeIds].join(', ')}`)
 }
 
-export function filterOf(call: string, options: Record<string, unknown>, nodeIds: ReadonlySet<number>): RequestFilter {
+export function parseRequestFilter(
+  call: string,
+  options: Record<string, unknown>,
+  nodeIds: ReadonlySet<number>,
+): RequestFilter {
   const text = (name: string): string | undefined => {
     const value = options[name]
     if (value === undefined || typeof value === 'string') return value

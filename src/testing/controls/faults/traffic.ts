@@ -9,11 +9,11 @@ import { readClientRequest } from '../../../services/trace/client-request.js'
 import { TraceLog } from '../../../services/trace/trace-log.js'
 import type { Trace, TraceControls, TraceOptions } from '../../../services/trace/trace-types.js'
 import { FaultList } from './fault-list.js'
-import { faultRuleOf } from './fault-rule.js'
+import { parseFaultRule } from './fault-rule.js'
 import type { Fault, FaultControls, FaultOptions, PartitionControls } from './fault-types.js'
 import { NetworkCuts } from './network-cuts.js'
 import { NodeAddresses } from './node-addresses.js'
-import { FILTER_OPTIONS, filterOf, optionsOf } from './request-filter.js'
+import { checkOptions, FILTER_OPTIONS, parseRequestFilter } from './request-filter.js'
 import { type TapParts, TappedConnection } from './tapped-connection.js'
 
 /** A cluster's faults, network cuts and trace. They hook into each node's `BrokerPorts`, and survive restarts. */
@@ -48,7 +48,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   }
 
   fault(options: FaultOptions): Fault {
-    return this.#faults.add(faultRuleOf(options, this.#nodeIds))
+    return this.#faults.add(parseFaultRule(options, this.#nodeIds))
   }
 
   partition(...sides: readonly (readonly number[])[]): void {
@@ -60,7 +60,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   }
 
   trace(options: TraceOptions = {}): Trace {
-    return this.#trace.read(filterOf('trace', optionsOf('trace', options, FILTER_OPTIONS), this.#nodeIds))
+    return this.#trace.read(parseRequestFilter('trace', checkOptions('trace', options, FILTER_OPTIONS), this.#nodeIds))
   }
 
   /** Removes all faults and cuts, and clears the trace. Call it before stopping nodes too: cuts keep sockets open. */

@@ -7,7 +7,7 @@ import { RawJson } from '../data/json-input.js'
 import { BODY, controlRoute } from './control-route.js'
 
 /** A long response is made in pieces of about this many characters, because the length of a string is limited. */
-const PIECE_LENGTH = 65536
+const PIECE_LENGTH = 64 * 1024
 
 /** The routes for topics, records and groups. A waiting call is aborted when its HTTP client disconnects. */
 export function dataRoutes(controls: DataControls): Route[] {

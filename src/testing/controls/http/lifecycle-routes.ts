@@ -5,7 +5,7 @@ import type { Snapshot } from '../lifecycle/lifecycle-types.js'
 import { BODY, controlRoute, Handles } from './control-route.js'
 
 const SNAPSHOTS_MAX = 1000
-const SNAPSHOT_BYTES_MAX = 1024 * 1048576
+const SNAPSHOT_BYTES_MAX = 1024 * 1024 * 1024
 
 /** The routes for the clock, stop, start, reset and snapshots. `onReset` is called after `reset` and `restore`. */
 export function lifecycleRoutes(controls: HttpControls, onReset: () => void): Route[] {
@@ -13,7 +13,7 @@ export function lifecycleRoutes(controls: HttpControls, onReset: () => void): Ro
   const keep = (snapshot: Snapshot): number => {
     const bytes = [...snapshots.byId.values()].reduce((sum, each) => sum + each.bytes, snapshot.bytes)
     if (snapshots.byId.size < SNAPSHOTS_MAX && bytes <= SNAPSHOT_BYTES_MAX) return snapshots.add(snapshot)
-    const limit = `${SNAPSHOTS_MAX} snapshots with ${SNAPSHOT_BYTES_MAX / 1048576} MiB`
+    const limit = `${SNAPSHOTS_MAX} snapshots with ${SNAPSHOT_BYTES_MAX / (1024 * 1024)} MiB`
     throw new HttpError(409, `the node keeps at most ${limit}: call /test/snapshot/remove`)
   }
   return [

@@ -4,7 +4,7 @@ import type { Disk, DiskThreads } from '#storage/disk.js'
  * Wraps the disk for one run of a node, to imitate `kill -9`. A node killed in-process would continue its asynchronous
  * I/O. So `kill` blocks new operations, and lets the next start wait for those in progress.
  */
-export class RunDisk {
+export class KillableDisk {
   readonly disk: Disk
   readonly #underWay = new Set<Promise<unknown>>()
   #isKilled = false

@@ -2,7 +2,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 /** The moment before an advance of the clock. */
-export interface Moment {
+export interface BeforeAdvance {
   /** The virtual time. */
   readonly wallTime: Millis
   /** How far the virtual time was ahead of real time. */
@@ -10,11 +10,11 @@ export interface Moment {
 }
 
 /** A log's end offset just before an advance of the clock. It dates the records since the previous mark. */
-interface Mark extends Moment {
+interface Mark extends BeforeAdvance {
   readonly endOffset: number
 }
 
-export interface SegmentRange {
+export interface UndatedSegment {
   readonly baseOffset: number
   /** The offset after the segment's last record. */
   readonly endOffset: number
@@ -41,19 +41,19 @@ export class LogAges {
   }
 
   /** Returns a copy with a mark at the current end of each log, and without the marks of deleted records and topics. */
-  marked(logs: Iterable<PartitionLog>, moment: Moment, exists: (topicId: string) => boolean): LogAges {
+  marked(logs: Iterable<PartitionLog>, moment: BeforeAdvance, exists: (topicId: string) => boolean): LogAges {
     const marks = new Map([...this.#marks].filter(([key]) => exists(key.split(' ')[0]!)))
     for (const log of logs) {
-      const own = (marks.get(keyOf(log)) ?? []).filter(mark => mark.endOffset >= log.logStartOffset)
+      const own = (marks.get(logKey(log)) ?? []).filter(mark => mark.endOffset >= log.logStartOffset)
       if (log.logEndOffset > (own.at(-1)?.endOffset ?? 0)) own.push({ ...moment, endOffset: log.logEndOffset })
-      marks.set(keyOf(log), own)
+      marks.set(logKey(log), own)
     }
     return new LogAges(marks)
   }
 
   /** Dates a log's closed segments up to its last mark, oldest first. `remote` lists its segments in tiered storage. */
-  segmentsOf(log: PartitionLog, remote: readonly SegmentRange[] = []): DatedSegment[] {
-    const marks = this.#marks.get(keyOf(log)) ?? []
+  segmentsOf(log: PartitionLog, remote: readonly UndatedSegment[] = []): DatedSegment[] {
+    const marks = this.#marks.get(logKey(log)) ?? []
     const { segments } = log.state
     const local = segments.slice(0, -1).map(({ baseOffset, largestTimestamp }, index) => {
       return { baseOffset, endOffset: segments[index + 1]!.baseOffset, largestTimestamp }
@@ -72,6 +72,6 @@ export class LogAges {
   }
 }
 
-function keyOf({ topicId, partition }: PartitionLog): string {
+function logKey({ topicId, partition }: PartitionLog): string {
   return `${topicId} ${partition}`
 }

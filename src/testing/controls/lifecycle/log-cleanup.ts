@@ -5,7 +5,7 @@ import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../controller/internal-top
 import type { Partition } from '../../../replication/partition/partition.js'
 import type { Tier } from '../../../replication/tiered/tier.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { LogAges, SegmentRange } from './log-ages.js'
+import type { LogAges, UndatedSegment } from './log-ages.js'
 import { nextTurn } from './settle.js'
 
 /** Yields a node's online replicas, except those of __consumer_offsets and __transaction_state. */
@@ -48,7 +48,7 @@ function enforceRetention({ broker, ports }: NodeParts, partition: Partition, ag
 }
 
 /** Lists the segments that are only in the object store. Tiering deletes them once the log start has passed them. */
-function remoteSegmentsOf(tier: Tier | null, { topic, index, log }: Partition): SegmentRange[] {
+function remoteSegmentsOf(tier: Tier | null, { topic, index, log }: Partition): UndatedSegment[] {
   const { logStartOffset, localStartOffset, logEndOffset } = log
   if (tier === null || logStartOffset >= localStartOffset) return []
   const of = { topic: topic.name, topicId: topic.id, partition: index }

@@ -12,7 +12,7 @@ import { generationName } from '#storage/log/log-generation.js'
 import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME } from '../../../raft/history/history-files.js'
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 const SNAPSHOT_BYTES_MAX = 512 * MIB
 
 /** The files that a node writes in a log directory. Unknown files and the lock file are neither saved nor deleted. */

@@ -10,7 +10,7 @@ import { VirtualClock } from './virtual-clock.js'
  * An advance covers its first hour in steps that double from this length, because one timeout can start another. For
  * example, a group's offsets begin to expire only after its last session has timed out.
  */
-const STEP_MS_FIRST = 1000
+const FIRST_STEP_MS = 1000
 const STEPPED_MS_MAX = 3_600_000
 /** How long an advance waits for the coordinators. They cannot finish while nodes are stopped or cut off. */
 const COORDINATORS_MS_MAX = 5000
@@ -58,7 +58,7 @@ export class VirtualTime {
     // Wait for coordinators that are still loading, so that their session timeouts start before the first step.
     await this.#checkTimeouts(deadline)
     for (let done = 0; done < ms; ) {
-      const step = Math.min(ms - done, done < STEPPED_MS_MAX ? Math.max(done, STEP_MS_FIRST) : ms)
+      const step = Math.min(ms - done, done < STEPPED_MS_MAX ? Math.max(done, FIRST_STEP_MS) : ms)
       this.clock.skip(step)
       done += step
       await this.#checkTimeouts(deadline)

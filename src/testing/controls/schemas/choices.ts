@@ -2,8 +2,7 @@
 import { listed, type Place } from '../../../base/place.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import type { PartChoice } from '../../../serde/record-codec.js'
-import type { Part } from '../../../serde/types.js'
-import { PLAIN_FORMATS } from '../../../serde/types.js'
+import { type Part, PLAIN_FORMATS } from '../../../serde/types.js'
 import type { GivenOptions } from '../data/encoding-input.js'
 import { unwrapped } from './js-values.js'
 import { detailsOf, readSchema, SCHEMA_FIELDS } from './schema-input.js'
@@ -21,12 +20,12 @@ export interface Choice extends PartChoice {
 export type Choices = Readonly<Record<Part, Choice | null>>
 
 /** Reads the encoding options, or rejects with TypeError. Paths are relative to `folder`; null forbids paths. */
-export async function choicesOf(options: GivenOptions, place: Place, folder: string | null): Promise<Choices> {
-  const key = await choiceOf(options, 'key', place, folder)
-  return { key, value: await choiceOf(options, 'value', place, folder) }
+export async function readChoices(options: GivenOptions, place: Place, folder: string | null): Promise<Choices> {
+  const key = await readChoice(options, 'key', place, folder)
+  return { key, value: await readChoice(options, 'value', place, folder) }
 }
 
-async function choiceOf(
+async function readChoice(
   options: GivenOptions,
   part: Part,
   place: Place,

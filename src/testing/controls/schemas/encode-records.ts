@@ -19,14 +19,14 @@ import { PARTS } from './choices.js'
 export const RECORDS_PER_TURN = 200
 
 /** How one key or value is written. */
-export interface Plan {
+export interface EncodingPlan {
   readonly input: TextInput
   /** The format or schema; null writes plain text or JSON. Encoders are cached by the identity of this object. */
   readonly choice: PartChoice | null
 }
 
 /** Chooses how to write a key or value. `hasIdHeader` says that a header has its schema id. May throw FormatError. */
-export type Planner = (input: TextInput, part: Part, hasIdHeader: boolean) => Plan
+export type EncodingPlanner = (input: TextInput, part: Part, hasIdHeader: boolean) => EncodingPlan
 
 export function isMarked({ format, subject, schemaId, message, original }: TextInput): boolean {
   return (format ?? subject ?? schemaId ?? message ?? original) !== undefined
@@ -52,7 +52,11 @@ export function misnamedSubject(topic: string): FormatError {
 }
 
 /** Encodes all pending records. Rejects with a TypeError that names the record and the field. */
-export async function encodeRecords(input: TopicRecords, lookup: SchemaLookup, plan: Planner): Promise<TopicRecords> {
+export async function encodeRecords(
+  input: TopicRecords,
+  lookup: SchemaLookup,
+  plan: EncodingPlanner,
+): Promise<TopicRecords> {
   const encoder = new PendingEncoder(input.topic, lookup, plan)
   const records: InputRecord[] = []
   for (const record of input.records) {
@@ -75,10 +79,10 @@ function errorAt(place: Place, message: string): TypeError {
 class PendingEncoder {
   readonly #topic: string
   readonly #lookup: SchemaLookup
-  readonly #plan: Planner
+  readonly #plan: EncodingPlanner
   readonly #encoders = { key: new Map<PartChoice, PartEncoder>(), value: new Map<PartChoice, PartEncoder>() }
 
-  constructor(topic: string, lookup: SchemaLookup, plan: Planner) {
+  constructor(topic: string, lookup: SchemaLookup, plan: EncodingPlanner) {
     this.#topic = topic
     this.#lookup = lookup
     this.#plan = plan

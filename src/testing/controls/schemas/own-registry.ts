@@ -10,7 +10,7 @@ export const TURN_ON = 'start with registry: true, --registry PORT or the option
 let parsed: SchemaCache | undefined
 
 /** Wraps the nodes' registry so that requests are retried while it is unavailable. Returns null if there is none. */
-export function patientRegistry(operation: Operation, current: SchemaSupport['registry']): RegistryAccess | null {
+export function retryingRegistry(operation: Operation, current: SchemaSupport['registry']): RegistryAccess | null {
   if (current() === null) return null
   const attempt: RegistryAccess['request'] = async (...request) => {
     // Reading `nodes` throws if the call was aborted, or if the broker was stopped or reset.

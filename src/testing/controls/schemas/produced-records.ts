@@ -8,9 +8,9 @@ import type { Part } from '../../../serde/types.js'
 import { type GivenOptions, OVER_HTTP, type SchemaSupport } from '../data/encoding-input.js'
 import type { Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
-import { type Choice, type Choices, choicesOf, PARTS } from './choices.js'
+import { type Choice, type Choices, PARTS, readChoices } from './choices.js'
 import { encodeRecords, isMarked, misnamedSubject, withSchemaId } from './encode-records.js'
-import { lookupIn, patientRegistry, TURN_ON } from './own-registry.js'
+import { lookupIn, retryingRegistry, TURN_ON } from './own-registry.js'
 
 const AUTO: PartChoice = { decoding: 'auto' }
 
@@ -46,8 +46,8 @@ export async function openCall(
   options: GivenOptions,
   { registry }: SchemaSupport,
 ): Promise<{ readonly choices: Choices; readonly lookup: SchemaLookup }> {
-  const choices = await choicesOf(options, new Place([]), options[OVER_HTTP] ? null : '.')
-  const access = patientRegistry(operation, registry)
+  const choices = await readChoices(options, new Place([]), options[OVER_HTTP] ? null : '.')
+  const access = retryingRegistry(operation, registry)
   const name = PARTS.map(part => choices[part]?.registryOption).find(Boolean)
   if (name !== undefined && access === null) throw operation.error(`${name} needs a schema registry: ${TURN_ON}`)
   return { choices, lookup: lookupIn(access) }

@@ -5,7 +5,7 @@ import { kindOf, type Place } from '../../../base/place.js'
 import { FormatError, isSchemaType, type ResolvedReference, SCHEMA_TYPES } from '../../../serde/formats/format.js'
 import { type Json, parseJson, printJson } from '../../../serde/formats/json-text.js'
 import { readSchemaFile, readSchemaText, type SchemaFile } from '../../../serde/schema-files.js'
-import { jsonOfPieces, piecesOf } from '../data/json-input.js'
+import { jsonOfPieces, toJsonPieces } from '../data/json-input.js'
 
 export const SCHEMA_FIELDS = ['file', 'schema', 'type', 'importPaths'] as const
 export type SchemaFields = { readonly [N in (typeof SCHEMA_FIELDS)[number] | 'references']?: unknown }
@@ -61,7 +61,7 @@ function schemaTextOf(schema: unknown, place: Place): string {
     throw place.error('expected the path of a schema file, the text of a schema, or its object')
   }
   try {
-    const text = jsonOfPieces(piecesOf(schema))
+    const text = jsonOfPieces(toJsonPieces(schema))
     return /[[,]null[,\]]/.test(text) ? printJson(withNullTypes(parseJson(text), true)) : text
   } catch (error) {
     throw place.error(`cannot be written as JSON: ${(error as Error).message}`)

@@ -11,34 +11,41 @@ import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import type { Part } from '../../../serde/types.js'
 import type { TopicRecords } from '../data/record-input.js'
 import type { GivenSeed, Seed, SeedRecords, SeedSchemas } from '../seed/seed.js'
-import { type Choices, choicesOf, PARTS } from './choices.js'
-import { encodeRecords, isMarked, misnamedSubject, namesSchema, type Plan, withSchemaId } from './encode-records.js'
-import { lookupIn, patientRegistry } from './own-registry.js'
-import { registerSubjects, type SeedSubjects, type SeedVersion, subjectsOf } from './subjects.js'
+import { type Choices, PARTS, readChoices } from './choices.js'
+import {
+  type EncodingPlan,
+  encodeRecords,
+  isMarked,
+  misnamedSubject,
+  namesSchema,
+  withSchemaId,
+} from './encode-records.js'
+import { lookupIn, retryingRegistry } from './own-registry.js'
+import { readSubjects, registerSubjects, type SeedSubjects, type SeedVersion } from './subjects.js'
 
 const AUTO: PartChoice = { decoding: 'auto' }
 /** A placeholder for schema ids, used until the schemas are registered. */
-const SOME_ID = 1
+const PLACEHOLDER_ID = 1
 
 /** Reads the schemas and encodes the records. Rejects with TypeError. */
 export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed> {
   const folder = seed.file === null ? '.' : dirname(seed.file)
-  const subjects = await subjectsOf(schemas ?? {}, seed.place.at('schemas'), folder)
+  const subjects = await readSubjects(schemas ?? {}, seed.place.at('schemas'), folder)
   const topics: SeedTopic[] = []
   for (const input of seed.records) {
-    topics.push(new SeedTopic(input, await choicesOf(input.options, input.optionsPlace, folder), subjects))
+    topics.push(new SeedTopic(input, await readChoices(input.options, input.optionsPlace, folder), subjects))
   }
   const encodeAll = async (idOf: (version: SeedVersion) => number): Promise<TopicRecords[]> => {
     const encoded: TopicRecords[] = []
     for (const topic of topics) encoded.push(await topic.encode(idOf))
     return encoded
   }
-  const records = await encodeAll(() => SOME_ID)
+  const records = await encodeAll(() => PLACEHOLDER_ID)
   if (schemas === undefined) return { ...seed, records, schemas: null }
   const register: SeedSchemas['register'] = async (operation, registry) => {
-    const patient = patientRegistry(operation, registry)!
+    const retrying = retryingRegistry(operation, registry)!
     const request: RegistryAccess['request'] = (...call) =>
-      patient.request(...call).finally(() => operation.restartTimeout())
+      retrying.request(...call).finally(() => operation.restartTimeout())
     const registered = await registerSubjects({ request }, subjects)
     return encodeAll(version => registered.get(version)!.id)
   }
@@ -72,7 +79,7 @@ class SeedTopic {
 
   encode(idOf: (version: SeedVersion) => number): Promise<TopicRecords> {
     const known = { key: new Map<SeedVersion, PartChoice>(), value: new Map<SeedVersion, PartChoice>() }
-    return encodeRecords(this.#input, lookupIn(null), (input, part, hasIdHeader): Plan => {
+    return encodeRecords(this.#input, lookupIn(null), (input, part, hasIdHeader): EncodingPlan => {
       const chosen = this.#choices[part]
       const version = this.#versionOf(input, part)
       if (version === undefined) {

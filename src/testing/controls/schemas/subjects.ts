@@ -5,8 +5,7 @@ import { listed, type Place, suggestion } from '../../../base/place.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { ResolvedReference } from '../../../serde/formats/format.js'
 import { findVersion, register, registerSchema } from '../../../serde/registry/register.js'
-import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
-import { callRegistry } from '../../../serde/registry/registry-calls.js'
+import { callRegistry, type RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import { configPath, readLevel } from '../../../serde/registry/subjects.js'
 import type { Registered } from '../../../serde/registry/types.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
@@ -33,7 +32,7 @@ export type SeedSubjects = ReadonlyMap<string, SeedSubject>
 const VERSION_FIELDS = [...SCHEMA_FIELDS, 'references'] as const
 
 /** Reads and parses all schemas. Relative paths begin at `folder`. Rejects with TypeError. */
-export async function subjectsOf(given: unknown, root: Place, folder: string): Promise<SeedSubjects> {
+export async function readSubjects(given: unknown, root: Place, folder: string): Promise<SeedSubjects> {
   const subjects = new Map<string, SeedSubject>()
   for (const [subject, definition] of root.entries(unwrapped(given), "{ 'orders-value': 'order.avsc' }")) {
     const place = root.at(subject)

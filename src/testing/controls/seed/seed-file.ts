@@ -6,14 +6,14 @@ import { checkBrokerChange } from '../../../config/broker-change.js'
 import type { ConfigMap } from '../../../config/layers.js'
 import { decodeText } from '../../../config/text-file.js'
 import { parseRange } from '../../../metadata/acl/acl-hosts.js'
-import { aclsOfRule } from '../acl-rules.js'
+import { parseAclRule } from '../acl-rules.js'
 import type { AclRule } from '../control-types.js'
 import { isContent, pathInRecord, withContents } from '../data/json-records.js'
-import { configOf } from '../data/topic-input.js'
-import { completed, contentOf, type GivenSeed, type Seed, type SeedAcl, type SeedUser } from './seed.js'
+import { parseConfig } from '../data/topic-input.js'
+import { completeSeed, type GivenSeed, parseContent, type Seed, type SeedAcl, type SeedUser } from './seed.js'
 import type { ScalarForm } from './yaml-document.js'
 
-const MIB = 1048576
+const MIB = 1024 * 1024
 const SEED_BYTES_MAX = 64 * MIB
 /** The limit for YAML is lower, because its parser needs over a hundred times a file's size in memory. */
 const YAML_LENGTH_MAX = 4 * MIB
@@ -34,7 +34,7 @@ export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Se
   const positionOf = (offset: number): string => positionIn(file, text, offset)
   try {
     const { value, offsetOf } = await parse(file, text)
-    return await completed(seedOf(value, file, new Place([], path => positionOf(offsetOf(path)))))
+    return await completeSeed(seedOf(value, file, new Place([], path => positionOf(offsetOf(path)))))
   } catch (error) {
     throw error instanceof DocumentError ? refusal(positionOf(error.offset), error.message) : error
   }
@@ -74,7 +74,7 @@ function seedOf(value: unknown, file: string, place: Place): GivenSeed {
   return {
     file,
     place,
-    ...contentOf(
+    ...parseContent(
       { ...sections, schemas: (unwrap?.({ schemas: sections.schemas }) ?? sections).schemas },
       place,
       unwrap,
@@ -89,7 +89,7 @@ function seedOf(value: unknown, file: string, place: Place): GivenSeed {
 }
 
 function clusterConfigOf(given: unknown, place: Place): ConfigMap {
-  const config = configOf('broker', given, place)
+  const config = parseConfig('broker', given, place)
   for (const entry of config) {
     const problem = checkBrokerChange(new Map([entry]), false, null)
     if (problem !== null) throw place.at(entry[0]).error(`${problem}. Set it in the options of each node.`)
@@ -116,7 +116,7 @@ function ruleOf(given: unknown, place: Place): SeedAcl[] {
   const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null
   if (typeof range === 'string') throw place.at('host').error(shown(range))
   try {
-    return aclsOfRule(rule as AclRule).map(creation => ({ creation, place }))
+    return parseAclRule(rule as AclRule).map(creation => ({ creation, place }))
   } catch (error) {
     throw place.error(shown((error as Error).message))
   }

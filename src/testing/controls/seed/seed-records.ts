@@ -25,26 +25,26 @@ import type { InputRecord, TopicRecords } from '../data/record-input.js'
  */
 
 /** How many of the seed's records a partition has; null if it has records that cannot be traced to the seed. */
-type Progress = number | null
+type SeedProgress = number | null
 
 /** Whether the seed must write to this topic: it has never had records, or this seed was only partly written. */
 export async function needsRecords(operation: Operation, input: TopicRecords): Promise<boolean> {
-  const { partitions, lists, producerId } = await planOf(operation, input)
-  const all = await mapConcurrently(partitions, each => operation.retry(() => progressOf(each, producerId)))
+  const { partitions, lists, producerId } = await planWrites(operation, input)
+  const all = await mapConcurrently(partitions, each => operation.retry(() => readProgress(each, producerId)))
   if (all.includes(null) && all.every(progress => !progress)) return false
   return [...lists].some(([index, { length }]) => index >= all.length || (all[index] ?? length) < length)
 }
 
 /** Writes the missing records. If this node just created the topic (`isNew`), clients' records do not prevent that. */
 export async function writeRecords(operation: Operation, input: TopicRecords, isNew: boolean): Promise<void> {
-  const { partitions, lists, producerId } = await planOf(operation, input)
+  const { partitions, lists, producerId } = await planWrites(operation, input)
   const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, input.topic))
   await mapConcurrently([...lists], async ([index, records]) => {
     const partition = partitions[index]
     if (partition === undefined) throw input.place.at(records[0]!.index).error(`there is no partition ${index}`)
     let next = 0
     const writeBatch = async (): Promise<number> => {
-      const start = (await progressOf(partition, producerId)) ?? (isNew || next > 0 ? next : records.length)
+      const start = (await readProgress(partition, producerId)) ?? (isNew || next > 0 ? next : records.length)
       if (start >= records.length) return start
       const { batch, end } = batchFrom(records, start, { producerId, producerEpoch: 0 }, config, operation.wallTime)
       const result = await partition.append(batch)
@@ -60,7 +60,7 @@ export async function writeRecords(operation: Operation, input: TopicRecords, is
   })
 }
 
-async function planOf(operation: Operation, { topic, records }: TopicRecords) {
+async function planWrites(operation: Operation, { topic, records }: TopicRecords) {
   const partitions = partitionsOf(operation, await operation.retry(() => existingTopic(operation, topic)))
   const { length } = partitions
   return { partitions, lists: byPartition(records, length), producerId: producerIdOf(records, length) }
@@ -77,7 +77,7 @@ function producerIdOf(records: readonly InputRecord[], partitions: number): numb
   return ownProducerId(hash.digest())
 }
 
-async function progressOf(partition: PartitionRequests, producerId: number): Promise<Progress> {
+async function readProgress(partition: PartitionRequests, producerId: number): Promise<SeedProgress> {
   const { operation, topic, index } = partition
   // Read the end offset first, so that the producer state, which is read next, covers all records up to it.
   const end = await partition.offset('end')

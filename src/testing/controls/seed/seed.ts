@@ -4,8 +4,8 @@ import type { ConfigMap } from '../../../config/layers.js'
 import type { SeedOptions } from '../data/data-types.js'
 import { type GivenOptions, hasAny, type SchemaSupport, WRITING_FIELDS } from '../data/encoding-input.js'
 import type { Operation } from '../data/operation.js'
-import { recordsOf, type TopicRecords } from '../data/record-input.js'
-import { type InputTopic, topicOf, topicsOf } from '../data/topic-input.js'
+import { parseRecords, type TopicRecords } from '../data/record-input.js'
+import { type InputTopic, parseTopic, parseTopics } from '../data/topic-input.js'
 
 /** The initial content of a cluster. It has passed all checks that need no running cluster. */
 export interface Seed {
@@ -59,27 +59,27 @@ type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 /** The seed for the arguments `topics`, `schemas` and `records`. Rejects with TypeError. */
 export async function seedOfArguments(sections: Sections): Promise<Seed> {
   const place = new Place([])
-  return completed({ file: null, place, config: new Map(), users: [], acls: [], ...contentOf(sections, place) })
+  return completeSeed({ file: null, place, config: new Map(), users: [], acls: [], ...parseContent(sections, place) })
 }
 
 /** Reads a seed's schemas and encodes its pending records. The codec is loaded only if the seed needs it. */
-export async function completed(seed: GivenSeed): Promise<Seed> {
+export async function completeSeed(seed: GivenSeed): Promise<Seed> {
   const isPending = ({ records }: SeedRecords): boolean => records.some(record => record.pending !== undefined)
   if (seed.schemas === undefined && !seed.records.some(isPending)) return { ...seed, schemas: null }
   return (await import('../schemas/seed-schemas.js')).withSchemas(seed)
 }
 
 /** Validates the sections `topics` and `records`. `unwrap` is applied first to each topic's entry in `records`. */
-export function contentOf(
+export function parseContent(
   { topics: givenTopics, records: givenRecords, schemas }: Sections,
   root: Place,
   unwrap = (entry: unknown): unknown => entry,
 ): Pick<GivenSeed, 'topics' | 'records' | 'schemas'> {
-  const topics = new Map(topicsOf(givenTopics ?? {}, root.at('topics')).map(topic => [topic.name, topic]))
+  const topics = new Map(parseTopics(givenTopics ?? {}, root.at('topics')).map(topic => [topic.name, topic]))
   const entries = root.at('records').entries(givenRecords ?? {}, "{ orders: [{ value: 'a' }] }")
   const records = entries.map(([topic, given]): SeedRecords => {
     const optionsPlace = root.at('records').at(topic)
-    if (!topics.has(topic)) topics.set(topic, topicOf(topic, null, optionsPlace))
+    if (!topics.has(topic)) topics.set(topic, parseTopic(topic, null, optionsPlace))
     const entry = unwrap(given)
     const hasOptions = kindOf(entry) === 'Object' && 'records' in (entry as object)
     const { records: list, ...options } = hasOptions
@@ -87,7 +87,7 @@ export function contentOf(
       : { records: entry }
     const place = hasOptions ? optionsPlace.at('records') : optionsPlace
     const mayHaveSchema = schemas !== undefined || hasAny(options, WRITING_FIELDS)
-    return { topic, records: recordsOf(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
+    return { topic, records: parseRecords(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
   })
   return { topics: [...topics.values()], records: records.filter(each => each.records.length > 0), schemas }
 }

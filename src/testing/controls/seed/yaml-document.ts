@@ -4,7 +4,7 @@ import { kindOf, type Path, Place } from '../../../base/place.js'
 import { JSON_NUMBER, RawJson } from '../data/json-input.js'
 
 /** The size limit after aliases are expanded. Each value counts with its characters plus VALUE_SIZE. */
-const EXPANDED_SIZE_MAX = 64 * 1048576
+const EXPANDED_SIZE_MAX = 64 * 1024 * 1024
 const VALUE_SIZE = 30
 const QUOTE = 'put text with special characters in quotes'
 /** Replacements for the parser's error messages, which may quote a password from the file. */

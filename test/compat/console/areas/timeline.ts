@@ -4,7 +4,7 @@ import { Heartbeat } from '#protocol/messages/heartbeat.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { askAddress } from '../../../support/cluster-client.js'
@@ -24,7 +24,7 @@ export async function checks({ check, isKafka, bootstrap, ottla, defer }: Consol
 
   await check('a connected client is chosen by keyboard, and its names stay text', async tab => {
     const client = new Client(
-      { ...(await settingsOf({ bootstrapServer: bootstrap, timeout: 60_000 })), clientId: MARKUP },
+      { ...(await loadClientSettings({ bootstrapServer: bootstrap, timeout: 60_000 })), clientId: MARKUP },
       () => {},
     )
     defer(() => client.close())

@@ -1,7 +1,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readinessOf } from '#src/cli/container/pod/peers.js'
+import { fetchReadiness } from '#src/cli/container/pod/peers.js'
 import { idsBelow, PORTS, Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { mount, NOWHERE, POD_SETTINGS } from '../../../support/pod-files.js'
@@ -164,7 +164,7 @@ export class StatefulSet {
   }
 
   #probe(id: number) {
-    return readinessOf(`${this.#network}.${id + 1}`, PORTS.HTTP)
+    return fetchReadiness(`${this.#network}.${id + 1}`, PORTS.HTTP)
   }
 
   #exec(id: number | 'job', words: readonly string[], input = ''): Promise<Finished> {

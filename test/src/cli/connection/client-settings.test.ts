@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { addressText } from '#src/kafka-client/address.js'
 
 test('the address comes from the option, then from the command config, then from the default', async context => {
@@ -11,7 +11,7 @@ test('the address comes from the option, then from the command config, then from
   const commandConfig = join(folder, 'client.properties')
   writeFileSync(commandConfig, '\ufeffbootstrap.servers=one:1, [::1]:2\r\nclient.id=app\r\n', 'utf16le')
   const read = async (options: object) => {
-    const { clientId, bootstrap } = await settingsOf({ ...options, timeout: 1 })
+    const { clientId, bootstrap } = await loadClientSettings({ ...options, timeout: 1 })
     return [clientId, ...bootstrap.map(addressText)]
   }
   assert.deepEqual(await read({ commandConfig, bootstrapServer: 'SSL://two:3' }), ['app', 'two:3'])

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type TargetFlags, targetOf, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
+import { resolveTarget, type TargetFlags, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
 import type { Environment } from '#src/config/sources.js'
 import { testFolder } from '../admin/folder.js'
 
@@ -20,7 +20,7 @@ const app = file('app.properties', properties('app'))
 
 /** The first broker and the registry. A star marks credentials, and brackets a registry that nobody has named. */
 async function outcomeOf(flags: TargetFlags, env: Environment = {}): Promise<string> {
-  const target = await targetOf(flags, { OTTLA_CONFIG_DIR: path, ...env }, 1)
+  const target = await resolveTarget(flags, { OTTLA_CONFIG_DIR: path, ...env }, 1)
   const { bootstrap, security } = target.settings
   const registry = await target.registry()
   const text =

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { parseNodesFile } from '#src/cli/local-cluster/cluster-directory.js'
-import { layoutOf, type NodesFlags, nodeOptionsOf } from '#src/cli/local-cluster/cluster-layout.js'
+import { type NodesFlags, nodeOptionsOf, parseLayout } from '#src/cli/local-cluster/cluster-layout.js'
 import { memoryVariables, prepareNodes } from '#src/cli/local-cluster/cluster-nodes.js'
-import { configOf, loadConfig } from '#src/cli/node/load-config.js'
+import { buildConfig, loadConfig } from '#src/cli/node/load-config.js'
 import { SnapshotWriter } from '#src/metadata/snapshot-file.js'
 import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
@@ -172,13 +172,13 @@ test('random flags give a message or valid options, and a damaged file throws no
     const parsed = parseNodesFile(file.slice(0, at) + text + file.slice(at + 1))
     assert.ok(parsed === null || (parsed.nodes >= 0 && parsed.replicas <= 3), `SEED=${random.seed}`)
     try {
-      const layout = layoutOf({
+      const layout = parseLayout({
         nodes: '3',
         override: {},
         [random.pick(['nodes', 'port', 'host', 'http', 'machines'])]: text,
       })
       const properties = new Map(Object.entries(nodeOptionsOf(layout, layout.nodes - 1)))
-      assert.ok(configOf([{ properties, originOf: () => '' }], {}).ok)
+      assert.ok(buildConfig([{ properties, originOf: () => '' }], {}).ok)
     } catch (error) {
       assert.match((error as Error).message, /^(the port of )?--\w+/, `'${text}', SEED=${random.seed}`)
     }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { clusterIdOfVoters, formatNewNode } from '#src/cli/node/first-format.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
-import { Membership } from '#src/cli/node/membership.js'
+import { ClusterMembership } from '#src/cli/node/membership.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -85,8 +85,8 @@ test('the three files of config make one cluster on one machine', () => {
 
 test('the next start completes a first formatting that a crash has interrupted at any operation', () => {
   const { config } = configOf(files[1]!, { 'log.dirs': '/one,/two', 'metadata.log.dir': '/meta' })
-  const start = (disk: SimDisk): Membership => {
-    const membership = new Membership(config, {}, disk, keepingLogger())
+  const start = (disk: SimDisk): ClusterMembership => {
+    const membership = new ClusterMembership(config, {}, disk, keepingLogger())
     membership.format(undefined)
     return membership
   }

@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } fr
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { prevailingId, verdictOf } from '#src/cli/node/cluster-id-check.js'
+import { judgeAnswers, prevailingId } from '#src/cli/node/cluster-id-check.js'
 import { clusterIdOfVoters } from '#src/cli/node/first-format.js'
 import type { NodeConfig } from '#src/config/broker-config.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
@@ -191,7 +191,7 @@ test('a formatted voter gives way only to a majority, and a new one also to half
     const quorumVoters = Array.from({ length: voters }, (_, nodeId) => ({ nodeId, host: 'h', port: 1 }))
     const node = { nodeId: 0, quorumVoters } as unknown as NodeConfig
     const refusals = Array.from({ length: refusing }, () => ({ address: '', clusterId: OTHER_ID }))
-    return [false, true].map(isNew => verdictOf(node, { accepting: 0, refusals }, isNew))
+    return [false, true].map(isNew => judgeAnswers(node, { accepting: 0, refusals }, isNew))
   }
   assert.deepEqual(verdictsOf(2, 1), ['open', 'refused'])
   assert.deepEqual(verdictsOf(3, 1), ['open', 'open'])

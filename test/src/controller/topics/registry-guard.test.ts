@@ -8,7 +8,7 @@ import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { webCall } from '../../../support/web-call.js'
@@ -34,7 +34,7 @@ test('no request breaks the topic of a registry, whatever its name', async t => 
   }
   await assert.rejects(cluster.createTopics({ schemas: 3 }), REFUSED)
   await assert.rejects(cluster.createTopics({ schemas: { config: { 'cleanup.policy': 'delete' } } }), REFUSED)
-  const settings = await settingsOf({ bootstrapServer: cluster.bootstrapServers, timeout: 30_000 })
+  const settings = await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 30_000 })
   const client = new Client(settings, () => {})
   t.after(() => client.close())
   const timeoutMs = 30_000

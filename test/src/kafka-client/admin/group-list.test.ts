@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { groupLags } from '#src/kafka-client/admin/group-list.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
@@ -8,7 +8,10 @@ import { Survey } from '#src/kafka-client/admin/survey.js'
 import { Client } from '#src/kafka-client/client.js'
 
 const kafka = await startBroker()
-const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }), () => {})
+const client = new Client(
+  await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }),
+  () => {},
+)
 after(() => {
   client.close()
   return kafka.close()

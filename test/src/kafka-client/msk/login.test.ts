@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { saslPorts } from '#src/kafka-client/dial-security.js'
 import { iamMechanism, signToken } from '#src/kafka-client/msk/login.js'
@@ -144,9 +144,9 @@ test('settings that would have no effect are refused', async () => {
   await assert.rejects(loginWith('', {}, { ...noKey, ...local })(), /set sasl.aws.credentials=instance/)
   await assert.rejects(loginWith('', { 'sasl.aws.credentials': 'instance' }, local)(), /AWS_EC2_METADATA_DISABLED/)
   const commandConfig = file('scram', 'sasl.mechanism=SCRAM-SHA-512')
-  await assert.rejects(settingsOf({ mskIam: 'auto', commandConfig, timeout: 1 }), /cannot be used with/)
-  await assert.rejects(settingsOf({ mskIam: '/backups', timeout: 1 }), /must name a region/)
-  assert.notEqual((await settingsOf({ mskIam: 'auto', timeout: 1 })).security.tls, null)
+  await assert.rejects(loadClientSettings({ mskIam: 'auto', commandConfig, timeout: 1 }), /cannot be used with/)
+  await assert.rejects(loadClientSettings({ mskIam: '/backups', timeout: 1 }), /must name a region/)
+  assert.notEqual((await loadClientSettings({ mskIam: 'auto', timeout: 1 })).security.tls, null)
 })
 
 test('commands log in and back up through a server that checks signatures and lets sessions expire', async context => {

@@ -13,11 +13,11 @@ import type { Api } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { type ApiBody, readClientRequest } from '#src/services/trace/client-request.js'
 import { ENTRIES_MAX, SIZE_MAX, TraceLog } from '#src/services/trace/trace-log.js'
-import { filterOf } from '#src/testing/controls/faults/request-filter.js'
+import { parseRequestFilter } from '#src/testing/controls/faults/request-filter.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { connect, fetchFrom, produce, produceRequest } from '../../testing/controls/faults/support.js'
 
-const ALL = filterOf('trace', {}, new Set())
+const ALL = parseRequestFilter('trace', {}, new Set())
 
 function add(log: TraceLog, api: Api, body: ApiBody, clientId = 'test') {
   const frame = Buffer.concat(

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { Api } from '#protocol/schema.js'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'
@@ -17,7 +17,7 @@ import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
 async function connect(context: TestContext, bootstrapServer: string): Promise<Client> {
-  const client = new Client(await settingsOf({ bootstrapServer, timeout: 60_000 }), () => {})
+  const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
   context.after(() => client.close())
   return client
 }

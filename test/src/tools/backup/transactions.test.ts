@@ -1,7 +1,7 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { backUp } from '#src/tools/backup/back-up.js'
@@ -20,7 +20,7 @@ for (const version of [0, 2] as const) {
     if (version === 0) await setTransactionVersion(cluster.brokers[0]!, 0)
     await cluster.produce('in', Array(5000).fill('x'))
     const client = new Client(
-      await settingsOf({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
+      await loadClientSettings({ bootstrapServer: cluster.bootstrapServers, timeout: 60_000 }),
       () => {},
     )
     context.after(() => client.close())

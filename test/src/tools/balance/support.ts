@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { type StartClusterOptions, startCluster } from '#src/index.js'
 import { reassign } from '#src/kafka-client/admin/reassignments.js'
 import { Client } from '#src/kafka-client/client.js'
@@ -43,7 +43,7 @@ export async function movingCluster(context: TestContext, disks = 1, more: Start
     return join(folder, user)
   }
   const commandConfig = more.users && configOf('admin')
-  const settings = await settingsOf({ bootstrapServer: kafka.bootstrapServers, commandConfig, timeout: 30_000 })
+  const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, commandConfig, timeout: 30_000 })
   const connect = () => clients[clients.push(new Client(settings, () => {})) - 1]!
   const client = connect()
   const commands = commandsFor(kafka, { OTTLA_COMMAND_CONFIG: commandConfig })

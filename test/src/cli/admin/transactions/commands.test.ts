@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { judge, openTransactions } from '#src/kafka-client/admin/hanging-transactions.js'
@@ -29,7 +29,10 @@ test('a cluster without transactions has none, and gets no topic for them', asyn
 for (const [name, run] of Object.entries(CASES)) test(name, () => run(kafka.bootstrapServers))
 
 test('a transaction that ends between the looks at its partition and at its coordinator does not hang', async context => {
-  const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 }), () => {})
+  const client = new Client(
+    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 }),
+    () => {},
+  )
   context.after(() => client.close())
   await commandsFor(kafka).ok('topics create ending')
   const producer = new TransactionalProducer(() => kafka.brokers, 'ending', 0)

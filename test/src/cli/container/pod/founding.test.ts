@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
-import { tryToFormat, volumesOf } from '#src/cli/container/pod/founding.js'
+import { inspectVolumes, tryToFormat } from '#src/cli/container/pod/founding.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { configOfPod, temporaryPod } from '../../../../support/pod-files.js'
@@ -15,7 +15,7 @@ function newNode(context: TestContext, nodeId: number, replicas = 3) {
   return {
     first,
     second,
-    volumes: () => volumesOf(config, disk),
+    volumes: () => inspectVolumes(config, disk),
     ids: () => [first, second].map(path => readMetaProperties(disk, path)?.clusterId),
     /** `empty`: the pods that say so. `running`: the id that brokers tell. */
     attempt: async (empty: readonly number[], running?: string) => {

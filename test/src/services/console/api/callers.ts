@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
@@ -41,7 +41,7 @@ export async function startGuarded(rules: readonly Omit<AclRule, 'user'>[]) {
   const properties = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${password}";`
-  const settings = await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
+  const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
   const client = new Client({ ...settings, security: await accessOfFile('admin', Buffer.from(properties)) }, () => {})
   after(() => {
     client.close()

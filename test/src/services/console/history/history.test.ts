@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { poll } from '#src/base/retry.js'
 import type { Broker } from '#src/broker/create-broker.js'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { Client } from '#src/kafka-client/client.js'
 import { silentLogger } from '#src/runtime/logger.js'
@@ -28,7 +28,7 @@ function historyOf(broker: () => Broker, entriesMax = Infinity) {
 }
 
 async function clientOf(t: TestContext, bootstrapServer: string): Promise<Client> {
-  const client = new Client(await settingsOf({ bootstrapServer, timeout: 60_000 }), () => {})
+  const client = new Client(await loadClientSettings({ bootstrapServer, timeout: 60_000 }), () => {})
   t.after(() => client.close())
   return client
 }

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
 import { ActiveFault, FAULTS_MAX, FaultList } from '#src/testing/controls/faults/fault-list.js'
-import { faultRuleOf } from '#src/testing/controls/faults/fault-rule.js'
+import { parseFaultRule } from '#src/testing/controls/faults/fault-rule.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 
-const ruleOf = (options: unknown) => faultRuleOf(options, new Set([1, 2]))
+const ruleOf = (options: unknown) => parseFaultRule(options, new Set([1, 2]))
 
 test('invalid options are refused with a remedy', () => {
   const cases: [unknown, RegExp][] = [

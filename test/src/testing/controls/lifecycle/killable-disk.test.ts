@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RunDisk } from '#src/testing/controls/lifecycle/killable-disk.js'
+import { KillableDisk } from '#src/testing/controls/lifecycle/killable-disk.js'
 import type { Disk, File } from '#storage/disk.js'
 
 test('disk operations of a killed node end before its next start, and no new ones begin', async () => {
@@ -21,7 +21,7 @@ test('disk operations of a killed node end before its next start, and no new one
     },
     removeAsync: () => Promise.reject(new Error('a test')),
   } as unknown as Disk
-  const run = new RunDisk(disk)
+  const run = new KillableDisk(disk)
   assert.deepEqual([run.disk.exists('/there'), run.disk.exists('/elsewhere')], [true, false])
   await run.disk.replaceFileAsync('/there', Buffer.alloc(1))
   await assert.rejects(run.disk.removeAsync('/there'), /a test/)
@@ -42,7 +42,7 @@ test('a kill waits for the threads of the disk, and after it they only close fil
     rename: () => new Promise<void>(resolve => (finish = resolve)).then(() => log.push('renamed')),
     close: async () => log.push('closed'),
   }
-  const run = new RunDisk({ threads: () => threads } as unknown as Disk)
+  const run = new KillableDisk({ threads: () => threads } as unknown as Disk)
   const watched = run.disk.threads!()!
   void watched.rename('/a', '/b')
   const killed = run.kill().then(() => log.push('killed'))
@@ -51,5 +51,5 @@ test('a kill waits for the threads of the disk, and after it they only close fil
   finish()
   await killed
   assert.deepEqual(log, ['closed', 'renamed', 'killed'])
-  assert.equal(new RunDisk({} as Disk).disk.threads!(), null)
+  assert.equal(new KillableDisk({} as Disk).disk.threads!(), null)
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { BrowsedTopic, existingTopic } from '#src/services/console/api/messages/browsed-topic.js'
@@ -12,7 +12,10 @@ test('remote records are waited for, although each response is empty until the s
     topics: { events: { config: TIERED } },
   })
   await fillUntilRemote(kafka.bootstrapServers, 'events')
-  const client = new Client(await settingsOf({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }), () => {})
+  const client = new Client(
+    await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 }),
+    () => {},
+  )
   context.after(() => client.close())
   const log = new BrowsedTopic(client, await existingTopic(client, 'events'))
   const [bounds] = await log.bounds([0])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { Tasks } from '#src/services/console/api/messages/tasks.js'
@@ -123,7 +123,7 @@ test('offsets that expire during an export are counted, and a deleted topic fail
 })
 
 test('an export does not continue in a topic that was created again', async t => {
-  const client = new Client(await settingsOf({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
   t.after(() => client.close())
   const tasks = new Tasks()
   const writeAfter = async (create: () => Promise<void>) => {
@@ -173,7 +173,7 @@ test('a ticket needs the permission to read, serves one download, and ends with 
 test('an export fails if it needs a registry that is down', async t => {
   await kafka.produce('typed', { value: Buffer.from('000000000154', 'hex') })
   await kafka.produce('untyped', 'text')
-  const client = new Client(await settingsOf({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+  const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
   t.after(() => client.close())
   const registry = { request: async () => ({ status: 500, body: { message: 'down' } }) }
   const context = { client, registry, signal: new AbortController().signal, emit: async () => {} }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import { startConsole } from '#src/services/console/server.js'
@@ -9,7 +9,7 @@ import { callsTo } from './console-calls.js'
 test('the list and the dialog for producing work while a remote registry never responds', async t => {
   const records = { typed: [{ value: Buffer.from('000000000102', 'hex') }], plain: ['text'] }
   await using kafka = await startBroker({ records })
-  const settings = await settingsOf({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 })
+  const settings = await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 })
   const connect = async () => ({ settings, registry: { request: () => new Promise<never>(() => {}) } })
   const server = await startConsole({
     host: '127.0.0.1',

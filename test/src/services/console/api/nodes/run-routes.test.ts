@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type {
@@ -53,7 +53,7 @@ async function fill(kafka: Cluster): Promise<void> {
 
 /** A console outside the nodes, as `ottla console` starts it. */
 async function consoleOf(context: TestContext, { bootstrapServers }: Cluster, isReadOnly = false) {
-  const settings = { ...(await settingsOf({ bootstrapServer: bootstrapServers, timeout: WAIT_MS })), ...CLIENT }
+  const settings = { ...(await loadClientSettings({ bootstrapServer: bootstrapServers, timeout: WAIT_MS })), ...CLIENT }
   const identity = {
     name: null,
     isValid: async () => true,

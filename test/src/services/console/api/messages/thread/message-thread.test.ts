@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { settingsOf } from '#src/cli/connection/client-settings.js'
+import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'
 
 const kafka = await startBroker({ records: { words: ['one'] } })
-const client = new Client(await settingsOf({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
+const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
 after(() => {
   client.close()
   return kafka.close()
