@@ -52,7 +52,6 @@ import { LiveReplicationConfig } from './replication-config.js'
 import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering/tiering-switch.js'
 
-/** Timeout of controlled shutdown, ms. */
 const CONTROLLED_SHUTDOWN_MS_MAX = 5000
 /** Timeout of AllocateProducerIds, ms. */
 const PRODUCER_IDS_MS_MAX = 5000
@@ -79,9 +78,9 @@ export interface BrokerRoleParts {
   readonly controllerChannel: ControllerChannel
   readonly forwarder: Forwarder
   readonly authorizer: Authorizer | null
-  /** Handles requests of this broker to itself. */
+  /** Handles the requests that this broker sends to itself. */
   readonly ownRequests: LocalRequests
-  /** Handles Produce requests of this broker to itself. `ownRequests` cannot run their raw handler. */
+  /** Handles this broker's Produce requests to itself. They need a raw handler, which `ownRequests` cannot run. */
   readonly ownProduce: LocalRequests
   /** Sends requests to any broker. */
   readonly brokers: Pick<OwnRequests, 'call'>

@@ -2,11 +2,11 @@ import type { MetadataImage } from '../metadata/image.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 
-/** A stopping broker waits this long for an active controller, ms. That is enough for an election. */
+/** How long a stopping broker waits for an active controller. This is long enough for an election. */
 const NO_CONTROLLER_MS_MAX = 1000
 /** A stopping broker waits only this long if most controllers are down, ms. That covers a quick restart. */
 const NO_QUORUM_MS_MAX = 250
-/** A stopping controller waits this long for other stopping brokers, ms. */
+/** How long a stopping controller waits for other brokers to finish their shutdown. */
 const OTHER_BROKERS_MS_MAX = 2000
 const CHECK_INTERVAL_MS = 50
 const OTHER_BROKERS_CHECK_INTERVAL_MS = 10

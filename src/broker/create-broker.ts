@@ -17,19 +17,19 @@ export interface Broker {
    */
   start(): Promise<void>
   /**
-   * Completes the broker's controlled shutdown, which needs an active controller, and closes the listeners for clients.
-   * The first part of `stop`: to stop a whole cluster, call this on all nodes while their controllers still run.
+   * Runs the first phase of `stop`: completes the controlled shutdown and closes the client listeners. This needs an
+   * active controller, so to stop a whole cluster, call `leave` on all nodes before stopping any.
    */
   leave(): Promise<void>
   /** Stops cleanly, so that the next start needs no recovery. Never rejects; may be called at any time, and again. */
   stop(): Promise<void>
-  /** Closes connections and files without a shutdown, like a crash. */
+  /** Simulates a crash: closes connections and files without a clean shutdown. */
   abandon(): void
-  /** Sends a request to the active controller, with the permissions of this node. Only after `start`. */
+  /** Sends a request to the active controller with this node's permissions. Call this only after `start`. */
   callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
   /**
-   * Sends a request to any broker, with the permissions of this node and in the latest version. Requests that brokers
-   * forward go to the active controller. Rejects with PeerError if the broker is not available. Only after `start`.
+   * Sends a request to any broker in the latest version, with this node's permissions. Forwardable requests go to the
+   * active controller instead. Rejects with PeerError if the broker is unavailable. Call this only after `start`.
    */
   call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
   /** Waits until this node has all committed metadata, or for `request.timeout.ms`. Only after `start`. */
@@ -49,7 +49,7 @@ export interface Broker {
 }
 
 export interface BrokerHooks {
-  /** Called when the node has started, and when it has stopped or was abandoned: see `isServing`. */
+  /** Called after the node starts, stops or is abandoned. `broker.isServing` is true only after a start. */
   readonly onRun?: (broker: Broker) => void
 }
 

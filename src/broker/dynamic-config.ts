@@ -44,7 +44,7 @@ export class DynamicConfig implements MetadataSubscriber {
     const isFirst = this.#image === null
     this.#image = image
     if (!delta.configs.some(({ type }) => type === ResourceType.BROKER)) {
-      // Report the first metadata anyway: the node may have started with stored options that were deleted since.
+      // Always notify on the first image, because the node may have started with stored options that are now deleted.
       if (isFirst) this.#onChange(this.#current)
       return
     }

@@ -18,7 +18,7 @@ import type { NodeSecurity } from './network/security.js'
 import type { NodeServices } from './network/serving.js'
 import type { BrokerPorts } from './ports.js'
 
-/** The parts of a node, for metrics and test controls to read. To change their state, send requests. */
+/** A node's components, exposed for metrics and test controls. Read them only; change state through requests. */
 export interface NodeParts {
   /** The published metadata. */
   readonly image: () => MetadataImage

@@ -47,7 +47,7 @@ import { expectNoTieredLogs, tieredTopicChecks } from './tiering/tiered-topics.j
 
 /** The maximum number of waiting requests to the active controller. */
 const CONTROLLER_CALLS_MAX = 10_000
-/** Timeout of requests to the controller in this process, ms. */
+/** The timeout of requests to the controller in this process. */
 const DIRECT_CALL_MS_MAX = 30_000
 
 /** Creates and connects the parts of a node. */

@@ -27,7 +27,7 @@ export interface BrokerPorts {
   readonly tap?: RequestTap
   /** Called for group rebalances, so that the test controls can trace them. */
   readonly onRebalance?: RebalanceListener
-  /** Requests to an OAuth provider. Only nodes with SASL need it. */
+  /** The HTTP client for requests to an OAuth provider. Only nodes with SASL need it. */
   readonly web?: Web
   /** Opens the configured object store for tiered storage. Sends no request to the store. */
   readonly openObjectStore?: (config: BrokerConfig) => Promise<ObjectStore>
@@ -39,8 +39,8 @@ export interface BrokerPorts {
   readonly hostname: string
   /** Memory for all requests and responses in flight, bytes. */
   readonly flightBytesMax: number
-  /** The largest request that fits into memory; a larger `socket.request.max.bytes` is lowered to it, bytes. */
+  /** The largest request size that fits into memory. It caps `socket.request.max.bytes`. */
   readonly requestBytesMax: number
-  /** Memory for the state of all groups and transactions, bytes. */
+  /** The memory limit for all group and transaction state. */
   readonly groupBytesMax: number
 }

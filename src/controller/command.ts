@@ -20,11 +20,11 @@ export interface ControllerIdentity {
 /** Everything that a command can read. */
 export interface ControllerContext {
   readonly identity: ControllerIdentity
-  /** The cluster with all appended records, committed or not. */
+  /** The cluster metadata, including records that are appended but not yet committed. */
   readonly image: MetadataImage
   readonly sessions: BrokerSessions
   readonly reports: ReplicaReports
-  /** The options of this node with the dynamic options of `image`. */
+  /** This node's configuration, including the dynamic options stored in `image`. */
   readonly config: BrokerConfig
   readonly kraftVersion: number
   readonly random: Random
@@ -64,7 +64,7 @@ export function toItemError(error: ApiError): ItemError {
   return { errorCode: error.code, errorMessage: error.message === errorName(error.code) ? null : error.message }
 }
 
-/** Kafka's limits: records that one user request may write, and partitions that it may create. */
+/** Kafka's limits on the records written and the partitions created by one user request. */
 export const USER_RECORDS_MAX = 10_000
 export const USER_PARTITIONS_MAX = 10_000
 

@@ -35,7 +35,7 @@ export interface PublishedState {
 export interface ControllerWatcher {
   /** Called after each replay, and with a null `delta` on activation. It must not throw or run a command. */
   replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void
-  /** This node is not the active controller any more. */
+  /** Called when this node stops being the active controller. */
   dropped(): void
 }
 
@@ -50,7 +50,7 @@ export interface ControllerDriverParts extends Omit<ControllerParts, 'state'> {
 }
 
 export interface RunOptions {
-  /** How long the caller waits, in ms. 0 or less times out at once; without it, the caller waits for ever. */
+  /** The request timeout. With 0 or less, the request times out at once. If omitted, it never times out. */
   readonly timeoutMs?: Millis
   /** Respond when this node's own image shows the change, not as soon as it is committed. */
   readonly untilPublished?: boolean
@@ -71,7 +71,7 @@ interface Request extends Parkable {
   readonly untilPublished: boolean
   readonly resolve: (response: unknown) => void
   readonly reject: (error: Error) => void
-  /** The promise is settled. */
+  /** Whether the request's promise has settled. */
   done: boolean
   /** The wait for the request's records to be published; null until that wait begins. */
   publishing: PublishedWait | null
@@ -99,7 +99,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #waiting: Request[] = []
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
-  /** Since when requests have waited for a commit. It is reset whenever the broker sessions are extended. */
+  /** When the current wait for a commit began. Reset whenever the broker sessions are extended. */
   #heldSince: Millis = 0
   #committedOffset = -1
   #appendedOffset = -1
@@ -208,7 +208,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       }
       records.push({ type: 'AbortTransactionRecord', version: 0, value: { reason: 'Controller failover' } })
     }
-    // The log is new if it is empty or ends inside its bootstrap transaction. An old log may lack metadata.version.
+    // The log is new if it is empty or ends inside its bootstrap transaction. A missing metadata.version alone is not
+    // enough, because logs from old releases may lack one.
     const isNew = state.offset === -1 || (state.inTransaction && !state.features.hasMetadataVersion)
     const { log, staticConfig } = this.#parts
     const minIsr = staticConfig.get('min.insync.replicas')

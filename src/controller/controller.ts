@@ -13,8 +13,8 @@ import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.
 import { ReplicaReports } from './recovery/replica-reports.js'
 
 /**
- * The session timeout divided by this number is a grace period. If this process stalls for longer, broker sessions are
- * extended, and each broker gets at least the grace period for its next heartbeat.
+ * The grace period is the session timeout divided by this number. If this process stalls for longer than the grace
+ * period, broker sessions are extended, so that each broker has at least one grace period for its next heartbeat.
  */
 const GRACE_PERIODS_PER_SESSION = 8
 
@@ -66,7 +66,7 @@ export class Controller {
     return this.#state
   }
 
-  /** The options of this node with the dynamic options of `state`. */
+  /** This node's configuration, including the dynamic options stored in `state`. */
   get config(): BrokerConfig {
     return this.#config
   }
@@ -90,7 +90,7 @@ export class Controller {
     return delta
   }
 
-  /** When `nextTask` has something to do; Infinity for never. */
+  /** The time at which `nextTask` will next have work; Infinity if never. */
   get deadline(): Millis {
     const sessionTimeoutMs = this.#config.get('broker.session.timeout.ms')
     return Math.min(
@@ -113,7 +113,7 @@ export class Controller {
     return ms > graceMs
   }
 
-  /** The periodic task that is due; null if none is. One at a time, so that requests run in between. */
+  /** Returns one periodic task that is due, or null. Tasks run one at a time, so that requests can run between. */
   nextTask(now: Millis): Command<unknown> | null {
     const [expired] = this.#sessions.expired(this.#state, now, this.#config.get('broker.session.timeout.ms'))
     if (expired !== undefined) return fenceExpired(expired)

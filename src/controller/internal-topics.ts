@@ -135,7 +135,7 @@ export class TopicMaker {
     return this.ensureTopic(internalTopic(name, this.#parts.config()))
   }
 
-  /** Creates a topic with the permissions of this broker. Settles like `ensureInternalTopic`. */
+  /** Creates a topic with this broker's permissions, unless the topic already exists. */
   ensureTopic(topic: NewTopic): Promise<void> {
     return this.#make([topic], null).get(topic.name)!
   }

@@ -9,7 +9,7 @@ export interface Notable {
   readonly message: string
   readonly brokerId?: number
   readonly brokerEpoch?: number
-  /** The number of affected partitions, and the first of them as topic-partition. */
+  /** The number of affected partitions. `names` lists the first few, such as 'orders-0'. */
   readonly partitions?: number
   readonly names?: readonly string[]
 }
@@ -25,8 +25,8 @@ const PROBLEM_MESSAGES: Readonly<Record<PartitionProblem, string>> = {
 }
 
 /**
- * Log lines about records that were appended together: brokers that come and go, and partitions in trouble. `image` is
- * the state before these records.
+ * Builds log messages for one append: broker state changes, offline partitions and unclean elections. `image` is the
+ * metadata before these records.
  */
 export function notableIn(
   records: readonly MetadataRecord[],

@@ -1,4 +1,4 @@
-/** The longest topic name in characters: its folder name also contains a partition number. */
+/** The maximum topic name length. It leaves room for the partition number in a folder name. */
 const NAME_LENGTH_MAX = 249
 
 /** Messages contain at most this much of a name: a request may contain a long name for many partitions. */

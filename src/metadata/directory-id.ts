@@ -7,7 +7,7 @@ export const DirectoryId = {
   MIGRATING: ZERO_UUID,
   /** The broker has several directories and has not reported which one it chose. */
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
-  /** The directory is offline, or the broker has handed the replica over because its directory is stalled. */
+  /** The directory is offline, or it is stalled and the broker has left the partition to the other replicas. */
   LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
 } as const
 

@@ -60,7 +60,7 @@ export interface SupportedFeature {
 
 export interface BrokerRegistration {
   readonly id: number
-  /** The offset of the broker's registration record. Requests with an older epoch are fenced. */
+  /** The broker epoch: the offset of the registration record. Requests with an older epoch are fenced. */
   readonly epoch: number
   /** A new uuid for each process. */
   readonly incarnationId: string
@@ -183,7 +183,7 @@ export interface AclEntry {
 
 export interface AclsImage {
   readonly entries: ReadonlyMap<string, AclEntry>
-  /** The index of the entries. It stays the same object when they change. */
+  /** The lookup index over the ACL entries. It is updated in place. */
   readonly index: AclLookup
 }
 
@@ -203,7 +203,7 @@ export interface ScramImage {
 
 export interface DelegationToken {
   readonly tokenId: string
-  /** Principals as 'User:name'. */
+  /** The token's owner and requester are principals such as 'User:alice'. */
   readonly owner: string
   readonly requester: string
   readonly renewers: readonly string[]

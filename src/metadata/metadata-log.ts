@@ -48,7 +48,7 @@ export interface LoadedSnapshot {
   readonly id: SnapshotId
   /** Timestamp of the newest record, in milliseconds since 1970. */
   readonly lastContainedLogTimestamp: number
-  /** The records by batch. Iterate only once, and before `onSnapshot` returns. */
+  /** The records, grouped by batch. They can be iterated only once, and only until `onSnapshot` returns. */
   readonly batches: Iterable<readonly MetadataRecord[]>
 }
 
@@ -63,7 +63,7 @@ export interface MetadataLogListener {
   onCommitted(batch: CommittedBatch): void
   /** A control batch was committed. It contains no metadata records. */
   onControlBatch?(lastOffset: number): void
-  /** Called once, when everything that the leader had committed was delivered. */
+  /** Called once, when the listener has received all records that the leader had committed. */
   onCaughtUp?(): void
   /**
    * The leader changed. A new leader is told only after all earlier records were delivered to `onCommitted`. Records
@@ -79,7 +79,6 @@ export interface AppendedRange {
 }
 
 export interface MetadataLog {
-  /** The id of this node. */
   readonly nodeId: number
   /** The leader that was last announced to the listeners. */
   readonly leader: LeaderAndEpoch
@@ -95,8 +94,8 @@ export interface MetadataLog {
    */
   append(epoch: number, records: readonly MetadataRecord[]): AppendedRange
   /**
-   * Resolves when everything below `offset` is committed. Rejects with NotLeaderError if this node loses leadership in
-   * `epoch` before.
+   * Resolves when all records below `offset` are committed. Rejects with NotLeaderError if this node first loses its
+   * leadership of `epoch`.
    */
   whenCommitted(epoch: number, offset: number): Promise<void>
   /** Resigns leadership in `epoch`. Any voter, including this one, may become the next leader. */

@@ -15,7 +15,7 @@ export class ProducerIdBlocks {
   readonly #onFailure: (error: unknown) => void
   #next = 0
   #end = 0
-  /** Request the next block at this id. */
+  /** When the ids handed out reach this threshold, the next block is prefetched. */
   #prefetch = 0
   #nextBlock: ProducerIdBlock | null = null
   #underway: Promise<boolean> | null = null
@@ -40,7 +40,7 @@ export class ProducerIdBlocks {
       if (!(await this.#fetch())) throw new ApiError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     }
     const id = this.#next++
-    // If this request fails, the next id triggers another one.
+    // Prefetch the next block. If the request fails, the next call retries it.
     if (id >= this.#prefetch && this.#nextBlock === null) void this.#fetch()
     return id
   }

@@ -25,7 +25,7 @@ import type { MetadataRecord } from './record.js'
 import { decodeFrame, encodeFrame } from './record-frame.js'
 import { kraftVersionToRecord, type QuorumChange, type VoterSet, votersFromRecord, votersToRecord } from './voters.js'
 
-/** A data batch is closed at this size. */
+/** The writer starts a new data batch when the current one reaches this size. */
 const BATCH_BYTES_MIN = 1024 * 1024
 /** Maximum batch size to accept. Kafka writes up to 8 MiB of records plus overhead. */
 const BATCH_BYTES_MAX = 64 * 1024 * 1024
@@ -209,7 +209,7 @@ export function openSnapshot(
   return checkedSnapshot(id, path, () => readBatches(disk, path))
 }
 
-/** Like `openSnapshot`, for the content of the file at `path`. */
+/** Opens and verifies a snapshot whose file has already been read into `bytes`. */
 export function openSnapshotBytes(id: SnapshotId, path: string, bytes: Buffer): OpenedSnapshot {
   const read = (position: number, length: number): Buffer => bytes.subarray(position, position + length)
   return checkedSnapshot(id, path, () => batchesIn({ size: bytes.length, read }))
@@ -275,7 +275,7 @@ export function readSnapshotTimestamp(disk: Disk, path: string): number | null {
     }
   } catch (error) {
     if (error instanceof ColdRead) throw error
-    // A damaged snapshot is handled when it is opened.
+    // Ignore damage here. It is handled when the snapshot is opened.
   }
   return null
 }

@@ -34,7 +34,7 @@ export function readStoredImage(disk: Disk, folder: string): MetadataImage {
       }
     }
   } catch {
-    // The quorum repairs or reports the damage when it opens the log.
+    // Ignore damage here. The raft layer repairs or reports it when opening the log.
   }
   return state
 }

@@ -17,7 +17,7 @@ export interface FeatureSupport {
   readonly max: number
   /** The levels that Kafka's formatting finalizes, by metadata.version in ascending order. */
   readonly defaults: readonly { readonly metadataVersion: number; readonly level: number }[]
-  /** Required levels of other features. */
+  /** Dependencies on other features: this feature's `level` requires `feature` at `minLevel` or higher. */
   readonly needs: readonly { readonly level: number; readonly feature: string; readonly minLevel: number }[]
   readonly reason: string
 }

@@ -68,7 +68,7 @@ export function writeLinkReport(report: LinkReport): Tagged {
   return REPORT_TAG.write(report)
 }
 
-/** The report in a response. It is empty if the node does not know the tag. */
+/** Reads the voter connectivity report from a response. The report is empty if the tag is missing or invalid. */
 export function readLinkReport(response: Tagged): LinkReport {
   try {
     const report = REPORT_TAG.read(response)
@@ -80,8 +80,8 @@ export function readLinkReport(response: Tagged): LinkReport {
 }
 
 /**
- * Returns the links among `voters` that do not work. An older or unreachable voter sends no report. It is assumed to
- * have the same problems as the leader, and no alternative addresses.
+ * Returns the broken connections among `voters`. A voter that is unreachable or runs an older version sends no report.
+ * Such a voter is assumed to have the same problems as the leader, and no alternative addresses.
  */
 export function brokenLinks({ links }: LinkReport, leader: number, voters: readonly number[]): VoterLink[] {
   return voters.flatMap(from => {

@@ -5,7 +5,7 @@ import { type InputOf, type ValueOf, ZERO_UUID } from '#protocol/schema.js'
 /** The supported levels of kraft.version. */
 export const kraftVersions = { min: 0, max: 1 } as const
 
-/** A replica of the metadata log: a node and the log directory with its copy (KIP-853). */
+/** Identifies a replica of the metadata log by node id and directory id (KIP-853). */
 export interface ReplicaKey {
   readonly id: number
   /** The directory id as text; the zero uuid if it is unknown (static voters, old peers). */
@@ -92,19 +92,19 @@ export function describeAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Adds a voter; null if its id already exists. */
+/** Returns the voter set with `voter` added; null if its id is already in the set. */
 export function withVoter(voters: VoterSet, voter: Voter): VoterSet | null {
   return findVoter(voters, voter.key.id) === undefined ? voterSet([...voters, voter]) : null
 }
 
-/** Removes this replica; null if it is not a voter or is the last one. */
+/** Returns the voter set without the replica `key`; null if that replica is not a voter or is the only voter. */
 export function withoutVoter(voters: VoterSet, key: ReplicaKey): VoterSet | null {
   const voter = findVoter(voters, key.id)
   if (voter === undefined || !sameReplica(voter.key, key) || voters.length === 1) return null
   return voters.filter(other => other !== voter)
 }
 
-/** Replaces the entry of a voter; null if it is not a voter. */
+/** Returns the voter set with this voter's entry replaced; null if the voter is not in the set. */
 export function withUpdatedVoter(voters: VoterSet, voter: Voter): VoterSet | null {
   if (!isVoter(voters, voter.key)) return null
   return voters.map(other => (other.key.id === voter.key.id ? voter : other))
@@ -193,7 +193,7 @@ export class QuorumHistory {
     return this.#changes.findLast(change => change.voters !== undefined)?.offset ?? null
   }
 
-  /** The voters before the current ones; the current ones if there were no others. */
+  /** The previous voter set, or the current one if the voters have never changed. */
   get previousVoters(): VoterSet {
     const { votersOffset } = this
     return votersOffset === null ? this.#staticVoters : (this.votersAt(votersOffset - 1) ?? this.voters)

@@ -1,6 +1,6 @@
 /** Converts IP addresses between text and 4 or 16 bytes in network order. */
 
-/** The bytes of an address. Text that is not an IP address becomes 0.0.0.0. */
+/** Converts an IP address from text to bytes. Invalid text becomes 0.0.0.0. */
 export function addressBytes(text: string): Buffer {
   const [address = ''] = text.split('%')
   if (!address.includes(':')) {
@@ -24,7 +24,7 @@ export function addressBytes(text: string): Buffer {
   return result
 }
 
-/** The text of an address of 4 or 16 bytes; null for any other length. */
+/** Formats a 4-byte or 16-byte IP address as text; null for any other length. */
 export function addressText(bytes: Uint8Array): string | null {
   if (bytes.length === 4) return bytes.join('.')
   if (bytes.length !== 16) return null

@@ -7,7 +7,7 @@ import type { LocalRequests } from './controller-channel.js'
 import { PeerError } from './peer.js'
 import { UnsupportedVersionError, VersionedPeer } from './versioned-peer.js'
 
-/** The client id of a node's own requests. Fault injection and traces ignore it. It grants no permission. */
+/** The client id of internal requests, which fault injection and tracing skip. The id grants no permissions. */
 export const OWN_CLIENT_ID = 'ottla-internal'
 
 /** Sends requests to any broker of the cluster, this one included. */
@@ -48,11 +48,11 @@ export interface ConnectedBrokersParts {
 const IDLE_SHARE = 0.9
 
 /**
- * One connection to each broker, opened by the first request. It is closed when it was idle for long, and when the
- * broker is fenced, registers again or has another address. That rejects the requests in progress, so that callers need
- * not wait for a dead broker until the request times out.
+ * Keeps one connection to each broker, opened by the first request. A connection closes after a long idle time, or when
+ * its broker is fenced, re-registers or changes its address. Closing rejects the pending requests, so that callers do
+ * not wait for a dead broker until the timeout.
  *
- * Responses arrive in the order of the requests. Use a separate instance for requests that may wait for replication.
+ * Responses arrive in request order. Use a separate instance for requests that may wait for replication.
  */
 export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
   readonly name: string
@@ -128,7 +128,7 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     return link
   }
 
-  /** Where a broker listens. Null if it is not registered or is fenced, because it then leads no partition. */
+  /** Returns a broker's address. Null for an unregistered or fenced broker, which leads no partitions. */
   #placeOf(nodeId: number): Place | null {
     const broker = this.#parts.image().cluster.broker(nodeId)
     const endpoint = broker?.endpoints.find(({ name }) => name === this.#parts.interBrokerListener)
@@ -155,7 +155,7 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
   }
 }
 
-/** Where a process of a broker listens. */
+/** The listener address of one broker process. */
 interface Place {
   readonly nodeId: number
   readonly brokerEpoch: number

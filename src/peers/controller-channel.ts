@@ -50,7 +50,7 @@ export interface QuorumControllerChannelParts {
 }
 
 const BACK_OFF = doubling(10, 200)
-/** How long the connection to a former controller stays open for responses that are on their way, ms. */
+/** How long the connection to a former controller stays open for responses in flight. */
 const LAST_RESPONSES_MS: Millis = 100
 
 /** The connection to a controller. */
@@ -154,7 +154,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     }
   }
 
-  /** Logs the first failure after a response as a warning, and further ones at level debug. */
+  /** Logs a failure. The first one since the last response is a warning; repeats are logged at debug level. */
   #report(place: ControllerPlace, api: string, error: PeerError): void {
     const fields = { controllerId: place.kind === 'remote' ? place.nodeId : null, api, error: error.message }
     const text = 'the connection to the controller failed, retrying'

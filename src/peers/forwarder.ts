@@ -34,7 +34,7 @@ export interface ForwarderParts {
 
 /** Requests that change nothing, so this node need not catch up. */
 const READ_ONLY_KEYS: ReadonlySet<number> = new Set([DescribeQuorum.key, ListPartitionReassignments.key])
-/** How often to ask for the high watermark while the quorum does not know it, ms. */
+/** The retry interval while the quorum leader does not yet know its high watermark. */
 const ASK_AGAIN_MS: Millis = 20
 
 /** Forwards client requests to the active controller, in an Envelope with their principal and address (KIP-590). */
@@ -49,7 +49,7 @@ export class Forwarder {
     return this.#parts.isLocal()
   }
 
-  /** When a request that arrives now times out: a time of `Clock.now()`. */
+  /** Returns the deadline, in `Clock.now()` time, for a request that arrives now. */
   deadline(): Millis {
     return this.#parts.clock.now() + this.#parts.requestTimeoutMs
   }
@@ -80,7 +80,7 @@ export class Forwarder {
     return response
   }
 
-  /** Waits until this node has all committed metadata. A failure is only logged, as the change itself succeeded. */
+  /** Waits for this node to catch up on committed metadata. Errors are only logged, as the request has succeeded. */
   async catchUp(deadline: Millis): Promise<void> {
     try {
       await this.confirm(deadline)

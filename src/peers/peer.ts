@@ -16,7 +16,6 @@ export interface PeerOptions {
   readonly host: string
   readonly port: number
   readonly clientId: string
-  /** How long connecting may take, ms. */
   readonly connectTimeoutMs: Millis
   /** How long a response may take, ms. Then the connection is closed. */
   readonly requestTimeoutMs: Millis

@@ -5,10 +5,10 @@ import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 const WARN_AFTER_MS: Millis = 5000
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
-/** A failure this long after the previous failure starts a new outage, because the peer was not called in between. */
+/** Failures further apart than this count as separate outages, because the peer was not called in between. */
 const PAUSE_MS_MAX: Millis = 60_000
 const ADDRESSES_MAX = 1000
-/** The logged cause is cut to this length, because it may quote text from the peer. */
+/** The maximum length of a logged failure cause, which may quote text from the peer. */
 const CAUSE_LENGTH_MAX = 300
 
 /** A network whose users report whether their peers respond. */
@@ -24,7 +24,7 @@ interface Outage {
   isReported: boolean
 }
 
-/** Logs when a peer stays unreachable and when it returns. Connections to one kind of listener share an instance. */
+/** Logs peer outages and recoveries. All connections to the same kind of listener share one instance. */
 export class Reachability {
   readonly #peer: string
   readonly #clock: Clock

@@ -49,7 +49,7 @@ export interface RaftDriverOptions {
   readonly random: Random
   readonly logger: Logger
   readonly channel: RaftChannel
-  /** `controller.quorum.append.linger.ms`. With 0, the appends of one turn of the event loop are written at its end. */
+  /** `controller.quorum.append.linger.ms`. With 0, appends are written at the end of the current event loop turn. */
   readonly lingerMs: Millis
   readonly snapshotLimits: SnapshotLimits
   /** The node fetches no more metadata while this many bytes wait to be written. */
@@ -161,10 +161,7 @@ export class RaftDriver implements MetadataLog {
     return this.#feed.leader
   }
 
-  /**
-   * The leader that this node knows now; listeners may not have been told yet. `address` is that of the controller
-   * listener, null if unknown.
-   */
+  /** The current leader, which listeners may not know yet. `address` is its controller listener; null if unknown. */
   get leaderPlace(): LeaderPlace {
     const { leaderId, epoch, leaderAddress: address } = this.#raft
     return { leaderId, epoch, address: address && this.#addresses.routes.resolve(leaderId, address) }
@@ -193,7 +190,6 @@ export class RaftDriver implements MetadataLog {
     return this.#raft.endOffset + this.#buffer.recordCount
   }
 
-  /** The current voters. */
   get voters(): VoterSet {
     return this.#raft.voters
   }
@@ -247,8 +243,8 @@ export class RaftDriver implements MetadataLog {
   // Requests from other nodes
 
   /**
-   * Passes a request to the machine. `onGone` receives a function that cancels the request when nobody needs the
-   * response any more. Does not reject while the driver runs.
+   * Passes a request to the machine. The promise never rejects while the driver is running. `onGone` receives a cancel
+   * function, which the caller can invoke when it no longer needs the response.
    */
   ask(call: InboundCall, onGone?: (giveUp: () => void) => void): Promise<ResultWithBytes> {
     if (call.api === 'updateVoter') return this.#addresses.checks.update(call)
@@ -268,12 +264,12 @@ export class RaftDriver implements MetadataLog {
     return result
   }
 
-  /** `ask` as a function for wire-requests.ts. */
+  /** Returns `ask` as a standalone function with `onGone` bound. */
   asker(onGone?: (giveUp: () => void) => void): Ask {
     return call => this.ask(call, onGone)
   }
 
-  /** Voters and observers as the leader sees them, and on request the links between the voters. */
+  /** Answers DescribeQuorum. If the request asks for it, also reports which voters can reach each other. */
   describeQuorum(request: DescribeQuorumRequest): Promise<DescribeQuorumResponse> {
     const describe = () => answerDescribeQuorum(this.asker(), request, time => this.wallTimeOf(time))
     const scope = readLinkScope(request)
@@ -292,7 +288,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'closing' || this.#state === 'closed') return
     if (this.#state === 'running') {
       this.#flush()
-      // A snapshot may wait for a stalled disk, which must not delay the resignation.
+      // Await the snapshot only after resigning, so that a stalled disk cannot delay the resignation.
       const snapshotEnded = this.#snapshotter.close()
       await this.#drain()
       await new Promise<void>(resolve => {
@@ -381,7 +377,7 @@ export class RaftDriver implements MetadataLog {
     })
   }
 
-  /** Passes buffered appends to the machine. They precede other events, because callers already have their offsets. */
+  /** Passes buffered appends to the machine before other events, because their offsets are already assigned. */
   #stepAppends(): void {
     if (this.#buffer.recordCount === 0) return
     this.#isFlushDue = false
@@ -442,7 +438,7 @@ export class RaftDriver implements MetadataLog {
     }
   }
 
-  /** Runs work that follows a wait for the disk, unless the driver has stopped in the meantime. */
+  /** Runs a callback after a disk operation, unless the driver has stopped in the meantime. */
   #whileRunning(work: () => void): void {
     if (this.#state !== 'faulty' && this.#state !== 'closed') this.#guarded(work)
   }
@@ -518,7 +514,7 @@ export class RaftDriver implements MetadataLog {
   #call(effect: Extract<RaftEffect, { type: 'call' }>): void {
     const { call, correlationId } = effect
     const send = (): void => this.#send(effect)
-    // Fetches of anonymous replicas and of brokers need not wait for the disk, because they never count for a commit.
+    // Send anonymous and broker fetches without waiting for the disk, because they cannot advance the high watermark.
     const isFetch = call.api === 'fetch' || call.api === 'fetchSnapshot'
     if (isFetch && (call.replica.id < 0 || !this.#options.config.isController)) send()
     else this.#outbox.add(send, () => this.#raft.awaits(correlationId))
@@ -593,7 +589,7 @@ export class RaftDriver implements MetadataLog {
       if (cause !== null) setAllAside(log.state, { ...cause, timeMs: clock.wallTime() })
       this.#history.installing(checked, this.guard.leader)
     })
-    // Process this event first: the machine must not continue with the old log.
+    // Put the result at the front of the event queue, so that the machine does not continue with the old log.
     if (snapshot === null) {
       this.#queue.unshift({ type: 'snapshotRejected', id })
     } else {

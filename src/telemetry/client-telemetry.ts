@@ -18,12 +18,12 @@ import { PushedMetrics } from './pushed-metrics.js'
 import { compileSubscription, matchSubscriptions, type Subscription, type TelemetryClient } from './subscriptions.js'
 
 /**
- * Beyond this many client instances, the one that has been silent longest is forgotten. That client can go on, because
- * its subscription id stays the same.
+ * The maximum number of tracked client instances. Beyond it, the least recently used one is evicted. An evicted client
+ * can keep pushing, because its subscription id stays the same.
  */
 export const INSTANCES_MAX = 16_384
 const RESERVED_IDS = [ZERO_UUID, 'AAAAAAAAAAAAAAAAAAAAAQ']
-/** A client uses the first of these compression types that it supports. */
+/** The accepted compression types, in order of preference. */
 const COMPRESSIONS = ['zstd', 'lz4', 'gzip', 'snappy'] as const
 /** How long the last metrics of a closed client are kept, so that a scrape or an export still sees them. */
 const LAST_VALUES_MS: Millis = 120_000

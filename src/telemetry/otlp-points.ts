@@ -19,7 +19,7 @@ export interface Point {
   readonly name: string
   /** The value never decreases. */
   readonly isCounter: boolean
-  /** The value is the change since the last push. */
+  /** Whether the value is a delta since the last push. */
   readonly isDelta: boolean
   readonly resource: readonly Attribute[]
   readonly attributes: readonly Attribute[]

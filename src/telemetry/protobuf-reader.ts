@@ -13,7 +13,7 @@ export class ProtobufReader {
   readonly #bytes: Buffer
   readonly #end: number
   #type = VARINT
-  /** The current value is between these positions. */
+  /** The start position of the current field's value, which ends at `#at`. */
   #valueAt = 0
   #at: number
 

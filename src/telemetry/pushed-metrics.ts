@@ -30,7 +30,7 @@ export interface ClientSeries {
 
 interface PushingClient {
   readonly clientId: string
-  /** The values by series. A key is the name and the labels as JSON, which needs far less memory than objects. */
+  /** The latest value of each series. Keys are JSON strings of the name and labels, to save memory. */
   readonly values: ReadonlyMap<string, number>
   /** The series that add up deltas. They stay when a push does not mention them. */
   readonly summed: ReadonlySet<string>
@@ -38,20 +38,20 @@ interface PushingClient {
   readonly expiresAt: Millis
 }
 
-/** The latest values of the metrics of clients. At a limit, new series are left out and known ones continue. */
+/** Stores the latest client metric values. At a limit, new series are dropped but existing ones still update. */
 export class PushedMetrics {
   readonly #clients = new Map<string, PushingClient>()
   readonly #bytesMax: number
   #bytes = 0
   #sweepAt: Millis = -Infinity
-  /** Points of all pushes so far that were left out because of a limit. */
+  /** The total number of data points that were dropped because of a limit. */
   dropped = 0
 
   constructor(bytesMax = BYTES_MAX) {
     this.#bytesMax = bytesMax
   }
 
-  /** Stores the values of a push. Throws ProtocolError for invalid bytes, and then changes nothing. */
+  /** Stores the values of a push. If the payload is invalid, throws ProtocolError and stores nothing. */
   add(push: Push, now: Millis): void {
     const { points, refused } = wantedPoints(push)
     this.dropped += refused
@@ -108,7 +108,7 @@ function estimateBytes(id: string): number {
   return Math.max(SERIES_BYTES, 64 + 2 * id.length)
 }
 
-/** Reads the subscribed points of a push by series, and counts the points that a limit excludes. */
+/** Extracts a push's subscribed data points, keyed by series id. `refused` counts those that exceed a limit. */
 function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, Point>; refused: number } {
   const points = new Map<string, Point>()
   let wanted = 0

@@ -8,7 +8,7 @@ import type { BalancerParts, startBalancer } from './start-balancer.js'
 
 let start: typeof startBalancer | null = null
 
-/** Loads the code of automatic balancing. After that, a controller starts it without waiting. */
+/** Loads the balancer module, so that a controller can later start the balancer synchronously. */
 export async function loadBalancer(): Promise<void> {
   start ??= (await import('./start-balancer.js')).startBalancer
 }
@@ -21,7 +21,7 @@ export class BalancerSwitch implements ControllerWatcher {
   driver: BalancerDriver | null = null
   readonly counts: MoveCounts = {}
   readonly #parts: BalancerParts
-  /** The state of the active controller while the code is loading. */
+  /** The active controller's latest image and configuration, kept until the balancer's code has loaded. */
   #waiting: { readonly image: MetadataImage; readonly config: BrokerConfig } | null = null
   #isLoading = false
 

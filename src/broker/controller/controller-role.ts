@@ -107,7 +107,7 @@ export class ControllerRole {
     this.#registrar?.controllerChanged()
     this.deadBrokers?.controllerChanged(leads)
     const last = quorum.lastHeardLeader
-    // Report each contact with a previous leader only once. Later, its broker may have registered again.
+    // Report the previous leader's last contact time only once, because its broker may re-register afterwards.
     if (!leads || last === null || last.nodeId === leaderId || last === this.#lastHeard) return
     this.#lastHeard = last
     this.driver.run(brokerSilentSince(last.nodeId, last.at)).catch((error: unknown) => {

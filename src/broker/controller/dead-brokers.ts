@@ -21,10 +21,10 @@ export interface DeadBrokersParts {
 
 /** The pauses before each probe of a broker, ms. A dying process may close its listener after its connections. */
 const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
-/** How often brokers without a heartbeat connection are checked, ms. */
+/** The interval between probes of brokers that have no heartbeat connection. */
 const SWEEP_MS: Millis = 1000
 const CONNECT_MS_MAX: Millis = 1000
-/** Another process may replace a broker that has no connection and was silent for this long, ms. */
+/** How long a disconnected broker must be silent before another process may take over its id. */
 const SILENT_MS: Millis = 500
 /** The maximum number of concurrent attempts to connect. */
 const TRIES_MAX = 50
@@ -52,7 +52,7 @@ export class DeadBrokers implements HeartbeatWatch {
     this.#parts = parts
   }
 
-  /** Records a broker's heartbeat, and watches its connection so that the broker is probed when that closes. */
+  /** Records a broker's heartbeat. When the heartbeat's connection closes, the broker is probed. */
   heard(
     brokerId: number,
     epoch: number,
@@ -74,8 +74,8 @@ export class DeadBrokers implements HeartbeatWatch {
   }
 
   /**
-   * Handles the registration of a new process with a known broker id. Fences the old process if it is silent and has no
-   * connection to this controller, because a running broker would have one.
+   * Handles a new process that registers with a known broker id. Fences the old process if it has stopped sending
+   * heartbeats and has no connection to this controller. A running broker would be connected.
    */
   async registering(brokerId: number, incarnationId: string): Promise<void> {
     const { image, clock } = this.#parts

@@ -27,7 +27,7 @@ export class LocalController implements LocalRequests {
   /** Whether the broker's last registration is still waiting or has timed out. */
   #isRegistrationLate = false
 
-  /** `timeoutMs` is the timeout of the direct calls. */
+  /** `timeoutMs` applies to requests that go directly to the controller in this process. */
   constructor(controller: ControllerRequests, others: LocalRequests, timeoutMs: Millis) {
     this.#controller = controller
     this.#others = others
@@ -74,7 +74,7 @@ function directCommand(apiKey: number, request: unknown): Command<unknown> | nul
   }
 }
 
-/** Stands for the controller on a node without the role `controller`. */
+/** A stub for nodes without the controller role. It rejects requests with NOT_CONTROLLER. */
 export const noController: ControllerRequests = {
   run: () => Promise.reject(new ApiError(ErrorCode.NOT_CONTROLLER)),
 }

@@ -84,9 +84,9 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
 }
 
 /**
- * Creates the network with which a controller-only node connects to brokers. Such a node must be able to start without
- * TLS stores and a SASL login for the brokers' listener. So they are loaded for the first connection, and again after a
- * failure or a change of their options.
+ * Creates the network with which a controller-only node connects to brokers. The TLS stores and SASL login for the
+ * brokers' listener are loaded at the first connection, so that the node can start without them. They are reloaded
+ * after a failure or an option change.
  */
 function controllersNetwork({ ports, config }: BalancerParts, listener: string, closed: AbortSignal): Network {
   let opened: {

@@ -108,8 +108,8 @@ export class CoordinatorLeadership implements MetadataSubscriber {
   readonly #groups: Groups
   readonly #wallTime: () => number
   /**
-   * The logs of the partitions that this broker leads. A new epoch of this leader gets the same log object, so the
-   * coordinator does not load the partition again.
+   * The logs of the partitions that this broker leads. If only the leader epoch changes, the log object is reused, so
+   * that the coordinator does not reload the partition.
    */
   readonly #led = new Map<Partition, ShardLog>()
 

@@ -42,8 +42,8 @@ export class ShareState implements MetadataSubscriber {
   readonly #cluster: ClusterView
   readonly #connections: ConnectedBrokers[] = []
   /**
-   * The partitions that this broker leads. A new epoch of this leader gets the same log object, so the coordinator does
-   * not load the partition again.
+   * The partitions that this broker leads. If only the leader epoch changes, the log object is reused, so that the
+   * coordinator does not reload the partition.
    */
   readonly #led = new Map<number, { readonly partition: Partition; readonly log: ShardLog }>()
   #coordinator: ShareCoordinator | null = null

@@ -78,7 +78,7 @@ export class Transactions {
     return [...this.#connections, this.#markers]
   }
 
-  /** Closes the coordinator. The next leaders of its partitions continue all transactions. */
+  /** Closes the coordinator. Open transactions continue on the new leaders of the coordinator's partitions. */
   close(): void {
     this.coordinator.close()
     this.#markers.close()

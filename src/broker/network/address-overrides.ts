@@ -7,7 +7,7 @@ const OPTION = 'max.connections.per.ip.overrides'
 /** Resolves the hosts in `max.connections.per.ip.overrides` to addresses when the option changes, as Kafka does. */
 export class AddressOverrides {
   readonly #network: Network
-  /** The last value of the option that `update` has seen. Null after a failed lookup, so that it is repeated. */
+  /** The option value that `update` last saw. Reset to null after a failed DNS lookup, to force a retry. */
   #text: string | null = ''
   #byAddress: ReadonlyMap<string, number> = new Map()
 

@@ -3,7 +3,7 @@ import type { Channel, Response, Responses } from '../../request/raw-handler.js'
 import { OWN_PROCESS } from '../../request/request-context.js'
 import { OWN_SESSION } from '../../security/session.js'
 
-/** Stands in for the connection of one request that a node sends to itself. */
+/** A stand-in connection for one request that a node sends to itself. */
 export class OwnChannel implements Channel, Responses, Response {
   readonly id = OWN_PROCESS
   readonly listenerName: string

@@ -95,7 +95,7 @@ export async function listen(
   }
 }
 
-/** Builds the server limits for the start of a node, which make all new connections wait. */
+/** Builds the server limits used during startup. They make all new connections wait. */
 export function buildClosedLimits(config: BrokerConfig, overrides: AddressOverrides): ServerLimits {
   return { ...buildLimits(config, overrides), connectionsMax: 0, protectedListener: null }
 }

@@ -62,8 +62,8 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
 }
 
 /**
- * Defines the topic of remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
- * has no size limit. A record must never be lost, because local segments are deleted once it says they were copied.
+ * Defines the topic for remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
+ * has no size limit. No record may be lost, because a local segment is deleted once a record marks it as copied.
  */
 function defineMetadataTopic({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
   const configs = {

@@ -25,8 +25,8 @@ const REMEDY =
   'records, or move these replicas to other brokers.'
 
 /**
- * Throws LogError if a broker without a store has a tiered topic in its log directories. It only reads, so call it
- * before they are opened.
+ * Throws LogError if the log directories contain a tiered topic but no remote store is configured. The check is
+ * read-only. Call it before the directories are opened.
  */
 export function expectNoTieredLogs(config: BrokerConfig, disk: Disk): void {
   const { node } = config

@@ -12,7 +12,7 @@ export async function loadTiering(): Promise<void> {
   open ??= (await import('./start-tiering.js')).openTiering
 }
 
-/** Runs tiered storage on a broker that has a store. Other brokers load none of its code. */
+/** Runs tiered storage if the broker has an object store configured. Otherwise that code is never loaded. */
 export class TieringSwitch implements MetadataSubscriber {
   readonly name = 'tiered storage'
   #tiering: RunningTiering | null = null

@@ -26,7 +26,7 @@ const CODES = [
   ['permissionType', PermissionType],
 ] as const
 
-/** Creates ACLs, each of which succeeds or fails alone. One that exists already succeeds without a record. */
+/** Creates ACLs. Each succeeds or fails independently. An existing ACL succeeds without writing a record. */
 export function createAcls({ creations }: CreateAclsRequest): Command<CreateAclsResponse> {
   return ({ image, random }) => {
     const created = new Map<string, NewAcl>()

@@ -16,7 +16,7 @@ import type { Command, CommandResult, ControllerContext } from '../command.js'
 /** Limits on the number of tokens and on the total length of a token's principals, as any user may create tokens. */
 export const TOKENS_MAX = 50_000
 const PRINCIPALS_LENGTH_MAX = 4096
-/** The most tokens that one sweep removes. */
+/** The maximum number of expired tokens to remove in one pass. */
 const SWEEP_TOKENS_MAX = 1000
 
 export interface NewToken extends Pick<DelegationToken, 'owner' | 'requester' | 'renewers'> {
@@ -63,7 +63,7 @@ export function renewToken({ hmac, requester, periodMs }: TokenChange, now: Mill
   }
 }
 
-/** Lets a token expire after `periodMs`, and responds with that time. A negative period removes it at once. */
+/** Sets a token to expire after `periodMs` and returns the expiry time. A negative period deletes the token. */
 export function expireToken({ hmac, requester, periodMs }: TokenChange, now: Millis): Command<Millis> {
   return context => {
     const token = findToken(context, hmac)

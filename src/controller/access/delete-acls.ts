@@ -17,7 +17,7 @@ import { type Command, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.
 const EXAMINED_MAX = 20_000_000
 const LISTED_MAX = 100_000
 
-/** Deletes the ACLs that filters match. An ACL that several filters match is in the result of each. */
+/** Deletes the ACLs that match the filters. An ACL that matches several filters is listed under each one. */
 export function deleteAcls({ filters }: DeleteAclsRequest): Command<DeleteAclsResponse> {
   return ({ image: { acls } }) => {
     const ids = new Set<string>()

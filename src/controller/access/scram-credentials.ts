@@ -12,11 +12,11 @@ import { type Command, type ItemError, itemError, NO_ERROR, USER_RECORDS_MAX } f
 
 type Change = AlterUserScramCredentialsRequest['deletions' | 'upsertions'][number]
 
-/** The size of a salt is limited because it is sent to every client that names the user, before the login. */
+/** The maximum salt size. It is limited because any client that knows the user name gets the salt before login. */
 const SALT_BYTES_MAX = 1024
 const TWICE = itemError(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
 
-/** Deletes, creates and replaces SCRAM credentials. Each user may appear once, and succeeds or fails alone. */
+/** Alters SCRAM credentials. Each user may appear only once, and succeeds or fails independently. */
 export function alterScramCredentials(
   request: AlterUserScramCredentialsRequest,
 ): Command<AlterUserScramCredentialsResponse> {

@@ -16,14 +16,14 @@ import type { DirectoryReport } from './layout.js'
 import { readBalanceSettings } from './settings.js'
 
 const SLICE_MS: Millis = 1
-/** The pause between slices of planning. It lets a heartbeat run its several event loop turns without delay. */
+/** The pause between planning slices. It avoids delaying heartbeats, which take several event loop turns. */
 const REST_MS: Millis = 2
 /** The most concurrent DescribeLogDirs requests for all replicas. Decoding many at once would block the event loop. */
 const LARGE_REQUESTS_MAX = 2
 
 export interface BalancerDriverParts {
   readonly nodeId: number
-  /** The state of the active controller, and its options at this moment. */
+  /** The active controller's metadata. `config` is the controller's configuration when the balancer starts. */
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly controller: ControllerRequests

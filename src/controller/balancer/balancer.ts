@@ -23,11 +23,11 @@ import { type WrittenMoves, writeMoves } from './write-moves.js'
 
 export type BalancerEvent =
   | { readonly type: 'tick' }
-  /** The controller has replayed records. This event causes no request. */
+  /** The controller has replayed records. The balancer never emits a request in response to this event. */
   | { readonly type: 'replayed'; readonly delta: MetadataDelta; readonly config: BrokerConfig }
   | { readonly type: 'done'; readonly result: unknown }
 
-/** The pause between two rounds while there are moves. */
+/** The pause between balancing rounds while moves are planned or running. */
 const POLL_MS: Millis = 1000
 /** The most planned moves that one round considers. This bounds the duration of a round and the records it writes. */
 const CANDIDATES_MAX = 100
@@ -58,7 +58,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #round: Round | null = null
   #checkAt: Millis
   #pollAt: Millis
-  /** The nodes that need not be filled with replicas. Null before the first check, and while balancing is off. */
+  /** The nodes that are not new and so need no filling. Null before the first check and while balancing is off. */
   #settled: Set<number> | null
   #summary: ReplicaSummary | null = null
   #areOthersSilent = false
@@ -69,7 +69,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   readonly #retryAt = new Map<MoveReason, Millis>()
   /** When an administrator or a tool was last seen to move replicas. */
   #othersAt: Millis = Number.NEGATIVE_INFINITY
-  /** Whether moves of an administrator or a tool may still be running. The next check updates this. */
+  /** Whether reassignments by an administrator or a tool may still be running. Updated at each check. */
   #areOthersBusy = false
   #claim: string | null
   #claimAt: Millis
@@ -87,7 +87,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     this.#now = this.#checkAt = this.#pollAt = this.#claimAt = now
     this.#claim = claimOf(image.configs.of(ResourceType.BROKER, ''))
     const stored = storedState(image)
-    // An empty list of settled nodes means "unknown": it was stored while balancing was being switched off.
+    // Treat an empty list of settled nodes as unknown. Such a list is stored while balancing is being switched off.
     this.#settled = stored?.settled.length && this.#settings.isEnabled ? new Set(stored.settled) : null
     this.#running = new RunningMoves(image)
     this.#running.replace(stored?.moves ?? [])
@@ -110,7 +110,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (event.type === 'replayed') this.#observe(event.delta, event.config)
     else if (event.type === 'done') return this.#resume(event.result)
     else if (now >= this.deadline) {
-      // If this process was paused, restart the down times of all nodes, because their heartbeats are still unread.
+      // After a process pause, reset all nodes' downtime, because their heartbeats have not been read yet.
       if (now - this.deadline > this.#settings.quietMs) this.#nodes = new NodeWatch(this.#image.cluster, now)
       this.#round = this.#work()
       return this.#resume(undefined)
@@ -130,7 +130,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (offset === this.#ownOffset) return
     for (const id of delta.brokers.keys()) if (this.#nodes.update(id, this.#now)) this.#invalidatePlans()
     if (delta.brokers.size > 0 && topics.partitionCount === 0 && this.#settings.isEnabled) {
-      // Mark all nodes of an empty cluster as settled, so that manual placements of the first topics stay as they are.
+      // The cluster is empty. Treat no node as new, so that the balancer keeps manual placements of the first topics.
       this.#settled = new Set(cluster.brokers.keys())
       this.#pollAt = this.#now
     }
@@ -143,7 +143,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     for (const { key, losers } of othersMovesIn(delta, this.#running.byKey)) {
       const move = this.#running.byKey.get(key)
       if (move !== undefined) this.journal.ended(move, 'someone else has reassigned it')
-      // Stop filling a node from which an administrator removes replicas, because filling would undo that.
+      // Stop moving replicas onto a node from which an administrator removes replicas, so as not to undo that work.
       for (const id of losers) this.#settled?.add(id)
       this.#running.release(key)
       this.#yieldToOthers()
@@ -203,7 +203,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (!this.#settings.isEnabled) return this.journal.waits(null)
     this.#updateSettled(summary)
     const { reports, failures } = yield* describe(this.#upNodes, [])
-    // Abort if balancing was switched off or on meanwhile. That resets the settled nodes, which a repair must update.
+    // Abort if balancing was toggled meanwhile. Toggling resets `#settled`, which a repair needs to update.
     if (this.#settled === null) return
     this.#areOthersSilent = failures.size > 0 && [...reports.keys()].every(id => id === this.#nodeId)
     this.journal.unanswered(failures, this.#areOthersSilent)
@@ -250,7 +250,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return { reason, nodes: ascending(chosen.map(({ id }) => id)) }
   }
 
-  /** Counts leaving replicas as free space on full disks, so that their delayed deletion causes no further moves. */
+  /** Counts replicas that are leaving a full disk as free space, so that delayed deletion causes no extra moves. */
   #creditLeavingBytes(nodes: readonly NodeLayout[]): NodeLayout[] {
     const { fullPercent } = this.#settings
     const leaving = this.#running.leavingBytes(this.#settings, this.#now)

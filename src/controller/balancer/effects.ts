@@ -4,7 +4,7 @@ import type { Steps } from '../../base/slices.js'
 import type { Command } from '../command.js'
 import type { Reports } from './layout.js'
 
-/** A request of the balancer to its driver, which returns the result in a `done` event. */
+/** A request from the balancer to its driver. The driver returns the result in a `done` event. */
 export type BalancerRequest =
   /** Runs work in slices. */
   | { readonly type: 'compute'; readonly work: Steps<unknown> }

@@ -17,7 +17,7 @@ export interface LayoutInput {
   readonly image: MetadataImage
   readonly config: BrokerConfig
   readonly reports: Reports
-  /** Whether no other node responded. Only then are nodes without a report assumed to have free space. */
+  /** Whether all other nodes failed to respond. If so, nodes without a report are assumed to have free space. */
   readonly areOthersSilent: boolean
 }
 

@@ -15,8 +15,8 @@ export interface Wait {
 const OUTAGE_SHARE = 0.25
 
 /**
- * Tracks since when each node has been up or down. The metadata has no such times, so a new controller starts counting
- * from zero. A change of the controller can therefore delay a repair, but never make it start early.
+ * Tracks how long each node has been up or down. The metadata does not store these times, so a new controller counts
+ * from zero. A controller failover can therefore delay a repair, but never make it start early.
  */
 export class NodeWatch {
   readonly #cluster: ClusterImage
@@ -41,7 +41,7 @@ export class NodeWatch {
     return true
   }
 
-  /** Forgets the nodes that have left for good. */
+  /** Forgets the nodes that are unregistered and hold no replicas. */
   prune({ replicas }: ReplicaSummary): void {
     for (const id of this.#states.keys())
       if (!this.#cluster.brokers.has(id) && !replicas.has(id)) this.#states.delete(id)
@@ -52,7 +52,7 @@ export class NodeWatch {
     return isActiveBroker(this.#cluster, id) ? -1 : now - this.#sinceOf(id)
   }
 
-  /** The nodes whose replicas are to be re-created. */
+  /** Returns the nodes that are fenced and have been down for `nodeTimeoutMs`. Their replicas must be replaced. */
   gone(summary: ReplicaSummary, { nodeTimeoutMs }: BalanceSettings, now: Millis): number[] {
     const isFenced = (id: number) => this.#cluster.broker(id)?.fenced !== false
     return this.#down(summary).filter(id => isFenced(id) && this.downMs(id, now) >= nodeTimeoutMs)

@@ -8,7 +8,7 @@ import type { NodeWatch } from './node-watch.js'
 import type { BalanceSettings } from './settings.js'
 import { type OwnMove, partitionKey } from './state.js'
 
-/** A move between directories is given up if the broker has not begun to copy after this many requests. */
+/** A directory move is abandoned if the broker has not started copying after this many requests. */
 const REDIRECTS_MAX = 5
 
 export interface Review {
@@ -76,7 +76,7 @@ export class RunningMoves {
     return [...this.#arrived.values()].filter(({ at }) => now - at < ms).map(({ move }) => move)
   }
 
-  /** The bytes that each node is about to lose from a directory, or has lost but may not have deleted yet. */
+  /** Returns, per node, the size of the replicas that are moving away, or have moved but may not be deleted yet. */
   leavingBytes({ deleteDelayMs, checkIntervalMs }: BalanceSettings, now: Millis): Map<number, number> {
     const leaving = new Map<number, number>()
     for (const { from, to, directories, bytes } of [
@@ -112,7 +112,7 @@ export class RunningMoves {
     return reviewed
   }
 
-  /** Returns the completed part of a failed move whose replicas reached their nodes but not their directories. */
+  /** If a failed move reached its target nodes but not its directories, returns the node-level part; else null. */
   #arrivalAtNodes(move: OwnMove): OwnMove | null {
     const { from, to } = move
     const isThere = this.#image.topics.partitionById(move.topicId, move.partition)?.replicas.join() === to.join()

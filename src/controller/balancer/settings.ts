@@ -13,7 +13,7 @@ export interface BalanceSettings {
   readonly quietMs: Millis
   /** How long to wait before planning again if no move of the last plan has completed. */
   readonly retryMs: Millis
-  /** The longest wait for a node to return or catch up, or for a command to release its claim. */
+  /** The maximum wait for a node to return or catch up, or for a command to release its claim on the cluster. */
   readonly waitMsMax: Millis
   /** After a move, a partition is not moved again to relieve a full disk for this long. */
   readonly restMs: Millis

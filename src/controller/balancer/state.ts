@@ -1,6 +1,6 @@
 /**
- * The stored state of the balancer, from which the next controller continues. It is kept in a dynamic cluster option,
- * which Kafka's nodes can replay, and is written in one batch with its reassignments and throttles.
+ * The balancer's persistent state, from which the next controller resumes. It is stored as a dynamic cluster option, so
+ * that Kafka nodes can replay it. It is written in the same batch as the related reassignments and throttles.
  */
 import { type MetadataImage, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { Move } from '../../planner/goal.js'
@@ -11,7 +11,7 @@ export const STATE_OPTION = 'auto.balance.state'
 export const REASONS = ['repair', 'relief', 'fill'] as const
 export type MoveReason = (typeof REASONS)[number]
 
-/** A move of automatic balancing. It adds at most one node. */
+/** A replica move started by the balancer. It adds at most one node to the partition. */
 export interface OwnMove extends Move {
   readonly topicId: string
   readonly reason: MoveReason

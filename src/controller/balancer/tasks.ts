@@ -8,7 +8,7 @@ import type { MoveReason } from './state.js'
 
 export interface BalanceTask {
   readonly reason: MoveReason
-  /** The nodes that are gone, have a full disk, or are new. */
+  /** The nodes that this task concerns: lost nodes, nodes with a full disk, or new nodes. */
   readonly nodes: readonly number[]
 }
 
@@ -79,8 +79,8 @@ function reduceToOneSwap(move: Move, racks: Racks): Move {
 }
 
 /**
- * Whether a move helps to fill the new nodes, in which case `counts` is updated. A move between two new nodes must even
- * out their replica counts. Evening out their bytes might never finish, because sizes change.
+ * Returns whether a move helps to fill the new nodes, and if so applies it to `counts`. A move between two new nodes
+ * helps only if it evens out their replica counts. Balancing their bytes might never finish, because sizes change.
  */
 function evensCounts({ from, to }: Move, filled: readonly number[], counts: Map<number, number>): boolean {
   const source = from.find(id => !to.includes(id))

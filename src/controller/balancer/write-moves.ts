@@ -25,7 +25,7 @@ const FREE_SPACE_TOLERANCE = 0.001
 export interface MoveChanges {
   readonly input: LayoutInput
   readonly settings: BalanceSettings
-  /** The nodes that need not be filled. Null while balancing is off, and before its first check. */
+  /** The nodes that are not new and so need no filling. Null before the first check and while balancing is off. */
   readonly settled: readonly number[] | null
   readonly running: readonly OwnMove[]
   /** Running moves to cancel. */
@@ -33,7 +33,7 @@ export interface MoveChanges {
   /** Planned moves that may start. */
   readonly candidates: readonly Move[]
   readonly reason: MoveReason
-  /** The topics that may have throttles of earlier moves. */
+  /** The topics that may still have replication throttles from earlier moves. */
   readonly throttled: Iterable<string>
 }
 
@@ -47,9 +47,9 @@ export interface WrittenMoves {
 }
 
 /**
- * Cancels and starts moves, and brings throttles and the stored state in line with those that run afterwards. All
- * records are in one batch, so no controller ever sees a move without its throttle and its entry in the state. The
- * plan may be old, so each move is checked against the state of this moment.
+ * Cancels and starts moves, and updates the throttles and the stored balancer state to match. All records go into one
+ * batch, so no controller ever sees a move without its throttle and state entry. The plan may be stale, so each move is
+ * checked against the current metadata.
  */
 export function writeMoves(context: ControllerContext, changes: MoveChanges): CommandResult<WrittenMoves> {
   const records: MetadataRecord[] = []
@@ -57,7 +57,7 @@ export function writeMoves(context: ControllerContext, changes: MoveChanges): Co
   const kept = changes.running.filter(move => !cancelled.includes(move))
   const { started, used } = start(context, { ...changes, running: kept }, records)
   const running = [...kept, ...started.filter(move => kindOfMove(move) !== 'instant')]
-  // A node that has lost replicas to a repair is filled again if it returns.
+  // Treat a node as new once a repair takes replicas from it, so that it gets replicas again if it returns.
   const emptied = started.flatMap(({ reason, from, to }) => (reason === 'repair' ? without(from, to) : []))
   const settled = changes.settled && without(changes.settled, emptied)
   const text = settled === null && running.length === 0 ? null : stateText({ settled: settled ?? [], moves: running })
@@ -73,7 +73,7 @@ function without(ids: readonly number[], others: readonly number[]): number[] {
   return ids.filter(id => !others.includes(id))
 }
 
-/** Cancels a move by restoring the old replica list. Returns false if it cannot, as when the ISR would shrink. */
+/** Cancels a move by restoring the old replicas. Returns false if it cannot, e.g. if the ISR would shrink. */
 function cancel(context: ControllerContext, move: OwnMove, records: MetadataRecord[]): boolean {
   const topic = context.image.topics.byId(move.topicId)
   const partition = topic?.partitions[move.partition]
@@ -116,8 +116,9 @@ function start(context: ControllerContext, changes: MoveChanges, records: Metada
 }
 
 /**
- * Whether the target file systems of a move stay below `percent`. DescribeLogDirs does not tell which directories share
- * a file system, so other moves to directories with the same size and free space count too.
+ * Whether disk usage stays below `percent` on the move's target file systems, counting the `others` moves too.
+ * DescribeLogDirs does not identify file systems, so directories with the same size and free space are assumed to share
+ * one.
  */
 function fits(move: Move, others: readonly Move[], nodes: readonly NodeLayout[], percent: number): boolean {
   const targetsOf = (one: Move) =>
@@ -160,7 +161,10 @@ function change(
   if (record !== null) records.push(record)
 }
 
-/** Builds the throttle records. Rates stay until no move is left, because each change makes brokers reload options. */
+/**
+ * Builds the throttle config records. Throttle rates are removed only after the last move ends, because each change
+ * makes brokers reload their configuration.
+ */
 function throttleRecords(image: MetadataImage, changes: MoveChanges, running: readonly OwnMove[]): MetadataRecord[] {
   const { configs, cluster } = image
   const byTopic = groupBy(running, ({ topic }) => topic)

@@ -17,7 +17,7 @@ import {
 type Entity = readonly QuotaEntityPart[]
 type Operations = AlterClientQuotasRequest['entries'][number]['ops']
 
-/** The range of a quota with whole numbers. */
+/** The valid range of an integer quota. */
 interface WholeRange {
   readonly max: number
   readonly text: string
@@ -102,7 +102,7 @@ function checkEntity(entity: Entity, unknownHosts: ReadonlySet<string>): void {
   if (host !== null && unknownHosts.has(host)) refuse(`${host} is not a valid IP or resolvable host.`)
 }
 
-/** Records for the operations that change something. */
+/** Builds the quota records for an entity, skipping operations that change nothing. */
 function buildQuotaRecords(image: ClientQuotasImage, entity: Entity, operations: Operations): MetadataRecord[] {
   const current = image.of(entity)?.quotas
   const known = entity[0]!.entityType === 'ip' ? ADDRESS_QUOTAS : CLIENT_QUOTAS

@@ -51,11 +51,11 @@ export interface AlterResult {
 
 /**
  * The kind of listener that received the request. A broker accepts only its own options and the cluster-wide ones. A
- * controller also accepts the options of other brokers, which have validated them.
+ * controller accepts the options of any broker, because that broker has already validated them.
  */
 export type AskedNode = 'broker' | 'controller'
 
-/** IncrementalAlterConfigs: each resource succeeds or fails alone. The results are in the order of the request. */
+/** Handles IncrementalAlterConfigs. Each resource succeeds or fails independently. Results are in request order. */
 export function incrementalAlterConfigs(
   resources: readonly Resource<ConfigOperation>[],
   validateOnly: boolean,
@@ -77,8 +77,8 @@ export function legacyAlterConfigs(
 
 /**
  * Whether this AlterConfigs deletes all options of a cordoned, fenced or unregistered broker. Any node accepts such a
- * request, so that a leaving broker can be cleaned up last. In Kafka the broker must still be registered, so deleting
- * its `cordoned.log.dirs` could give it new replicas.
+ * request, so that the options can be deleted after the broker has left. Kafka requires the broker to be still
+ * registered, where deleting its `cordoned.log.dirs` could give it new replicas.
  */
 export function clearsLeavingBroker(
   { cluster, configs }: MetadataImage,
@@ -174,7 +174,7 @@ function refused({ name, message }: AlterError): ItemError {
   return itemError(ErrorCode[name], message)
 }
 
-/** The error if `name` is not the id of a registered node; null if it is. */
+/** Checks that `name` is a registered node's id or the cluster default ''. Returns an error, or null. */
 function brokerProblem({ image: { cluster } }: ControllerContext, name: string): ItemError | null {
   if (name === '') return null
   const id = /^[+-]?\d{1,10}$/.test(name) ? Number(name) : Number.NaN

@@ -114,7 +114,7 @@ function dependencyProblem(
   return null
 }
 
-/** Kafka's message about the first node that does not support a level; null if all do. */
+/** Returns Kafka's error message for the first node that does not support a feature level; null if all do. */
 function unsupportedReason({ identity, image }: ControllerContext, name: string, level: number): string | null {
   const local = rangeProblem(identity.supportedFeatures, name, level, `Local controller ${identity.nodeId}`)
   if (local !== null) return local
@@ -139,8 +139,8 @@ function rangeProblem(features: readonly SupportedFeature[], name: string, level
 }
 
 /**
- * The ELR requires the same min.insync.replicas on all brokers. Set it for the cluster, and remove it from single
- * brokers.
+ * Builds the records that set min.insync.replicas cluster-wide and remove per-broker overrides. The ELR requires the
+ * same value on all brokers.
  */
 function minIsrRecords({ image, config }: ControllerContext): readonly MetadataRecord[] {
   const { configs } = image

@@ -12,7 +12,7 @@ export interface BrokerEvent {
   readonly removed?: number
   /** This broker may become a leader, although the image does not show it as active yet. */
   readonly added?: number
-  /** Selects the partitions in which the removed broker may lack committed records. It leaves their ELRs too. */
+  /** Selects the partitions in which the removed broker may lack committed records, and so also leaves the ELR. */
   readonly mayLackRecords?: PartitionFilter
   /** Selects which of the `mayLackRecords` partitions may end up with an empty ISR, even without the ELR feature. */
   readonly mayEmptyIsr?: PartitionFilter
@@ -35,7 +35,7 @@ export function hasLeaderships({ image }: ControllerContext, brokerId: number): 
   return false
 }
 
-/** The records that change ISR and leader because of an event, in the order of the topics. */
+/** Builds the leader and ISR change records for a broker event, in topic order. */
 export function leaderAndIsrChanges(
   context: ControllerContext,
   event: BrokerEvent,

@@ -53,7 +53,7 @@ export function processHeartbeat(
     // After a transition, skip the ISR changes for failed directories: either none has failed, or the broker has just
     // left all its ISRs.
     const changes = [...transition, ...directoryRecords(context, broker, request, transition.length > 0)]
-    // Elect leaders only if nothing else changes, because elections need a current image. Brokers repeat log ends.
+    // Postpone elections if there are other changes, as they need an up-to-date image. The broker resends its log ends.
     const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
     const records = elections?.records ?? changes
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY
@@ -109,7 +109,7 @@ function nextState(
     case 'FENCED':
       if (wantShutDown) return 'SHUTDOWN_NOW'
       if (wantFence || currentMetadataOffset < session.registrationOffset) return 'FENCED'
-      // Record failed directories before the broker can become a leader. The next heartbeat unfences it.
+      // Keep the broker fenced for one more heartbeat, so that its failed directories are recorded before it can lead.
       return newlyFailed(context, broker, request).size > 0 ? 'FENCED' : 'UNFENCED'
     case 'UNFENCED':
       if (wantFence) return wantShutDown ? 'SHUTDOWN_NOW' : 'FENCED'
@@ -157,7 +157,7 @@ function directoryRecords(
       if (isOutOfIsrs || !partition.isr.includes(broker.id)) return false
       return isLost(partition.directories[partition.replicas.indexOf(broker.id)])
     })
-    // The records are added one by one, because a call accepts only about 100,000 arguments.
+    // Push the records one by one, because a spread call is limited to about 100,000 arguments.
     for (const change of changes) records.push(change)
     const logDirs = broker.directories.filter(directory => !failed.has(directory))
     records.push(registrationChange(2, { ...ids, logDirs }))

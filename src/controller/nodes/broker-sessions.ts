@@ -57,8 +57,8 @@ export class BrokerSessions {
   }
 
   /**
-   * Extends the sessions of unfenced brokers by `ms`, a time in which this controller processed no heartbeats. The last
-   * contact of each session becomes at least `leastContact`.
+   * Extends the sessions of unfenced brokers by `ms`, to make up for a period in which this controller processed no
+   * heartbeats. Also raises each session's `lastContact` to at least `leastContact`.
    */
   prolong(image: MetadataImage, ms: Millis, leastContact: Millis): void {
     for (const session of this.#sessions.values()) {
@@ -83,7 +83,7 @@ export class BrokerSessions {
     return late.sort((a, b) => a.lastContact - b.lastContact || a.id - b.id).map(session => session.id)
   }
 
-  /** When the first session of an unfenced broker expires. */
+  /** Returns the earliest session expiry time among the unfenced brokers. */
   firstExpiry(image: MetadataImage, timeoutMs: Millis): Millis {
     let first = Number.POSITIVE_INFINITY
     for (const session of this.#sessions.values()) {

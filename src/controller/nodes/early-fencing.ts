@@ -3,12 +3,12 @@ import type { Command } from '../command.js'
 import { fenceBroker } from './broker-changes.js'
 
 /**
- * Fences a broker before its session expires, because its listener refuses connections and its process seems dead. Ends
- * the session too, so that the next process of the broker can register at once. If the broker is alive after all, its
- * next heartbeat unfences it.
+ * Fences a broker before its session expires, because its listener refuses connections and its process seems dead. Also
+ * ends the session, so that a restarted broker can register at once. If the broker is alive after all, its next
+ * heartbeat unfences it.
  *
- * Responds with false and does nothing if the broker has registered again (its epoch is not `brokerEpoch`), if it was
- * in contact after `silentSince` (ms of this node's clock, default now), or if it runs in this process.
+ * Does nothing and responds with false if the broker has re-registered since `brokerEpoch`, was in contact after
+ * `silentSince`, or runs in this process. `silentSince` is a time on this node's clock and defaults to now.
  */
 export function brokerLooksDead(brokerId: number, brokerEpoch: number, silentSince?: Millis): Command<boolean> {
   return context => {

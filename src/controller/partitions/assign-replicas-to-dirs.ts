@@ -14,10 +14,10 @@ import { checkBrokerEpoch } from '../nodes/register-broker.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 
 /**
- * Records the log directory of each replica of a broker. A replica in an offline directory then leaves its ISR.
+ * Records the log directory of each of a broker's replicas. A replica in an offline directory then leaves its ISR.
  *
- * An Ottla broker assigns a replica to LOST to hand it over to other brokers. Unlike Kafka's controller, this one
- * refuses that for the last replica that could lead, because several brokers may hand over at the same time.
+ * An Ottla broker gives up a replica by assigning it to the LOST directory. Unlike Kafka, this controller refuses that
+ * for the last replica that could lead, because several brokers may give up their replicas at the same time.
  */
 export function assignReplicasToDirs(request: AssignReplicasToDirsRequest): Command<AssignReplicasToDirsResponse> {
   return context => {
@@ -98,11 +98,11 @@ class Assigner {
     if (leader === NO_LEADER) {
       if (!isReporting)
         reports.add(topicId, partitionId, broker.id, { brokerEpoch: broker.epoch, directoryId, log: null }, now)
-      // The broker tries again when the partition changes.
+      // Refuse the assignment while there is no leader. The broker retries when the partition changes.
       return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
     }
     const isLeaderAlive = (sessions.get(leader)?.metadataOffset ?? -1) >= broker.epoch
-    // Make only brokers that report log ends wait. Kafka's brokers would log an error for each refused replica.
+    // Refuse only if the broker reports log ends. A Kafka broker would log an error for each refused replica.
     return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
   }
 
@@ -113,7 +113,7 @@ class Assigner {
     return partition.isr.includes(this.#brokerId) && !partition.isr.some(canTakeOver)
   }
 
-  /** The records of all assignments, then those that remove offline replicas from their ISRs. */
+  /** Returns the assignment records, followed by the records that remove offline replicas from their ISRs. */
   finish(): readonly MetadataRecord[] {
     const { cluster } = this.#context.image
     const isActive = (id: number): boolean => id !== this.#brokerId && isActiveBroker(cluster, id)

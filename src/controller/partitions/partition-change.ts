@@ -18,11 +18,11 @@ import {
  */
 export type ElectionType = 'preferred' | 'online' | 'unclean' | 'forced'
 
-/** Elects by the logs that the replicas have reported: see `unclean-recovery.ts`. */
+/** Elects a leader by comparing the log ends that the replicas have reported. See `unclean-recovery.ts`. */
 export interface LogBasedElection {
   /** Whether the log of this replica can be compared with others. */
   isCompared(replica: number): boolean
-  /** Whether this replica's broker was killed, so that its log must be compared with other logs before it may lead. */
+  /** Whether this replica's broker was killed. If so, the replica may lead only after a log comparison. */
   isInDoubt(replica: number): boolean
   /** Chooses a leader, or returns null if the partition must wait. `eligible` has the members of the ISR and ELR. */
   elect(replicas: readonly number[], eligible: readonly number[], election: ElectionType): Elected | null
@@ -51,9 +51,9 @@ export interface PartitionChangeInput {
   readonly metadataVersion: number
   readonly minIsr: number
   readonly elrEnabled: boolean
-  /** Brokers after an unclean shutdown: they may lack committed records. */
+  /** The replicas whose brokers shut down uncleanly, and so may lack committed records. */
   readonly uncleanShutdownReplicas?: readonly number[]
-  /** The last member may leave the ISR even without the ELR feature, because unclean recovery will find a leader. */
+  /** Whether the ISR may become empty even without the ELR feature, because unclean recovery will find a leader. */
   readonly mayEmptyIsr?: boolean
   readonly recovery: LogBasedElection
 }
@@ -61,11 +61,11 @@ export interface PartitionChangeInput {
 export interface Elected {
   readonly leader: number
   readonly unclean: boolean
-  /** The directory of the leader's replica, if the metadata names another one. */
+  /** The directory that actually holds the new leader's replica. Set only if it differs from the metadata. */
   readonly directory?: string
 }
 
-/** The lists that the steps of `changePartition` refine one after the other. */
+/** The working copy of a partition's replica lists, which each step of `changePartition` updates. */
 interface Draft {
   isr: readonly number[]
   replicas: readonly number[]
@@ -81,11 +81,11 @@ type Change = { -readonly [K in keyof PartitionChange]: PartitionChange[K] }
  * The record that moves a partition to its target; null if nothing changes. The steps are:
  *
  * 1. Complete a reassignment if its new replicas are in sync.
- * 2. Add members that leave a too small ISR to the ELR.
+ * 2. If the ISR falls below min.insync.replicas, add the departing members to the ELR.
  * 3. Elect a leader.
  *
- * Each record raises the partition epoch. A record that contains a leader also raises the leader epoch. That includes
- * the current leader when a replica is removed.
+ * Each record raises the partition epoch. A record that contains a leader also raises the leader epoch. When a replica
+ * is removed, the record repeats the current leader to raise that epoch.
  */
 export function changePartition(input: PartitionChangeInput): MetadataRecord | null {
   const { partition, target } = input
@@ -219,9 +219,9 @@ function electLeader(input: PartitionChangeInput, draft: Draft): Elected {
 }
 
 /**
- * Stores the last known leader when the ISR becomes empty, and clears it when a leader is elected. If the partition has
- * no leader at that moment, because the directory of the last in-sync replica failed, store that replica. Kafka stores
- * -1, and the partition then needs an administrator when the replica returns.
+ * Stores the last known leader when the ISR becomes empty, and clears it when a leader is elected. If the partition is
+ * already leaderless because the last in-sync replica's directory failed, stores that replica. Kafka stores -1 in this
+ * case, so an administrator must intervene when the replica returns.
  */
 function updateLastKnownLeader(partition: PartitionImage, change: Change): void {
   const { lastKnownElr, leader } = partition

@@ -3,7 +3,7 @@ import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
 
 type Log = Pick<LogEnd, 'endOffset' | 'epochs'>
 
-/** Whether `log` has the records that `other` has before `endOffset`. Unreported epochs count as equal. */
+/** Whether `log` contains all records of `other` below `endOffset`. Unreported epochs are assumed to match. */
 export function contains(log: Log, other: Log, endOffset = other.endOffset): boolean {
   if (log.endOffset < endOffset) return false
   const epoch = epochBefore(log, endOffset)
@@ -11,7 +11,7 @@ export function contains(log: Log, other: Log, endOffset = other.endOffset): boo
   return epoch === undefined || otherEpoch === undefined || epoch === otherEpoch
 }
 
-/** Returns the log with the latest leader epoch, then the longest, then the first. Empty logs compare by end offset. */
+/** Picks the best log by last leader epoch, then end offset, then list order. Empty logs compare by end offset. */
 export function mostComplete<Each extends Log>(logs: readonly Each[]): Each | undefined {
   let best = logs[0]
   for (const log of logs) if (isAhead(log, best!)) best = log

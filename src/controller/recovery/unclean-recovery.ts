@@ -1,13 +1,13 @@
 /*
  * Unclean recovery chooses a leader by the logs that the replicas have reported. It applies when the ISR and the ELR
- * have no member that can be trusted without a look at its log. The rules are tried in this order:
+ * have no member that can be trusted without checking its log. The rules are tried in this order:
  *
  * 1. A member of the ISR or the ELR has reported: the "witness". Its process was killed, which loses nothing that it
  *    had written. Any log that contains the witness's log has all committed records. The other replicas get some time
  *    to report too, in case somebody has changed the witness's files.
- * 2. All replicas have reported from the directories that the metadata names. Then no disk has more than the most
- *    complete one. A replica in another directory does not count, because its old disk may only be unmounted.
- * 3. An operator or the topic accepts a loss. The most complete replica on a running broker leads.
+ * 2. All replicas have reported from the directories that the metadata names. Then the most complete log is the
+ *    best one left. A replica in another directory does not count, because its old disk may just be unmounted.
+ * 3. An operator or the topic configuration accepts data loss. The most complete replica on a running broker leads.
  *
  * Otherwise the partition stays without a leader.
  */
@@ -97,7 +97,7 @@ export class UncleanRecovery implements LogBasedElection {
    *   node 1   epoch 1: 0-9                  led again in epoch 3, and committed 5-9
    *   node 2   epoch 1: 0-4   epoch 2: 5     led for a moment
    *
-   * So the winner must also contain the log of the last leader, and what any replica knows to be committed.
+   * So the winner must also contain the last leader's log, and every record that any replica knows to be committed.
    */
   #electAmongAll(originalLogs: readonly ReportedLog[]): Elected | null {
     const best = mostComplete(originalLogs)!

@@ -30,7 +30,7 @@ import { TopicCases } from './topic-case.js'
 type RequestTopic = CreateTopicsRequest['topics'][number]
 type ResponseTopic = CreateTopicsResponse['topics'][number]
 
-/** Replaces the description of a new topic for a client that may not see it. */
+/** The response fields for a client that may create a topic but not describe its configuration. */
 const UNDESCRIBED = {
   topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   numPartitions: -1,
@@ -44,7 +44,7 @@ interface NewTopic {
 }
 
 /**
- * Creates topics, each of which succeeds or fails alone. The results are in the order of the request; errors for
+ * Creates topics. Each topic succeeds or fails independently. Results are in request order, except that errors for
  * duplicate names, the metadata topic and missing permissions come last.
  */
 export function createTopics(

@@ -13,8 +13,8 @@ const unknownName = 'This server does not host this topic-partition.'
 const unknownId = 'This server does not host this topic ID.'
 
 /**
- * Deletes topics by name or by id. Each succeeds or fails alone. A topic that the request names twice is not deleted.
- * A client that may not describe a topic learns neither its name, nor its id, nor whether a name exists.
+ * Deletes topics by name or by id. Each topic succeeds or fails independently, and a topic listed twice is not deleted.
+ * Without DESCRIBE permission, a client cannot learn a topic's name or id, or whether a name exists.
  */
 export function deleteTopics(
   request: DeleteTopicsRequest,

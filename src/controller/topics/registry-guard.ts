@@ -1,4 +1,4 @@
-/** Refuses the changes that would break the topic of a schema registry, as a topic policy would in Kafka. */
+/** Rejects changes that would break a schema registry's topic, like a topic policy in Kafka. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { topicConfigOf } from '../../config/topic-config.js'

@@ -3,12 +3,12 @@ import type { ClusterImage } from '../../metadata/image.js'
 import type { Random } from '../../runtime/ports.js'
 import { isCordoned } from '../cluster-view.js'
 
-/** The brokers of one rack in random order. Each placed partition starts one broker further. */
+/** One rack's brokers in random order. The starting broker advances round-robin with each partition. */
 interface BrokerRing {
   readonly brokers: number[]
   /** Index of the first broker for the next partition. */
   start: number
-  /** How many brokers the current partition has used. */
+  /** How many of this ring's brokers the current partition has used. */
   taken: number
 }
 
@@ -18,13 +18,13 @@ interface Rack {
 }
 
 /**
- * Places replicas so that leaders and replicas are spread over racks and brokers (KIP-631). Each partition starts one
- * rack further, and within a rack one broker further.
+ * Places replicas so that leaders and replicas are spread over racks and brokers (KIP-631). The starting rack, and the
+ * starting broker within each rack, advance round-robin with each partition.
  *
  * racks a(1 2) b(3 4), factor 2:   1 3 | 4 2 | 2 4 | 3 1
  *
  * The first replica is always on an unfenced broker. Fenced brokers are used only if there are too few unfenced ones.
- * After as many partitions as there are unfenced brokers, the order is shuffled again.
+ * With N unfenced brokers, the order is reshuffled after every N partitions.
  */
 export class ReplicaPlacer {
   readonly #random: Random
@@ -41,7 +41,7 @@ export class ReplicaPlacer {
     let total = 0
     let unfenced = 0
     for (const broker of cluster.brokers.values()) {
-      // Skip brokers that are shutting down. A fenced broker has finished its shutdown, although it still has the flag.
+      // Skip brokers that are shutting down. A fenced broker has finished its shutdown, even if the flag is still set.
       if (broker.inControlledShutdown && !broker.fenced) continue
       if (isCordoned(cluster, broker.id)) continue
       let rack = byRack.get(broker.rack)
@@ -60,7 +60,7 @@ export class ReplicaPlacer {
     if (this.#racks.length > 0) this.#firstRack = random.below(this.#racks.length)
   }
 
-  /** The replicas of `count` partitions. Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */
+  /** Assigns replicas for `count` partitions. Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */
   place(count: number, replicationFactor: number): readonly (readonly number[])[] {
     if (replicationFactor <= 0) {
       refuse(`Invalid replication factor ${replicationFactor}: the replication factor must be positive.`)

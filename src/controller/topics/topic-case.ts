@@ -7,10 +7,10 @@ import { INTERNAL_TOPICS } from '../internal-topics.js'
  * ignores case, as on Windows and macOS, cannot store both topics.
  */
 export class TopicCases {
-  /** The names in use, by their lower case. */
+  /** The existing topic names, keyed by their lowercase form. */
   readonly #names = new Map<string, string>()
 
-  /** Collects all topic names. Internal topics always count, so that no user's topic can block their creation. */
+  /** Collects all topic names. Internal topic names are always reserved, so that no user topic can block them. */
   constructor(topics: TopicsImage) {
     for (const { name } of topics.all()) this.add(name)
     for (const name of [METADATA_TOPIC, ...INTERNAL_TOPICS]) this.add(name)

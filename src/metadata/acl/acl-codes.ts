@@ -33,7 +33,7 @@ export const AclOperation = {
   DESCRIBE_TOKENS: 14,
   TWO_PHASE_COMMIT: 15,
 } as const
-/** An operation that a request can need. */
+/** An ACL operation that a request may require permission for. */
 export type AclOperation = Exclude<keyof typeof AclOperation, 'ALL'>
 
 export const PermissionType = { DENY: 2, ALLOW: 3 } as const
@@ -45,7 +45,7 @@ export const WILDCARD = '*'
 /** The wildcard that matches every principal, of any type. */
 export const WILDCARD_PRINCIPAL = 'User:*'
 
-/** The name of a code in one of the tables above; undefined if it has none. */
+/** Looks up a code's name in a table such as `AclOperation`; undefined for an unknown code. */
 export function nameOfCode(table: Readonly<Record<string, number>>, code: number): string | undefined {
   return Object.keys(table).find(name => table[name] === code)
 }

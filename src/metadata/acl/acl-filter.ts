@@ -6,7 +6,7 @@ import { type PatternAcls, subjectOf } from './acl-index.js'
 /** Selects ACLs in DescribeAcls and DeleteAcls. Null and ANY match everything; '*' matches only '*'. */
 export type AclFilter = DescribeAclsRequest
 
-/** The ACLs that a filter may match. If the filter has a resource name, these are only the ACLs of its patterns. */
+/** Preselects the ACLs that a filter may match, using the index if the filter has a resource name. */
 export function findCandidates({ entries, index }: AclsImage, filter: AclFilter): AclEntry[] {
   const { resourceTypeFilter, resourceNameFilter: name, principalFilter: principal, hostFilter: host } = filter
   if (name === null) return [...entries.values()]

@@ -1,6 +1,6 @@
 /** The hosts of ACLs: '*', an address, or a range of addresses in CIDR notation (KIP-1276). */
 
-/** The addresses that begin with the same `length` bits as `bits`. */
+/** A CIDR range: all addresses whose first `length` bits equal those of `bits`. */
 export interface AddressRange {
   /** 32 or 128 binary digits. */
   readonly bits: string
@@ -35,7 +35,7 @@ export function parseRange(text: string): AddressRange | string {
   return { bits: ipv4Bits(address)!, length }
 }
 
-/** A key that is the same for all notations of a range. It never equals a valid host. */
+/** Builds a canonical key for an address range, whatever its notation. The key never equals a valid host. */
 export function rangeKey({ bits, length }: AddressRange): string {
   return `${bits.length}/${bits.slice(0, length)}`
 }

@@ -11,7 +11,7 @@ export type AclLookup = Omit<AclIndex, 'add' | 'remove' | 'clear'>
 
 interface Patterns {
   readonly byName: Map<string, Map<string, AclEntry[]>>
-  /** The number of ACLs for each length of a name. */
+  /** The number of ACLs by resource name length. */
   readonly lengths: Map<number, number>
 }
 
@@ -106,7 +106,7 @@ export class AclIndex {
     return found
   }
 
-  /** The ACLs that allow a subject exactly this operation. */
+  /** Returns the ALLOW entries for exactly this operation and subject (principal and host). */
   grants(resourceType: number, operation: number, subject: string): Iterable<AclEntry> {
     return this.#grants.get(grantsKey(resourceType, operation, subject)) ?? []
   }

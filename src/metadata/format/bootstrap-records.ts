@@ -47,7 +47,7 @@ export function activationRecords(bootstrap: readonly MetadataRecord[], minInsyn
   ]
 }
 
-/** The records for a directory that was formatted without any: only the newest metadata.version. */
+/** The default bootstrap records, used if formatting wrote none. They set only the newest metadata.version. */
 function defaultBootstrapRecords(): MetadataRecord[] {
   return bootstrapFeatureRecords(new Map([[METADATA_VERSION, METADATA_VERSION_MAX]]))
 }

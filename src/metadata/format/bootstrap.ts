@@ -54,11 +54,10 @@ export interface StorageFormatOptions {
   readonly addScram: readonly string[]
   /** Skip formatted directories instead of throwing an error. */
   readonly ignoreFormatted: boolean
-  /** Restored metadata. Its records are written after the feature levels, into the snapshot `id` instead of 0-0. */
+  /** Metadata to restore. The records follow the feature levels in snapshot `id`, which replaces snapshot 0-0. */
   readonly restored?: { readonly id: SnapshotId; readonly records: readonly MetadataRecord[] }
 }
 
-/** The ports that formatting needs. */
 export interface FormatPorts {
   readonly disk: Disk
   /** Milliseconds since 1970. */
@@ -89,8 +88,8 @@ export function checkFormat(options: StorageFormatOptions, ports: FormatPorts): 
 }
 
 /**
- * Formats the directories that are not formatted yet. Throws FormatError if the options are wrong, before it writes
- * anything, or if the disk fails.
+ * Formats the directories that are not formatted yet. Throws FormatError for invalid options or a disk failure. The
+ * options are checked before anything is written.
  */
 export function format(options: StorageFormatOptions, ports: FormatPorts): FormatResult {
   const { disk } = ports
@@ -182,7 +181,7 @@ function releaseLevel({ releaseVersion, features }: StorageFormatOptions): numbe
   for (let level = METADATA_VERSION_MAX; level >= METADATA_VERSION_MIN; level--) {
     const name = metadataVersionName(level)!
     all.unshift(name)
-    // A release without -IV means its last metadata.version.
+    // A release without an -IV suffix, such as '4.4', selects the highest metadata.version of that release.
     if (match !== null && (match[2] === undefined ? name.startsWith(`${match[1]}-`) : name === match[1]! + match[2]))
       return level
   }

@@ -4,7 +4,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
 import { FormatError, unusableDirectory } from './format-error.js'
 
-/** The choices of the user; everything else comes from the options of the node. */
+/** The formatting settings that the user chooses. All others come from the node's configuration. */
 export interface FormatChoices {
   readonly clusterId: string
   readonly quorum: InitialQuorum
@@ -35,8 +35,8 @@ export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices)
 }
 
 /**
- * Throws FormatError if one of these directories contains logs but no meta.properties. Formatting it automatically
- * would put the logs into a new cluster. An interrupted formatting leaves no logs.
+ * Throws FormatError if one of these directories contains logs but no meta.properties, because automatic formatting
+ * would put those logs into a new cluster. A partly formatted directory passes this check, since it has no logs.
  */
 export function expectNeverRan(disk: Disk, directories: readonly string[]): void {
   for (const directory of directories) {

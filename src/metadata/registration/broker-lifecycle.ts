@@ -14,7 +14,7 @@ export interface BrokerToController {
 
 /** Supplies the log ends and damaged replicas that heartbeats report. */
 interface LogEndSource {
-  /** Whether `take` has log ends that should not wait for the next regular heartbeat. */
+  /** Whether there are new log ends that warrant an early heartbeat. */
   readonly hasNews: boolean
   take(isUnfenced: boolean): LogEnds
   confirm(taken: LogEnds): void
@@ -51,7 +51,7 @@ export type LifecycleState = 'idle' | 'registering' | 'fenced' | 'running' | 'st
 
 const BACK_OFF = doubling(10)
 const registrationRetryMsMax: Millis = 1000
-/** Delay before the second heartbeat of a controlled shutdown. It doubles with each further one. */
+/** The backoff between heartbeats during a controlled shutdown. */
 const STOP_BACK_OFF = doubling(20)
 
 /**
@@ -95,7 +95,6 @@ export class BrokerLifecycle {
     return this.#epoch
   }
 
-  /** Starts to register. */
   start(): void {
     if (this.#state !== 'idle') throw new Error('the broker lifecycle was already started')
     const { clock, registrationTimeoutMs } = this.#parts
@@ -154,8 +153,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Another broker is in controlled shutdown. The controller completes it when all brokers have reported the new
-   * metadata offset, so send a heartbeat.
+   * Sends an early heartbeat because another broker is in controlled shutdown. That shutdown completes only after all
+   * brokers have reported the new metadata offset.
    */
   otherStops(): void {
     if (this.#state === 'running') this.#sendSoon()

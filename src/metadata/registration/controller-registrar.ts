@@ -26,7 +26,7 @@ export interface ControllerRegistrarParts {
 const BACK_OFF = doubling(100, 120_000)
 /** How often a controller that was unregistered checks whether it has become a voter again. */
 const UNREGISTERED_CHECK_MS: Millis = 1000
-/** The pause before registering again after another process took this node id. It keeps both from flooding the log. */
+/** The delay before re-registering if another process took this node id, so that the two do not flood the log. */
 const DUPLICATE_ID_PAUSE_MS: Millis = 10_000
 
 /**

@@ -12,7 +12,7 @@ const LogEndsMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The replicas of partitions without a leader. */
+    /** The log ends of this broker's replicas of leaderless partitions. */
     ends: array(
       struct({
         topicId: uuid,

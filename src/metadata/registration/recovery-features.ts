@@ -21,7 +21,7 @@ export function reportsLogEnds(broker: Registered): boolean {
   return findPageCacheId(broker) !== undefined
 }
 
-/** Whether the later process can read everything that the earlier one has written, synced or not. */
+/** Whether two broker processes shared a page cache, so that `later` sees even the unsynced writes of `earlier`. */
 export function sharePageCache(earlier: Registered, later: Registered): boolean {
   const id = findPageCacheId(earlier) ?? ''
   return id !== '' && id === findPageCacheId(later)

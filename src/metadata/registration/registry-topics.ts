@@ -1,9 +1,10 @@
-/*
- * A broker that serves a schema registry names the registry's topic in its registration. So the active controller can
- * protect the topic, even if it has no registry itself, and the protection ends when the broker starts without one.
+/**
+ * A broker that serves a schema registry includes the registry's topic name in its registration. This lets the active
+ * controller protect the topic without running a registry itself. The protection ends when the broker restarts without
+ * a registry.
  *
- * The name travels as a supported feature with only the level 0. Apache Kafka logs such a feature as unknown and stores
- * it. Clients never see it.
+ * The name is encoded as a supported feature whose only level is 0. Apache Kafka logs such a feature as unknown and
+ * stores it. Clients never see it.
  */
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { ClusterImage, SupportedFeature } from '../image.js'
@@ -16,7 +17,7 @@ export function registryFeatures(config: BrokerConfig): SupportedFeature[] {
   return [{ name: PREFIX + config.get('registry.topic'), minSupportedVersion: 0, maxSupportedVersion: 0 }]
 }
 
-/** The id of a broker whose registry stores its schemas in this topic. Brokers that are down count, too. */
+/** Finds a broker, running or not, whose schema registry uses this topic. Returns its id, or null. */
 export function findRegistryBroker(cluster: ClusterImage, topic: string): number | null {
   const wanted = PREFIX + topic
   for (const { id, features } of cluster.brokers.values()) if (features.some(({ name }) => name === wanted)) return id

@@ -86,7 +86,7 @@ export class ScramState implements ScramImage {
     if (!scramMechanisms.includes(mechanism)) throw new Error(`UserScramCredentialRecord with mechanism ${mechanism}`)
     let users = this.#byMechanism.get(mechanism)
     if (users === undefined) this.#byMechanism.set(mechanism, (users = new Map()))
-    // Copy the bytes: those of a decoded record are views of the read buffer.
+    // Copy the bytes, because a decoded record only holds views of the read buffer.
     const salt = Buffer.from(record.salt)
     const storedKey = Buffer.from(record.storedKey)
     const serverKey = Buffer.from(record.serverKey)

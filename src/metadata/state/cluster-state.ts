@@ -134,7 +134,7 @@ function changesSince<Entry>(
   return changes
 }
 
-/** Saves an entry's old value in `before` at its first change in a step. Saves null for a new entry. */
+/** Saves an entry's old value in `before`, unless one is already saved. Saves null for a new entry. */
 function noteBefore<Key, Entry>(before: Map<Key, Entry | null>, table: ReadonlyMap<Key, Entry>, key: Key): void {
   if (!before.has(key)) before.set(key, table.get(key) ?? null)
 }

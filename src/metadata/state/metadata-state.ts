@@ -13,10 +13,10 @@ import { TopicsState } from './topics-state.js'
 const TRANSACTION_RECORDS_MAX = 1_000_000
 
 /**
- * A metadata image that changes only through `replay`. A controller node has two: that of the publisher, with the
- * committed records, and that of the active controller, which also contains appended records.
+ * A metadata image that changes only through `replay`. A controller node has two images. The publisher's image
+ * contains the committed records. The active controller's image also contains the uncommitted ones.
  *
- * Records of a metadata transaction (KIP-868) are kept until it ends:
+ * Records of a metadata transaction (KIP-868) are buffered until the transaction ends:
  *
  *   Begin  a b c  End     -> a b c are replayed at End
  *   Begin  a b c  Abort   -> nothing
@@ -89,7 +89,7 @@ export class MetadataState implements MetadataImage {
     this.#epoch = epoch
   }
 
-  /** Ends a step and returns the changes since the last call. Changed entries are immutable from now on. */
+  /** Returns the changes since the last call. The changed entries are immutable from now on. */
   takeDelta(): MetadataDelta {
     const applied = this.#appliedTypes
     const delta = {
@@ -110,7 +110,7 @@ export class MetadataState implements MetadataImage {
     return delta
   }
 
-  /** A copy that shares the immutable entries. Call it only between steps. */
+  /** Returns a copy that shares the immutable entries. There must be no changes since the last `takeDelta`. */
   copy(): MetadataState {
     const copy = new MetadataState()
     copy.replaceWith(this)

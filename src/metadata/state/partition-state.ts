@@ -13,8 +13,8 @@ const noNumbers: readonly number[] = []
 const noStrings: readonly string[] = []
 
 /**
- * Returns the list in `known` that equals this one, if there is one. Most partitions have equal replicas, ISR and
- * directories, so sharing the lists saves much memory.
+ * Deduplicates `list` by returning an equal list from `known`, if there is one. This saves much memory, because most
+ * partitions have equal replica, ISR and directory lists.
  */
 function shared<Item>(
   list: readonly Item[],
@@ -28,7 +28,7 @@ function shared<Item>(
   return list
 }
 
-/** Creates the partition of a PartitionRecord. `like` is any other partition, to share lists with. */
+/** Builds a partition from a PartitionRecord. To save memory, it reuses equal arrays of the partition `like`. */
 export function partitionOfRecord(
   record: MetadataRecordValues['PartitionRecord'],
   like: PartitionImage | undefined,

@@ -12,7 +12,7 @@ interface OwnedTopic extends TopicImage {
 interface Touched {
   readonly before: TopicImage | null
   readonly topic: OwnedTopic
-  /** Changed partitions, if the topic existed before. */
+  /** The indexes of the changed partitions. Not used for a new topic. */
   readonly partitions: Set<number>
 }
 
@@ -27,7 +27,7 @@ export class TopicsState implements TopicsImage {
   readonly #passedOver = new PassedOverReplicas()
   #partitionCount = 0
   #sortedNames: readonly string[] | null = null
-  /** Topic names with '.' or '_', grouped by the name with '_' instead of '.'. */
+  /** Topic names that contain '.' or '_', keyed by normalized name. For example, 'a.b' has the key 'a_b'. */
   readonly #similarNames = new Map<string, Set<string>>()
   #lastPartition: PartitionImage | undefined
 

@@ -18,7 +18,7 @@ import type { Ask, ResultWithBytes } from '../network/wire-requests.js'
 import type { LinkSurvey } from './link-survey.js'
 import type { RouteParts } from './voter-routes.js'
 
-/** The error for a refused address. A Kafka voter logs it and tries again, whereas INVALID_REQUEST would stop it. */
+/** The error for a rejected voter address. A Kafka voter retries after it, but would stop on INVALID_REQUEST. */
 export const ADDRESS_REFUSED = ErrorCode.NETWORK_EXCEPTION
 
 /** The shortest time between two warnings about one address. */
@@ -39,7 +39,7 @@ interface Check {
   result: { readonly problem: string | null; readonly expiresAt: Millis } | null
 }
 
-/** Lets the leader store the new address of a voter only after that voter has answered there. */
+/** Verifies that a voter responds at its new address before the leader stores that address. */
 export class AddressChecks {
   readonly #parts: CheckParts
   /** The last check and the last warning, by the id of the voter. */
@@ -71,7 +71,7 @@ export class AddressChecks {
       known !== undefined && sameAddress(known.address, address) ? known : { address, running: null, result: null }
     this.#checks.set(call.voter.id, check)
     check.running ??= this.#run(call, check)
-    // Wait only briefly, because the voter does not fetch meanwhile. Its next request gets the result of a slow check.
+    // Wait only briefly, because the voter cannot fetch meanwhile. If the check is slow, a retry gets its result.
     await pauseUntil(clock, clock.now() + config.fetchTimeoutMs / 4, check.running)
     const result = this.#currentResult(check)
     if (result?.problem === null || !raft.isLeaderOf(call.epoch)) return ask(call)
@@ -108,7 +108,7 @@ export class AddressChecks {
     if (address !== null) this.#warn(nodeId, address, `the leader, node ${leaderId}, does not reach this node there`)
   }
 
-  /** The address to check; null if it is unchanged, or if the machine rejects the request anyway. */
+  /** Returns the voter's new address to verify; null if it is unchanged or the request will be rejected anyway. */
   #newAddress({ voter, endpoints, epoch }: UpdateVoterCall): Address | null {
     const { config, raft, voters } = this.#parts
     if (!raft.isLeaderOf(epoch) || !isVoter(voters(), voter) || voters().length === 1) return null

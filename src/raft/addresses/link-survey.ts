@@ -44,7 +44,7 @@ export class LinkSurvey {
   /** Probes a voter at `named`, then at its other addresses. Returns why `named` failed, and a working address. */
   async #reach(voter: ReplicaKey, named: Address): Promise<{ problem: string | null; found: Address | null }> {
     const { config, clock, routes, probe } = this.#parts
-    // The leader waits for this node's report, so the probes get only a part of its timeout.
+    // Use only part of the request timeout for probing, because the leader is waiting for this node's report.
     const waitMs = 0.75 * config.requestTimeoutMs
     const deadline = clock.now() + waitMs
     let problem: string | null = `no answer within ${waitMs} ms`

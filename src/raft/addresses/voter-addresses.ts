@@ -32,7 +32,7 @@ export class VoterAddresses {
   readonly checks: AddressChecks
   readonly #survey: LinkSurvey
   readonly #parts: AddressParts
-  /** The voters with an unanswered call. From `searchAt` on, the next call also searches their other addresses. */
+  /** The voters with an unanswered call. After `searchAt`, the next call also probes the voter's other addresses. */
   readonly #silences = new Map<number, { searchAt: Millis }>()
 
   constructor(parts: AddressParts) {
@@ -43,7 +43,7 @@ export class VoterAddresses {
     this.checks = new AddressChecks({ ...shared, survey: this.#survey })
   }
 
-  /** Sends a request of the machine to the address at which the node is now. Rejects like `sendCall`. */
+  /** Sends a raft request to a node's current address, which differs from `named` if the node has moved. */
   send(nodeId: number, named: Address, call: OutboundCall, isAwaited: () => boolean): Promise<InboundResult> {
     if (nodeId < 0) return this.#sendTo(nodeId, named, call, isAwaited)
     if (call.api === 'apiVersions') return this.#examineNewVoter(call.voter, named)

@@ -10,7 +10,7 @@ import type { ReplicaKey } from '../../metadata/voters.js'
 import type { InboundResult, VoteCall } from '../machine/raft-calls.js'
 import { failureOf } from '../network/channel.js'
 
-/** The most requests of one probe. It may need several, because an election can raise the epoch in between. */
+/** The maximum number of requests per probe. Retries are needed if an election raises the epoch meanwhile. */
 const ATTEMPTS_MAX = 4
 /** A problem is cut to this length, because it may quote text from the peer. */
 const PROBLEM_LENGTH_MAX = 200

@@ -12,7 +12,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import type { ProbeResult } from './voter-probe.js'
 
-/** The pause between two searches for a node doubles between these limits. */
+/** The exponential backoff between searches for a node's address. */
 const BACK_OFF = doubling(100, 4000)
 const ROUTES_MAX = 100
 
@@ -28,18 +28,18 @@ interface Route {
   detour: Address | null
   /** Whether the node has answered at the named address since the last search began. */
   isDirect: boolean
-  /** The earliest time of the next search; Infinity during a search. */
+  /** The earliest time of the next search for the voter's address; Infinity during a search. */
   searchAt: Millis
   readonly backOff: BackOff
 }
 
 /**
- * Finds voters that have moved. The raft machine calls a node at its *named* address, which comes from the voter set or
- * from the leader. Only a leader can correct the voter set, so an election must be possible with wrong addresses.
+ * Finds voters whose address has changed. The raft machine calls a node at its *named* address, which comes from the
+ * voter set or from the leader. Only a leader can correct the voter set, so elections must work with stale addresses.
  *
- * When a call fails, the node is searched at all addresses that this node's file has for it. An address at which it
- * confirms its identity becomes a *detour*. The detour ends when the machine names another address, or when the node
- * answers at the named one again. Routes do not affect safety, because each vote names its receiver.
+ * When a call fails, this class probes the voter's other configured addresses. An address at which the voter confirms
+ * its identity becomes a *detour*. The detour ends when the machine names another address, or when the voter answers at
+ * the named one again. Routes do not affect safety, because each vote request names its receiver.
  */
 export class VoterRoutes {
   readonly #parts: RouteParts
@@ -55,7 +55,7 @@ export class VoterRoutes {
     return this.#routes.size === 0 ? named : (this.#routes.get(routeKey(nodeId, named))?.detour ?? named)
   }
 
-  /** Lists the other addresses, besides `named`, at which the node may be. */
+  /** Lists the addresses other than `named` at which the node might be reachable. */
   alternatives(nodeId: number, named: Address): Address[] {
     const { staticVoters, bootstrapServers, listenerName } = this.#parts.config
     const withId = staticVoters.flatMap(voter => voter.endpoints)

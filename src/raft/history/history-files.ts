@@ -4,7 +4,7 @@
  *   quorum-history     the spans up to the newest snapshot, because their records will be deleted
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts
  *
- * Each entry ends with a CRC-32C. A file that is missing or damaged only makes the node know less.
+ * Each entry ends with a CRC-32C. A missing or damaged file is not an error: the history is just less complete.
  */
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
@@ -65,7 +65,7 @@ export function readCommittedFile(disk: Disk, folder: string): EpochEndOffset | 
   return null
 }
 
-/** Writes `quorum-committed`. It is never synced, so that a commit does not wait for the device a second time. */
+/** Writes the file `quorum-committed`. The file is never synced, to avoid a second disk wait per commit. */
 export class CommittedFile {
   readonly #disk: Disk
   readonly #path: string

@@ -3,11 +3,11 @@
  *
  * - A foreign node is one whose committed history contradicts ours. Its messages are dropped, with their epochs and
  *   votes, so it can neither win nor disturb an election.
- * - This node stops if so many voters are foreign that no majority is left, if a recovery went on without it, or if its
- *   leader lacks committed records. It stores nothing about that, so it runs again once the right disks are back.
+ * - This node stops if so many voters are foreign that no majority is left, if a quorum recovery excluded it, or if its
+ *   leader lacks committed records. The conflict is not persisted, so the node can start once the right disks are back.
  *   Only responses to its own calls can stop it, because a stray cluster may send requests with the same node ids.
- * - No log wins an election while a voter that runs has committed more. Raft itself ensures that only as long as all
- *   voters keep their disks.
+ * - A candidate cannot win if it lacks records that a running voter has committed. Raft alone guarantees this only
+ *   while all voters keep their disks.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -60,7 +60,7 @@ const ANNOUNCE_MS: Millis = 5000
 /** A peer's reported history is trusted for this many fetch timeouts. */
 const VALID_FETCH_TIMEOUTS = 5
 
-/** A fetch that changes nothing at its receiver. */
+/** The template for a log comparison fetch. It has no replica id, so it changes no state on the leader. */
 const PROBE: FetchCall = {
   api: 'fetch',
   replica: replicaKey(-1),
@@ -75,7 +75,7 @@ const PROBE: FetchCall = {
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions
   readonly #peers: PeerHistories
-  /** For each voter, when it last responded with a conflicting history at one of the configured addresses. */
+  /** The time of each voter's last response with a conflicting history. Only configured addresses count. */
   readonly #foreignAt = new Map<number, Millis>()
   readonly #errors: OnceLog
   readonly #notes: OnceLog
@@ -129,7 +129,7 @@ export class HistoryGuard {
 
   /**
    * Whether this node withholds its vote. A voter with an empty log may have lost records that the candidate also
-   * lacks, so it waits for up to one election to hear the histories of the other voters.
+   * lacks. It therefore waits for the other voters' histories, for at most the duration of one election.
    */
   abstains(request: Tagged, candidateEnd: EpochEndOffset): boolean {
     const { own, clock, config } = this.#options
@@ -210,14 +210,14 @@ export class HistoryGuard {
     if (2 * foreign.length >= raft.voters.length) fail(foreignVotersError(foreign, conflict, this.#own.history, peer))
   }
 
-  /** Fetches the first batch of our last epoch from a leader that sends no history, such as Kafka, to compare it. */
+  /** Compares logs with a leader that sends no history, such as Kafka, by fetching our last epoch's first batch. */
   async #probe(sender: RequestSender, { epoch, diverging, snapshotId }: FetchedResult): Promise<EpochSpan[]> {
     const last = this.#own.history.spans.at(-1)
     if (this.#probedEpoch === epoch || diverging !== null || snapshotId !== null || !last?.isFromStart) return []
     const probe = { ...PROBE, epoch, fetchOffset: last.startOffset, lastFetchedEpoch: last.epoch }
     const { error, batches, handle } = (await sendCall(sender, this.#options.context, probe)) as FetchedResult
     if (error !== ErrorCode.NONE) throw new Error(`cannot compare the logs: error ${error}`)
-    // Treat the batch as the start of an epoch, as it is in our log, so that any difference counts as a conflict.
+    // Our batch at this offset starts an epoch. Mark the leader's batch likewise, so that any difference is a conflict.
     const spans = batches
       .slice(0, 1)
       .map(() => ({ ...spanOfBatch((handle as FetchedRecords).buffer, 0), isFromStart: true }))
@@ -236,13 +236,14 @@ export class HistoryGuard {
       this.#options.fail(error)
       throw error
     }
-    // Truncate our uncommitted records of a reused epoch number. The leader cannot see that they differ from its own.
+    // If the leader reused an epoch number, truncate our uncommitted records of that epoch. The leader cannot detect
+    // this divergence itself.
     const reused = cut === null ? findReusedEpoch(history.spans, leaderSpans) : undefined
     if (reused === undefined) return response
     return { ...response, batches: [], diverging: { epoch: reused.epoch - 1, endOffset: reused.startOffset } }
   }
 
-  // Both directions
+  // Helpers for both inbound and outbound calls
 
   /** This node's history, shortened as it is sent to peers, so that both sides compare the same spans. */
   get #own(): { readonly history: NodeHistory; readonly fields: Tagged } {

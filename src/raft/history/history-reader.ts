@@ -13,7 +13,7 @@ import {
 } from './history.js'
 import { readCommittedFile, readHistoryFile, type SavedHistory } from './history-files.js'
 
-/** Builds the span of a snapshot's last record, whose epoch and time the snapshot stores. */
+/** Builds an epoch span that covers only the last record in a snapshot. */
 export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: SnapshotContent): EpochSpan {
   return { ...id, startOffset: id.endOffset - 1, timeMs, isFromStart: false, lost: null }
 }
@@ -62,7 +62,7 @@ export class HistoryReader {
       spans = [...earlier]
       for (const span of later) extend(spans, span)
     }
-    // A power failure can leave the log shorter than the committed offset.
+    // Cap the stored committed offset at the end of its epoch, because a power failure may have shortened the log.
     const last = spans.find(({ epoch }) => epoch === this.#committed?.epoch)
     const stored = last === undefined ? 0 : Math.min(last.endOffset, this.#committed!.endOffset)
     const committedOffset = Math.max(stored || this.#provenOffset, this.#snapshot?.endOffset ?? 0)

@@ -33,13 +33,13 @@ const ForeignNodesField = message({
   fields: { nodeIds: array(int32) },
 })
 
-/** Larger fields are ignored, to limit the work of a comparison. A real history has less than 3 KiB. */
+/** History fields above this size are ignored, to bound comparison work. A real history is under 3 KiB. */
 const FIELD_BYTES_MAX = 16 * 1024
 
 export const HISTORY_TAG = privateMessageTag(TAG, HistoryField, FIELD_BYTES_MAX)
 const FOREIGN_NODES_TAG = privateMessageTag(TAG, ForeignNodesField, FIELD_BYTES_MAX)
 
-/** Encodes the ids of the nodes that have another history. A request asks for them by sending an empty list. */
+/** Encodes the ids of nodes whose log history conflicts with ours. In a request, an empty list asks for the ids. */
 export function foreignNodesFields(nodeIds: readonly number[]): Tagged {
   return FOREIGN_NODES_TAG.write({ nodeIds })
 }

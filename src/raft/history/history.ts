@@ -112,8 +112,8 @@ export function contradict(own: readonly EpochSpan[], other: readonly EpochSpan[
 }
 
 /**
- * Whether `young` belongs to a cluster that was created after the oldest known record of the other log. If the start of
- * that log was deleted, offsets alone would make `young` look like the deleted part.
+ * Whether `young` comes from a cluster that was created after the other log's oldest known record. Timestamps are
+ * needed here: by offsets alone, `young` would look like a deleted prefix of the other log.
  */
 function isFoundedLater(young: readonly EpochSpan[], [oldest]: readonly EpochSpan[]): boolean {
   const isBefore = young[0]!.startOffset === 0 && young.at(-1)!.endOffset < oldest!.startOffset
@@ -138,8 +138,8 @@ export function agreesToFollow(own: LogHistory, other: LogHistory): boolean {
 }
 
 /**
- * Whether a recovery in `other` declared `node` lost, or started from an older log than `node` has. Uncommitted records
- * of `node` count too, because the lost voters may have committed them.
+ * Whether a quorum recovery in `other` declared `node` lost, or was based on a log that is behind that node's log. The
+ * comparison includes the node's uncommitted records, because the lost voters may have committed them.
  */
 function isLeftOut(node: NodeHistory, other: LogHistory): boolean {
   return missedRecoveries(node, other).some(({ lost, startOffset }) => {
@@ -148,7 +148,7 @@ function isLeftOut(node: NodeHistory, other: LogHistory): boolean {
   })
 }
 
-/** Compares the committed histories of two nodes; null if they agree. If one node finds a conflict, both do. */
+/** Finds a conflict between two nodes' committed histories, or returns null. Detection is symmetric. */
 export function findConflict(own: NodeHistory, peer: NodeHistory): Conflict | null {
   const [ownSpans, peerSpans] = [committedSpans(own), committedSpans(peer)]
   if (ownSpans.length === 0 || peerSpans.length === 0) return null

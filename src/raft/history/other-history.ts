@@ -2,7 +2,7 @@
 import { nodesText } from '../../runtime/text.js'
 import { type Conflict, type LogHistory, missedRecoveries, type NodeHistory } from './history.js'
 
-/** The node cannot go on without dropping committed metadata. The message names the cause and the ways out. */
+/** The node cannot continue without losing committed metadata. The message gives the cause and the remedies. */
 export class OtherHistoryError extends Error {
   override readonly name = 'OtherHistoryError'
 }

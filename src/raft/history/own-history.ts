@@ -63,7 +63,7 @@ export class OwnHistory {
     this.#save(this.#current.spans, Math.max(endOffset, this.#current.committedOffset))
   }
 
-  /** Adopts the history of a snapshot before it replaces the log. `leader` is null if the leader sends no history. */
+  /** Updates the history before a fetched snapshot replaces the log. `leader` is the leader's history, if sent. */
   installing(snapshot: SnapshotContent, leader: LogHistory | null): void {
     const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
     extend(spans, spanOfSnapshot(snapshot))

@@ -4,7 +4,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { EpochEndOffset } from '../machine/log-queries.js'
 
 const PEERS_MAX = 1000
-/** How long a conflicting node is reported to `ottla doctor`. The node itself usually exits at once. */
+/** How long `ottla doctor` keeps listing a node with a conflicting history. Such a node usually exits at once. */
 const REPORT_MS: Millis = 3_600_000
 
 interface PeerComparison {

@@ -3,7 +3,7 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { encodeFrame } from '../../metadata/record-frame.js'
 import { METADATA_BATCH_BYTES_MAX } from './raft-log.js'
 
-/** The most bytes that a record needs besides its value, and the size of a batch header. */
+/** The maximum encoded size of a record, excluding its value. */
 const RECORD_OVERHEAD_BYTES = 22
 const BATCH_OVERHEAD_BYTES = 61
 

@@ -12,7 +12,7 @@ const READ_BYTES = 1024 * 1024
 export interface FeedEvents {
   /** Called once per batch, after the listeners. */
   onBatch(batch: CommittedBatch): void
-  /** Called when an asynchronous read has ended. It must call `resume`, which throws if the delivery fails. */
+  /** Called after an asynchronous log read. The callback must call `resume`, which throws if delivery fails. */
   onLoaded(resume: () => void): void
 }
 
@@ -29,12 +29,12 @@ interface Reading {
  *   snapshot (at start, or when the log starts after the listener's position) -> batches -> leader
  *
  * Batches that this node appended are kept in memory until they are delivered; others are read from the log. While
- * cold records are read, the listeners stay behind the high watermark.
+ * uncached records are read from disk, the listeners stay behind the high watermark.
  */
 export class CommitFeed {
   readonly #log: RaftLog
   readonly #snapshots: SnapshotStore
-  /** The newest snapshot, if startup or its installation has just verified it. Keeping it saves a second check. */
+  /** The snapshot that was just verified at startup or installation, cached to avoid verifying it again. */
   #checked: OpenedSnapshot | null
   readonly #readings: Reading[] = []
   readonly #own = new Map<number, CommittedBatch>()
@@ -57,7 +57,7 @@ export class CommitFeed {
     this.#events = events
   }
 
-  /** The leader that all listeners know. */
+  /** The leader that was last announced to all listeners. */
   get leader(): LeaderAndEpoch {
     return this.#announced
   }
@@ -102,7 +102,7 @@ export class CommitFeed {
     this.#tellLeader()
   }
 
-  /** Delivers everything below the high watermark; only the snapshot if that is unknown (-1). */
+  /** Delivers all records below the high watermark. If the high watermark is -1, delivers only the snapshot. */
   advance(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark)
     for (const reading of this.#readings) this.#catchUpBySnapshot(reading)
@@ -130,8 +130,8 @@ export class CommitFeed {
   }
 
   /**
-   * Delivers one batch, or the batches of one read, to the listeners that are furthest behind. Returns false when all
-   * are up to date, or wait for a read.
+   * Delivers the next batches to the listeners that are furthest behind. Returns false if all listeners are up to date
+   * or a disk read is pending.
    */
   #deliverNext(): boolean {
     let next = Infinity

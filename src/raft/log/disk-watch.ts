@@ -11,8 +11,8 @@ export interface DiskLimits {
 }
 
 /**
- * Tells the raft machine when the queued writes of the metadata log are stalled or have reached their limit. It counts
- * only its own writes, because the directory may also hold partitions that fill its queue.
+ * Notifies the raft machine when writes to the metadata log stall or too many bytes are queued. Only metadata writes
+ * are counted, because data partitions may share the directory's write queue.
  */
 export class DiskWatch {
   readonly #log: RaftLog

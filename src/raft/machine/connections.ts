@@ -38,14 +38,14 @@ export class QuorumConnections {
     return call !== undefined && call.deadline > now
   }
 
-  /** Whether the last request to the node failed (until its backoff ends) or timed out. */
+  /** Whether the node is in backoff after a failed request, or its pending request has timed out. */
   isFailing(nodeId: number, now: Millis): boolean {
     const call = this.#underWay.get(nodeId)
     if (call !== undefined && call.deadline <= now) return true
     return (this.#backoffUntil.get(nodeId) ?? 0) > now
   }
 
-  /** Registers a request and returns its correlation id. It replaces one that has timed out. */
+  /** Registers a request to a node, replacing any timed-out request, and returns the correlation id. */
   begin(nodeId: number, call: OutboundCall, now: Millis): number {
     const correlationId = this.#nextCorrelationId++
     this.#underWay.set(nodeId, { correlationId, nodeId, call, deadline: now + this.#requestTimeoutMs })
@@ -66,7 +66,7 @@ export class QuorumConnections {
     if (!ok) this.#backoffUntil.set(call.nodeId, now + this.#retryBackoffMs)
   }
 
-  /** Treats a request without a response as failed. */
+  /** Stops waiting for a node's response, and marks the request as failed. */
   giveUp(nodeId: number, now: Millis): void {
     const call = this.#underWay.get(nodeId)
     if (call !== undefined) this.end(call, false, now)

@@ -39,9 +39,9 @@ import type {
 } from './roles.js'
 import { comingElection, leaderEndpointsOf, leaderOf } from './roles.js'
 
-/** With `quickElections`: how long a follower waits before it sends UpdateRaftVoter to a new leader, ms. */
+/** With `quickElections`, how long a follower waits before it sends UpdateRaftVoter to a new leader. */
 const REPORT_MS: Millis = 100
-/** Voters that start together begin their first elections this far apart, ms. */
+/** The delay between the first elections of voters that start at the same time. */
 const TURN_MS: Millis = 20
 
 export class RaftCore {
@@ -153,8 +153,8 @@ export class RaftCore {
   }
 
   /**
-   * The voter entry that this node may write for itself as leader. It keeps the old address, because a new address must
-   * pass the check of UpdateRaftVoter. A sole voter needs no check, since no election depends on its address.
+   * The voter entry that this node may write for itself as leader. The entry keeps the old address, because a new one
+   * must first pass the UpdateRaftVoter check. A sole voter skips the check: no election depends on its address.
    */
   get storableLocalVoter(): Voter {
     const endpoints = endpointsOf(this.history.voters, this.config.nodeId)
@@ -209,7 +209,7 @@ export class RaftCore {
     return this.#now + TURN_MS + this.random(this.config.electionTimeoutMs / 5)
   }
 
-  /** The time of this node's first election. It depends on the position in the voter set, to avoid split votes. */
+  /** The time of this node's first election, staggered by its position in the voter set to avoid split votes. */
   #soonInTurn(): Millis {
     const turn = this.history.voters.findIndex(voter => voter.key.id === this.config.nodeId)
     return this.#now + Math.max(0, turn) * TURN_MS + (turn > 0 ? this.random(TURN_MS) : 0)
@@ -244,8 +244,8 @@ export class RaftCore {
     if (found.epoch < this.lastEpoch) {
       this.#enter(unattached(-1, null), this.#epoch)
     } else if (found.leaderId === nodeId) {
-      // Do not lead again in this epoch. Records that were not flushed may be lost, and an offset and epoch must
-      // identify one record.
+      // Do not lead again in this epoch. The restart may have lost unflushed records, and new records would then reuse
+      // the same offsets and epoch.
       const others = this.history.voters.map(voter => voter.key).filter(key => key.id !== nodeId)
       this.#enter(this.#resignedRole(this.config.quickElections ? others : []), found.epoch)
     } else if (found.leaderId !== -1 && endpoints.length > 0) {
@@ -326,7 +326,7 @@ export class RaftCore {
     }
   }
 
-  /** The pre-vote failed: follows the previous leader again if its address is known. */
+  /** Handles a lost pre-vote. The node follows the previous leader again if that leader's address is known. */
   loseProspective(role: ProspectiveRole): void {
     if (role.leaderId !== -1 && role.leaderId !== this.config.nodeId && role.leaderEndpoints.length > 0) {
       const follower = this.#followerRole(role.leaderId, role.leaderEndpoints, role.voted)
@@ -437,7 +437,7 @@ export class RaftCore {
     this.emit({ type: 'leaderChanged', leaderId, epoch, epochStartOffset })
   }
 
-  /** Rejects the requests that wait for this node as a leader. */
+  /** Rejects the pending requests when this node stops being the leader. */
   #closeLeader(leader: LeaderRole): void {
     for (const { ticket } of leader.parked.values())
       this.response(ticket, this.fetchError(ErrorCode.NOT_LEADER_OR_FOLLOWER))
@@ -477,7 +477,7 @@ export class RaftCore {
   learn(epoch: number, leaderId: number, endpoints: readonly RaftEndpoint[], from: string): boolean {
     if (epoch < this.#epoch) return true
     const known = this.leaderId
-    // Only this node knows whether it leads: it may have resigned or restarted.
+    // Ignore a claim that this node is the leader, because it may have resigned or restarted since.
     if (leaderId === this.config.nodeId) leaderId = -1
     if (epoch === this.#epoch && leaderId !== -1 && known !== -1 && leaderId !== known) {
       this.warn(`${from} names node ${leaderId} as the leader of epoch ${epoch}, but node ${known} leads it`)

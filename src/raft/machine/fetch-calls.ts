@@ -25,7 +25,7 @@ const PARKED_FETCHES_PER_REPLICA_MAX = 4
 
 // Leader
 
-/** Answers a fetch. Returns null if nothing is new: then the fetch waits. */
+/** Answers a fetch. If there is no new data, parks the fetch and returns null. */
 export function handleFetch(core: RaftCore, ticket: Ticket, call: FetchCall): FetchResult | null {
   const isMalformed =
     call.waitMsMax < 0 || call.fetchOffset < 0 || call.lastFetchedEpoch < 0 || call.lastFetchedEpoch > call.epoch
@@ -43,7 +43,7 @@ export function handleFetch(core: RaftCore, ticket: Ticket, call: FetchCall): Fe
   return null
 }
 
-/** Builds a fetch response from the current log. On arrival, a valid fetch also updates the replica's progress. */
+/** Builds a fetch response. A valid fetch that has just arrived also updates the replica's progress. */
 function completeFetch(core: RaftCore, call: FetchCall, isArrival: boolean): FetchResult {
   const error = core.leaderOnly(call.epoch)
   const role = core.role
@@ -180,8 +180,8 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     return false
   core.correctLeaderEndpoints(follower, response.leaderEndpoints)
   if (follower.snapshot !== null) {
-    // This is the response to an earlier fetch, which was sent while the leader was unknown or did not respond. It only
-    // shows that the leader is alive.
+    // A snapshot download is in progress, so this response only shows that the leader is alive. It answers an earlier
+    // fetch, sent while the leader was unknown or unresponsive.
     noteSuccess(core, follower)
     return true
   }
@@ -224,7 +224,7 @@ function appendFetched(core: RaftCore, follower: FollowerRole, response: Fetched
   let lastEpoch = core.lastEpoch
   const taken: FetchedBatch[] = []
   for (const batch of response.batches) {
-    // A batch of a later epoch may only come from the leader of that epoch.
+    // Stop at a batch from a later epoch, because only that epoch's leader may send it.
     if (batch.epoch > core.epoch) break
     if (batch.baseOffset !== endOffset || batch.epoch < lastEpoch || batch.lastOffset < batch.baseOffset) {
       core.warn(
@@ -244,8 +244,8 @@ function appendFetched(core: RaftCore, follower: FollowerRole, response: Fetched
 }
 
 /**
- * Raises a follower's high watermark to the leader's, but not beyond its synced records. With a stalled disk, unsynced
- * records count too: they are committed, so the node can fetch them again after a crash.
+ * Raises a follower's high watermark to the leader's, but not beyond the follower's synced offset. If the disk is
+ * stalled, the limit is the log end offset instead. That is safe: committed records can be fetched again after a crash.
  */
 export function advanceFollower(core: RaftCore): void {
   const role = core.role

@@ -1,4 +1,4 @@
-/** Checks for role changes. A violation is a bug, and the process must stop. */
+/** Assertions about raft role changes. A violation is a bug, and the process must stop. */
 import { strict as assert } from 'node:assert'
 import type { RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
 import type { ProspectiveRole, RaftRole, UnattachedRole } from './roles.js'

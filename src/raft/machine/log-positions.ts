@@ -27,7 +27,7 @@ export class LogPositions {
     this.#emit = emit
     this.#endOffset = start.endOffset
     this.#lastEpoch = start.lastEpoch
-    // Records written by an earlier process may only be in the page cache.
+    // Treat existing records as unsynced, because the previous process may have left them only in the page cache.
     this.#syncedOffset = syncs ? log.startOffset : start.endOffset
   }
 
@@ -47,7 +47,7 @@ export class LogPositions {
     return this.#highWatermark
   }
 
-  /** Records up to `endOffset` were appended; the last one has this epoch. */
+  /** Notes an append that ends at `endOffset`. `epoch` is the epoch of the last appended record. */
   extend(endOffset: number, epoch: number): void {
     assert(endOffset > this.#endOffset && epoch >= this.#lastEpoch, 'log matching: offsets and epochs must increase')
     this.#endOffset = endOffset
@@ -75,7 +75,7 @@ export class LogPositions {
     return earliestSnapshot !== null && earliestSnapshot.endOffset === offset ? earliestSnapshot.epoch : 0
   }
 
-  /** A snapshot replaced the log, which is now empty and starts after it. */
+  /** Resets the positions after a snapshot has replaced the log. The empty log starts at the snapshot's end. */
   restartAfter(id: SnapshotId): void {
     this.#endOffset = id.endOffset
     this.#lastEpoch = id.epoch

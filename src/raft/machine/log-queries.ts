@@ -17,7 +17,7 @@ export interface EpochEndOffset {
   readonly endOffset: number
 }
 
-/** Queries to the log. The machine expects results that include all effects of its earlier steps. */
+/** Read access to the log. Results must reflect all effects that the machine has emitted in earlier steps. */
 export interface LogQueries {
   readonly startOffset: number
   /** The newest and the oldest snapshot on disk. */

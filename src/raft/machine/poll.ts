@@ -92,7 +92,7 @@ function pollLeader(core: RaftCore, leader: LeaderRole): Millis {
 /** When a node that is busy or in backoff can be called again. */
 function retryAt(core: RaftCore, nodeId: number): Millis {
   const at = core.connections.readyAt(nodeId)
-  // The node is ready but was not called, so it has no address on our listener. Only a voter change can fix that.
+  // Do not retry a ready node that was not called: it has no address on our listener until the voters change.
   return at > core.now ? at : Infinity
 }
 
@@ -157,7 +157,7 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
   // Fetch only when the previous records are on disk: the next fetch tells the leader that they are.
   const isUnsynced = core.syncedOffset < core.endOffset && !core.isAnonymous
   if (isUnsynced || core.disk.isFull) return core.mayLead ? follower.fetchDeadline : Infinity
-  // A complete snapshot is being installed.
+  // Send no fetch while a fully received snapshot is being installed.
   if (follower.snapshot !== null && follower.snapshot.position === follower.snapshot.size) return Infinity
   const { leaderId } = follower
   const address = core.addressOf(follower.leaderEndpoints)
@@ -183,8 +183,8 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
 }
 
 /**
- * Sends a fetch without a replica id, and returns the time of the next one. These fetches do not wait at the leader,
- * because that would delay the first acknowledgement after the disk has recovered.
+ * Sends a fetch without a replica id, and returns the time of the next one. These fetches do not long-poll, because
+ * that would delay the first acknowledgement after the disk recovers.
  */
 function fetchAnonymously(core: RaftCore, follower: FollowerRole, address: Address | null): Millis {
   if (follower.anonymousFetchAt > core.now) return follower.anonymousFetchAt

@@ -22,7 +22,7 @@ interface Replica {
   /** Everything below this offset is on the replica's disk; -1 if unknown. */
   endOffset: number
   lastFetchTime: Millis
-  /** The directory id in the last fetch; null if that had none. */
+  /** The directory id in the replica's last fetch; null if the fetch had none. */
   fetchingDirectoryId: string | null
   /** The leader's log end offset at the replica's last fetch. */
   leaderEndAtFetch: number
@@ -66,7 +66,7 @@ export class LeaderProgress {
     return this.#highWatermark
   }
 
-  /** When the leader must resign without a majority of followers; Infinity if it is the only voter. */
+  /** The time at which the leader resigns unless a majority has fetched. Infinity for a sole voter. */
   get checkQuorumDeadline(): Millis {
     return this.#voters.size === 1 && this.#isVoter(this.#local) ? Infinity : this.#checkQuorumDeadline
   }
@@ -98,7 +98,7 @@ export class LeaderProgress {
     }
   }
 
-  /** The leader's own log is on disk up to this offset. */
+  /** Records that the leader's own log is on disk up to `endOffset`. */
   setLocalEndOffset(endOffset: number): void {
     this.#localEndOffset = endOffset
     const replica = this.#voters.get(this.#local.id)
@@ -150,7 +150,7 @@ export class LeaderProgress {
     return [...this.#voters.values()].filter(replica => replica.key.id !== this.#local.id && replica.beginDueAt <= now)
   }
 
-  /** BeginQuorumEpoch was sent. */
+  /** Notes that BeginQuorumEpoch was sent to a voter, and schedules the next one. */
   notified(id: number, now: Millis): void {
     const replica = this.#voters.get(id)
     if (replica !== undefined) replica.beginDueAt = now + this.#fetchTimeoutMs / 2

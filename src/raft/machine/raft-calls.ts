@@ -40,7 +40,7 @@ export interface EndQuorumEpochCall {
   readonly api: 'endQuorumEpoch'
   readonly leaderId: number
   readonly epoch: number
-  /** The other voters in descending order of their log end offsets. The first starts an election first. */
+  /** The other voters, highest log end offset first. They start their elections in this order. */
   readonly preferredCandidates: readonly ReplicaKey[]
   readonly leaderEndpoints: readonly RaftEndpoint[]
 }
@@ -104,7 +104,7 @@ export interface DescribeQuorumCall {
   readonly api: 'describeQuorum'
 }
 
-/** Asks a new voter for its supported range of kraft.version, and checks that it is the node at that address. */
+/** Asks a new voter for its supported kraft.version range, and verifies the identity of the responding node. */
 export interface ApiVersionsCall {
   readonly api: 'apiVersions'
   readonly voter: ReplicaKey
@@ -135,7 +135,7 @@ export type OutboundCall =
   | UpdateVoterCall
   | ApiVersionsCall
 
-/** The part of a response that names the epoch and leader that its sender knows. */
+/** The response fields that give the current epoch and leader, as the responding node knows them. */
 export interface QuorumHint {
   readonly error: ErrorCode
   readonly epoch: number
@@ -231,7 +231,7 @@ export interface FetchedBatch {
   readonly changes: readonly QuorumChange[]
 }
 
-/** A fetch response. `handle` stands for the records, which the machine does not see. */
+/** A fetch response. `handle` is an opaque reference to the records, which the machine never reads. */
 export interface FetchedResult extends Omit<FetchResult, 'read'> {
   readonly batches: readonly FetchedBatch[]
   readonly handle: unknown
@@ -248,7 +248,7 @@ export interface ApiVersionsResult {
   readonly error: ErrorCode
   /** The node's supported range of kraft.version; null if it lacks the feature. */
   readonly kraftVersions: { readonly min: number; readonly max: number } | null
-  /** Set if the node that has answered is not the new voter. */
+  /** An error message, set if the responding node is not the new voter. */
   readonly addressProblem?: string
 }
 

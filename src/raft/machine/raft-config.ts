@@ -32,12 +32,12 @@ export interface RaftConfig {
    */
   readonly electWhenLeaderRefuses: boolean
   /**
-   * Avoids delays around elections that Kafka has:
+   * Makes elections faster than in Kafka:
    *
    * - a voter that starts without a leader sends pre-votes immediately;
    * - a former leader that restarts names preferred candidates;
    * - a candidate that lost tries again soon;
-   * - a follower soon tells a new leader about its own changes.
+   * - a follower sends changes of its voter entry to a new leader sooner.
    */
   readonly quickElections: boolean
   /** How long a leader that shuts down waits for the acknowledgements of its resignation. */

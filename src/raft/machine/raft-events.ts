@@ -15,7 +15,7 @@ export type RaftControlRecord =
 export interface DiskState {
   /** A write or a sync is overdue. */
   readonly isStalled: boolean
-  /** The bytes that wait for their write have reached their limit. */
+  /** Whether the number of unwritten bytes has reached its limit. */
   readonly isFull: boolean
 }
 
@@ -46,8 +46,9 @@ export type RaftEvent =
   | { readonly type: 'shutdown' }
 
 /**
- * An action that the driver must perform, in order. Writes may be queued, but later messages must wait until
- * `persistElection`, `truncate` and `installSnapshot` are on disk. Only fetches that count for no commit need not wait.
+ * An action for the driver, which must perform effects in order. Writes may be queued, but later messages must wait
+ * until `persistElection`, `truncate` and `installSnapshot` are on disk. The exception is a fetch that cannot advance
+ * the high watermark.
  */
 export type RaftEffect =
   /** Replace the file `quorum-state` durably. */
@@ -96,11 +97,11 @@ export type RaftEffect =
   /** Write a part of a snapshot. Position 0 starts a new file. */
   | { readonly type: 'writeSnapshot'; readonly id: SnapshotId; readonly position: number; readonly handle: unknown }
   /**
-   * All parts were written. Check the snapshot and let the log start after it, then pass `snapshotInstalled` or
-   * `snapshotRejected`.
+   * The snapshot is fully received. Verify it and restart the log at its end offset, then send a `snapshotInstalled` or
+   * `snapshotRejected` event.
    */
   | { readonly type: 'installSnapshot'; readonly id: SnapshotId }
   /** Log a warning: a peer violated the protocol. */
   | { readonly type: 'warn'; readonly message: string }
-  /** The node may stop: the other voters know about the resignation, or do not respond. */
+  /** The node may stop, because each other voter has acknowledged the resignation or is not responding. */
   | { readonly type: 'shutdownReady' }

@@ -286,11 +286,11 @@ export class Raft implements Machine<RaftEvent, RaftEffect> {
     if (call === undefined) return
     const { epoch } = core
     const isUseful = this.#learnFrom(call, response) && this.#takeIn(call, response)
-    // This does nothing if the role or epoch has changed, because such a change forgets all calls.
+    // This is a no-op after a role or epoch change, which has already cleared all pending calls.
     core.connections.end(call, isUseful || core.epoch !== epoch, core.now)
   }
 
-  /** Learns epoch and leader from a response. Returns whether the rest of it is useful. */
+  /** Updates the epoch and leader from a response. Returns whether to process the rest of the response. */
   #learnFrom(call: CallUnderWay, response: InboundResult): boolean {
     const core = this.#core
     if (!('leaderId' in response)) return true

@@ -45,7 +45,7 @@ export interface PendingChange {
   readonly kind: 'addVoter' | 'removeVoter'
   readonly ticket: Ticket
   readonly deadline: Millis
-  /** The voter to add, until its record is appended. */
+  /** The voter to add. Reset to null once its record is appended. */
   readonly adding: {
     readonly key: ReplicaKey
     readonly endpoints: readonly RaftEndpoint[]
@@ -62,7 +62,7 @@ export interface LeaderRole {
   /** The fetches that wait for new records, by ticket. */
   readonly parked: Map<Ticket, ParkedFetch>
   pending: PendingChange | null
-  /** The UpdateRaftVoter requests received with kraft.version 0, which cannot store them in the log. */
+  /** Voter updates received under kraft.version 0. They are kept in memory, because the log cannot store them. */
   readonly reported: Map<number, UpdateVoterCall>
 }
 
@@ -82,7 +82,7 @@ export interface FollowerRole {
   /** When to send the next UpdateRaftVoter or AddRaftVoter request, if one is needed. */
   updateVoterDeadline: Millis
   hasUpdatedLeader: boolean
-  /** The earliest time of the next fetch without an id; see `RaftCore.isAnonymous`. */
+  /** The earliest time of the next fetch without a replica id. Such fetches are used while the disk is stalled. */
   anonymousFetchAt: Millis
 }
 
@@ -110,13 +110,13 @@ export function leaderOf(role: RaftRole, nodeId: number): number {
   }
 }
 
-/** The endpoints of the leader that a node in this role knows. `own` are the node's own endpoints. */
+/** Returns the leader's endpoints as known in `role`. If this node is the leader, returns `own`. */
 export function leaderEndpointsOf(role: RaftRole, own: readonly RaftEndpoint[]): readonly RaftEndpoint[] {
   if (role.name === 'leader') return own
   return role.name === 'follower' || role.name === 'prospective' ? role.leaderEndpoints : []
 }
 
-/** The deadline of a pending election, which stays the same in a later epoch; null if there is none. */
+/** Returns the pending election deadline to carry over into a later epoch; null if there is none. */
 export function comingElection(role: RaftRole): Millis | null {
   if (role.name === 'unattached' || role.name === 'candidate') return role.electionDeadline
   return role.name === 'follower' && role.leaderHasResigned ? role.fetchDeadline : null

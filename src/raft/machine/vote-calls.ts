@@ -109,7 +109,7 @@ function successionDelay(core: RaftCore, candidates: readonly ReplicaKey[]): Mil
   return Math.min(max, base * 2 ** (position - 1))
 }
 
-/** A voter has acknowledged the resignation. */
+/** Handles a voter's acknowledgement of this leader's resignation. */
 export function handleEndQuorumEpochResponse(core: RaftCore, from: number, response: QuorumHint): boolean {
   const role = core.role
   if (response.error !== ErrorCode.NONE) return false

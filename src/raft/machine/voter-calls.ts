@@ -67,7 +67,7 @@ function listEndpoints(endpoints: readonly RaftEndpoint[]): string {
   return `Endpoints(endpoints={${all.join(', ')}})`
 }
 
-/** Starts to add a voter. Returns an error, or null if the response follows when the change has ended. */
+/** Starts adding a voter. Returns an error response, or null if the response is deferred until the change ends. */
 export function handleAddVoter(core: RaftCore, ticket: Ticket, call: AddVoterCall): ChangeVoterResult | null {
   const respond = responder('addVoter')
 

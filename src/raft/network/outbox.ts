@@ -19,7 +19,7 @@ export class Outbox {
     return this.#completed < this.#begun
   }
 
-  /** Holds back later messages for a write. Call the returned function when all writes up to it are complete. */
+  /** Holds back later messages until a write completes. Call the result once it and all earlier writes are done. */
   hold(): () => void {
     const writes = ++this.#begun
     return () => {

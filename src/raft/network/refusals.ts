@@ -1,7 +1,7 @@
 import type { VoterSet } from '../../metadata/voters.js'
 import type { InboundCall } from '../machine/raft-calls.js'
 
-/** Nodes whose process is down: their hosts refuse connections. A node that sends a request is up again. */
+/** Tracks which nodes refuse connections and so count as down. A request from a node marks it as up again. */
 export class Refusals {
   readonly #nodes = new Set<number>()
 

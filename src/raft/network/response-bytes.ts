@@ -43,7 +43,7 @@ export class ResponseBytes {
   }
 
   #snapshotPart({ id, position, bytesMax }: FetchSnapshotResult): Buffer | Promise<Buffer> {
-    // The follower gets an empty response and asks again; by then there may be a newer snapshot.
+    // If the read fails, send an empty response. The follower retries, and may then get a newer snapshot.
     const failed = (error: unknown): Buffer => {
       this.#logger.error({ ...id, error: String(error) }, 'cannot read a snapshot for a follower')
       return noBytes

@@ -33,7 +33,7 @@ export interface WireContext {
 
 /** Sends a request in the highest version that both nodes support. */
 export interface RequestSender {
-  /** Sends a request. Rejects with CallFailedError if it fails, or if the peer is older than `minVersion`. */
+  /** Sends a request. Rejects with CallFailedError on failure, or if the peer does not support `minVersion`. */
   send<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     minVersion: number,
@@ -41,7 +41,6 @@ export interface RequestSender {
   ): Promise<Decoded<R>>
 }
 
-/** Fetched batches. */
 export interface FetchedRecords {
   readonly buffer: Buffer
   /** The end of each batch in `buffer`. */
@@ -270,7 +269,7 @@ function readLeaderHint(
   }
 }
 
-/** Splits fetched records into batches, without an incomplete last one. Throws UnusableResponseError for damage. */
+/** Splits fetched records into complete batches. Throws UnusableResponseError if the data is corrupt. */
 function splitBatches(records: Uint8Array): {
   readonly batches: FetchedBatch[]
   readonly handle: FetchedRecords

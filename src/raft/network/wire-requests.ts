@@ -48,13 +48,13 @@ const notLeader =
 
 type Topics<P> = readonly { readonly topicName: string; readonly partitions: readonly P[] }[]
 
-/** Returns an error if the request is from another cluster or another history; otherwise null. */
+/** Returns an error if the sender has another cluster id or a conflicting log history; otherwise null. */
 function refused(request: Tagged & { readonly clusterId: string | null }, source: RequestSource): ErrorCode | null {
   if (request.clusterId !== null && request.clusterId !== source.clusterId) return ErrorCode.INCONSISTENT_CLUSTER_ID
   return source.guard.admits(request) ? null : ErrorCode.INCONSISTENT_CLUSTER_ID
 }
 
-/** The history of this node, for the response to a node with the same cluster id. */
+/** Returns this node's history as tagged response fields, but only if the request has our cluster id. */
 function historyFor(request: Tagged & { readonly clusterId: string | null }, source: RequestSource): Tagged {
   return request.clusterId === source.clusterId ? source.guard.responseFields(request) : {}
 }

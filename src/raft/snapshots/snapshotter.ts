@@ -19,7 +19,7 @@ export interface SnapshotLimits {
   readonly retentionBytes: number
   /** `metadata.max.retention.ms`; negative for no limit. */
   readonly retentionMs: Millis
-  /** How long deleted files are kept under another name. */
+  /** The delay between renaming a file for deletion and removing it. */
   readonly deleteDelayMs: Millis
 }
 
@@ -35,11 +35,11 @@ export interface SnapshotterOptions {
   readonly highWatermark: () => number
   /** Called for a new snapshot, before any record is deleted because of it. */
   readonly onWritten: (endOffset: number) => void
-  /** Called after old snapshots and the log before the oldest remaining one were deleted. */
+  /** Called after old snapshots were deleted, along with the log records before the oldest remaining snapshot. */
   readonly onCleaned: () => void
 }
 
-/** Writes a snapshot after a number of bytes or some time, and removes old snapshots. */
+/** Writes a snapshot when a size or time threshold is reached, and removes old snapshots. */
 export class SnapshotGenerator {
   readonly #options: SnapshotterOptions
   #source: SnapshotSource | null = null
@@ -56,7 +56,6 @@ export class SnapshotGenerator {
     this.#lastTime = options.clock.now()
   }
 
-  /** Sets the source of the metadata image. */
   setSource(source: SnapshotSource): void {
     this.#source = source
     this.#arm()
@@ -104,7 +103,7 @@ export class SnapshotGenerator {
 
   #begin(reason: 'size' | 'time' | 'request'): void {
     if (this.#writing !== null || this.#source === null || this.#isClosed) return
-    // The listeners must see the committed batch first, so writing starts later.
+    // `#write` yields before it starts, so that the listeners see the committed batch first.
     this.#writing = this.#write(this.#source, reason)
       .catch((error: unknown) => {
         const directory = this.#options.log.directoryPath
