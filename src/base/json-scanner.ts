@@ -8,7 +8,6 @@ const QUOTE = 0x22
 const COMMA = 0x2c
 const MINUS = 0x2d
 const POINT = 0x2e
-const SLASH = 0x2f
 const ZERO = 0x30
 const COLON = 0x3a
 const BACKSLASH = 0x5c
@@ -41,28 +40,16 @@ export class JsonScanner {
 
   /** Skips white space and comments, and returns the next character. It stops at a comment that is not closed. */
   peek(): string | undefined {
-    while (this.peekCode() === SLASH && this.#hasComments && this.#skipComment());
-    return this.text[this.at]
+    for (;;) {
+      const next = this.text[this.at]
+      if (next === ' ' || next === '\n' || next === '\r' || next === '\t') this.at++
+      else if (next !== '/' || !this.#hasComments || !this.#skipComment()) return next
+    }
   }
 
   /** Skips `character` if it comes next, and returns whether it did. */
   take(character: string): boolean {
-    return this.peek() === character && this.takeCode(character.charCodeAt(0))
-  }
-
-  /** A faster `peek` for text without comments. Returns the code of the character, or -1 at the end. */
-  peekCode(): number {
-    const { text } = this
-    for (; this.at < text.length; this.at++) {
-      const code = text.charCodeAt(this.at)
-      if (code > SPACE || (code !== SPACE && code !== 0x0a && code !== 0x0d && code !== 0x09)) return code
-    }
-    return -1
-  }
-
-  /** A faster `take` for text without comments. */
-  takeCode(code: number): boolean {
-    if (this.peekCode() !== code) return false
+    if (this.peek() !== character) return false
     this.at++
     return true
   }
