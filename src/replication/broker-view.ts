@@ -7,7 +7,7 @@ export interface BrokerView {
   liveEpochOf(brokerId: number): number
   /** Whether the broker may join an ISR: it is unfenced and not in controlled shutdown. */
   isActive(brokerId: number): boolean
-  /** Whether a replica in this log directory of the broker can be online. */
+  /** Whether the given log directory is online on that broker, according to the metadata. */
   hasDirectory(brokerId: number, directoryId: string): boolean
 }
 

@@ -96,8 +96,8 @@ export class ClusterReplication {
   }
 
   /**
-   * Tells the controller which log directory a replica is in. Calls `done` when the controller knows, or at once if the
-   * metadata version has no directory assignments. A replica that is handed over is reported when it returns.
+   * Reports a replica's log directory to the controller. Calls `done` when the controller confirms, or at once if the
+   * metadata version has no directory assignments. During a hand-over (see HandOver), the report is postponed.
    */
   reportDirectory(partition: Partition, directory: LogDirectory, done?: () => void): void {
     const announcement = { directory, done }
@@ -121,8 +121,8 @@ export class ClusterReplication {
   }
 
   /**
-   * Tells the controller the log directory of a replica if the metadata says otherwise. That happens when a replica was
-   * removed and added again, or when the controller refused the directory while the partition had no leader.
+   * Reports a replica's log directory to the controller if the metadata lists a different directory. That happens when
+   * the replica was removed and added again, or when an earlier report was refused because the partition had no leader.
    */
   expectDirectory(partition: Partition, image: PartitionImage): void {
     const { directory, future, isOffline } = partition
@@ -188,6 +188,6 @@ export interface ClusterLink {
 
 export interface StallLink {
   readonly servingStates: ServingStates<LogDirectory>
-  /** Sets whether the broker asks to be fenced. */
+  /** Starts or stops asking the controller to fence this broker. */
   readonly withdraw: (isWithdrawn: boolean) => void
 }

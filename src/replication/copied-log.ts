@@ -24,9 +24,9 @@ export function alignCopy(
 }
 
 /**
- * Aligns a copy that missed truncations of the log, because its directory was offline or the broker restarted. Compares
- * the leader epochs, as a follower does with its leader. The dropped records are set aside, because the log may have
- * lost them in a crash. Throws LogError.
+ * Truncates a future replica where its leader epochs diverge from the current log. The copy can miss truncations while
+ * its directory is offline or during a restart. The dropped records are set aside, because the log may have lost them
+ * in a crash. Throws LogError. In this example, `1@0` means that epoch 1 starts at offset 0:
  *
  *   log    {1@0 .. 40} {3@40 .. 90}
  *   copy   {1@0 .. 50} {2@50 .. 70}     is truncated to 40

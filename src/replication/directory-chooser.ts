@@ -18,7 +18,7 @@ export interface DirectoryChooserParts {
   readonly isCordoned?: (directory: LogDirectory) => boolean
 }
 
-/** The most preferred directories to remember for replicas that do not exist yet. The oldest is dropped first. */
+/** The maximum number of directory preferences kept for replicas that do not exist yet. The oldest is evicted. */
 const PREFERENCES_MAX = 10_000
 
 export interface PlacedReplica {
@@ -26,9 +26,9 @@ export interface PlacedReplica {
   readonly topicId: string
   readonly index: number
   readonly partitionEpoch: number
-  /** The directory according to the metadata. */
+  /** The id of the log directory that the metadata assigns to the replica. */
   readonly assigned: string
-  /** The cluster relies on the records that this broker had before its restart. */
+  /** Whether the cluster expects this broker to still have the replica's records from before the restart. */
   readonly isExpected: boolean
 }
 
@@ -70,10 +70,7 @@ export class DirectoryChooser {
     this.#counts.set(directory, this.countOf(directory) + change)
   }
 
-  /**
-   * Marks logs as stray that the metadata does not assign to this broker: renames their folders and leaves them on the
-   * disk.
-   */
+  /** Renames a log's folder to mark it as stray if the metadata does not assign it to this broker. Deletes nothing. */
   markStrays(image: MetadataImage): void {
     const { nodeId, logger, clock } = this.#parts
     for (const directory of this.online()) {
@@ -174,15 +171,17 @@ export class DirectoryChooser {
   }
 
   /**
-   * Whether the replica must stay offline, because its records may be in an offline directory. An empty or older log
-   * must not take their place. This does not apply to a directory that is gone, whose disk may have been replaced: its
-   * replicas are created again, and the controller does not elect them before they have caught up.
+   * Whether the replica must stay offline because its records may be in an offline directory. An empty or older log
+   * must not replace those records.
+   *
+   * A directory that no longer exists is different, because its disk may have been replaced. Its replicas are
+   * recreated, and the controller does not elect them until they have caught up.
    */
   #mustWait({ assigned, isExpected }: PlacedReplica, hasLog: boolean): boolean {
     if (!this.#isAnyOffline) return false
     const isMissing = this.#isMissing(assigned)
     if (hasLog) return isMissing && isExpected
-    // The metadata has LOST for a replica that was handed over, so its log may be in the offline directory.
+    // A handed-over replica is assigned to LOST, which hides its real directory. That may be the offline one.
     return isMissing || isExpected || assigned === DirectoryId.LOST
   }
 
@@ -205,16 +204,16 @@ export class DirectoryChooser {
   }
 
   /**
-   * Handles the copies that an interrupted move has left, if the original log is gone. A copy in the directory that the
-   * metadata names is complete, and becomes the log. Any other copy is kept as a stray, because resuming the move would
-   * truncate the last records on this broker.
+   * Handles future replicas left by an interrupted move when the original log is gone. A copy in the directory assigned
+   * by the metadata is complete, and becomes the log. Any other copy is kept as a stray, because resuming the move
+   * would truncate this broker's only remaining records.
    */
   #settleCopies(wanted: LogDirectory | undefined, replica: PlacedReplica): void {
     for (const directory of this.online()) {
       const copy = directory.getFuture(replica.topic, replica.index)
       if (copy?.topicId !== replica.topicId) continue
       if (directory === wanted) {
-        // Give the copy a new generation, because the original log may come back, perhaps with more records.
+        // Raise the copy's generation number, so that it wins if the original log reappears with more records.
         this.#succeed(copy, replica)
         directory.promoteFuture(copy, this.#parts.clock.wallTime())
       } else if (copy.size > 0) this.#markStray(directory, copy, 'it is the copy of a log that is gone')

@@ -16,7 +16,7 @@ import { ignoreLogError } from './replication-error.js'
 /** Bytes copied in one step. Other work runs between two steps. */
 const CHUNK_BYTES = 1024 * 1024
 const SECOND_MS = 1000
-/** Pause before a failed copy continues. It doubles with each failure, up to the maximum. */
+/** The backoff before a failed copy is retried. It doubles with each failure, up to the maximum. */
 const BACK_OFF = doubling(1000, 60_000)
 
 export interface FutureReplicasOptions {
@@ -36,34 +36,34 @@ export interface FutureReplicasOptions {
 /**
  * Moves replicas between log directories (AlterReplicaLogDirs). The broker writes a copy, `topic-0.<uuid>-future`, in
  * the other directory, while the log still gets new records. The copy replaces the log once it has the same records.
- * Moves complete: they survive errors and restarts.
+ * A move resumes after an error or a restart.
  *
  *   log     |============>            gets new records
  *   future  |======>                  catches up in steps, then replaces the log
  *
- * A move waits for cold records and for the write of its last chunk. Meanwhile moves between other directories go on.
+ * While one move waits for a disk read or write, moves between other directories continue.
  * The two directories have independent queues, so the old log stays until the new name of the copy is on the device:
  *
- *   target   records -> rename -> sync of the name -> new records, which count once they are written
+ *   target   records -> rename -> sync of the name -> writes of new records
  *   source                                         -> deletion of the old log -> sync of the name
  *
- * The next move of the replica waits for that last sync. It tells the controller another directory, so after a crash
- * the metadata would no longer say which of the two logs is the old one.
+ * The next move of the replica waits for that last sync. That move reports another directory to the controller, so
+ * after a crash the metadata would no longer say which of the two logs is the old one.
  */
 export class FutureReplicas {
   readonly #options: FutureReplicasOptions
   #queue: Partition[] = []
-  /** Whether the controller was told the new directory (asked) and has confirmed it (known). */
+  /** Each move's directory report: 'asked' once sent to the controller, 'known' once confirmed. */
   readonly #announced = new WeakMap<Future, 'asked' | 'known'>()
   /** Copies that have caught up with their log and have been synced once. */
   readonly #isSynced = new WeakSet<Future>()
-  /** Number of failures of a copy. */
+  /** The number of failed attempts for each move. */
   readonly #failures = new WeakMap<Future, number>()
   /** Pairs of source and target directory on which a move waits for I/O. Other moves on such a route wait too. */
   readonly #waitingRoutes = new Set<string>()
-  /** The old logs of moved replicas, until they may be deleted. */
+  /** The source logs of finished moves, kept until it is safe to delete them. */
   readonly #replaced = new Map<Partition, Future>()
-  /** Replicas whose old log is deleted, until that deletion is synced to the disk. */
+  /** Replicas whose old log has been deleted, but whose deletion is not synced to disk yet. */
   readonly #deleting = new Set<Partition>()
   #isRunning = false
   #isClosed = false
@@ -136,7 +136,7 @@ export class FutureReplicas {
     const { future } = partition
     if (future === null) return
     partition.future = null
-    // We announced the new directory, so announce the old one again.
+    // If the controller was already told about the target directory, report the original directory again.
     if (this.#announced.has(future)) this.#options.announce(partition, partition.directory, () => {})
     this.#delete(partition, future)
   }
@@ -159,7 +159,7 @@ export class FutureReplicas {
     if (this.#announced.has(future)) this.#options.announce(partition, directory, () => {})
   }
 
-  /** Deletes the old log of a moved replica, if it is still there. Call this too when the replica is removed. */
+  /** Deletes a moved replica's old log, if it still exists. Also call this when the replica is removed. */
   deleteReplaced(partition: Partition): void {
     const old = this.#replaced.get(partition)
     if (old === undefined) return
@@ -192,7 +192,7 @@ export class FutureReplicas {
     this.#options.clock.soon(() => this.#step())
   }
 
-  /** Copies one chunk for the first replica in the queue that need not wait. */
+  /** Copies one chunk for the first queued replica that is ready. */
   #step(): void {
     if (this.#isClosed) return
     const at = this.#queue.findIndex(partition => this.#mayAdvance(partition))
@@ -342,9 +342,9 @@ export class FutureReplicas {
   }
 
   /**
-   * Syncs a copy that has all records, because only a synced copy may replace the log. Records that arrive later are
-   * copied without a sync, otherwise the copy of a busy log would never be ready. Only with `flush.messages` are they
-   * synced too, just before the copy replaces the log.
+   * Syncs a copy that has caught up, because only a synced copy may replace the log. Later records are copied without a
+   * sync, or a busy log could never be moved. If `flush.messages` is set, those records are synced just before the
+   * switch.
    */
   #sync(partition: Partition, future: Future): void {
     future.log.sync().then(
@@ -410,7 +410,7 @@ function routeOf(partition: Partition, future: Future): string {
   return `${partition.directory.path}\0${future.directory.path}`
 }
 
-/** Waits until the last chunk is written, so that a move cannot fill the write queue. Returns null if it is ready. */
+/** Returns a promise if the copy must wait before its next chunk, or null. This keeps the write queue short. */
 function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
   if (!copy.isWritten) return copy.whenWritten()
   return copy.io.isFull ? copy.io.whenRoom() : null

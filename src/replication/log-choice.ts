@@ -3,12 +3,12 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration } from '#storage/log/log-generation.js'
 
 /**
- * Returns the log that becomes the replica. `named` is the log in the directory that the metadata assigns. It is
- * undefined if the replica was handed over or has begun another move. Throws LogError.
+ * Chooses which log to use when a replica has logs in several directories. `named` is the log in the directory that the
+ * metadata assigns. It is undefined if the replica was handed over or has begun another move. Throws LogError.
  */
 export function chooseLog(logs: readonly PartitionLog[], named: PartitionLog | undefined): PartitionLog {
   const newest = named ?? logs.reduce((best, other) => (isNewer(other, best) ? other : best))
-  // A moved log wins even if it is shorter. It once had all records, so the missing ones were truncated on purpose.
+  // Prefer the copy made by a move, even if it is shorter. It was complete once, so it was truncated on purpose.
   if (readGeneration(newest).isCopy) return newest
   return logs.reduce((best, other) => (continues(other, best) ? other : best), newest)
 }

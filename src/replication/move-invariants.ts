@@ -4,7 +4,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { PartitionImage } from '../metadata/image.js'
 
-/** Asserts that the log which a move truncates is the copy, and not the replica. */
+/** Asserts that a directory move truncates only the future replica, never the current log. */
 export function expectCopy(copy: PartitionLog): void {
   if (copy.state.hasPlainName) assert.fail(`moves complete: ${copy.directoryPath} is a replica, and not a copy`)
 }
@@ -17,7 +17,7 @@ export function expectCompleteCopy(copy: PartitionLog, log: PartitionLog): void 
   assert.fail(`moves complete: ${to} cannot replace ${from}`)
 }
 
-/** Asserts that the replica has another log before a move deletes `spare`. */
+/** Asserts that `spare`, which a move is about to delete, is not the replica's only log. */
 export function expectSpareLog(
   replica: { readonly log: PartitionLog; readonly directory: LogDirectory },
   spare: PartitionLog,

@@ -9,7 +9,7 @@ export interface ProduceChecks {
 export interface FetchChecks {
   /** READ on the topic, which consumers need. */
   readonly topic: RepeatedCheck
-  /** CLUSTER_ACTION on the cluster, which followers need. */
+  /** Checks the CLUSTER_ACTION permission, which followers need in order to fetch. */
   readonly cluster: RepeatedCheck
 }
 

@@ -7,7 +7,7 @@ import { privateTag, type Tagged } from '../base/private-tag.js'
 import { DIRECTORY_STATES, type DirectoryState } from './health/directory-health.js'
 import type { TierStatus } from './tiered/tier.js'
 
-/** ListOffsets: the leader epoch of a replica's last record, by which `elect-leaders --unclean` ranks replicas. */
+/** ListOffsets: the leader epoch of a replica's last record. `elect-leaders --unclean` uses it to rank replicas. */
 export const LAST_EPOCH_TAG = privateTag<number>(30_000, {
   encode(epoch) {
     const data = Buffer.alloc(4)

@@ -48,7 +48,7 @@ export interface ReplicaManagerOptions {
   /** The log directories of the broker, loaded, including offline ones. */
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
-  /** The clock whose wall time is used to check and set the timestamps of produced records. The default is `clock`. */
+  /** The clock for validating and assigning record timestamps. Defaults to `clock`. */
   readonly dataClock?: Clock | undefined
   readonly logger: Logger
   readonly batchThreads?: BatchThreads | undefined
@@ -67,13 +67,13 @@ export interface ReplicaManagerOptions {
   readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
   /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
   readonly isCordoned?: (directory: LogDirectory) => boolean
-  /** Connects to the other brokers and the controller; null or missing without other brokers. */
+  /** The link to the controller and the other brokers. Null or omitted if there are no other brokers. */
   readonly cluster?: ClusterLink | null
   /** Called when this broker starts or stops leading a partition, and when it keeps leading in a new epoch. */
   readonly onLeadership?: (partition: Partition, isLeader: boolean) => void
 }
 
-/** How many Fetch, Produce and DeleteRecords requests may wait. */
+/** The maximum number of delayed Fetch, Produce and DeleteRecords requests. */
 const PARKED_MAX = 200_000
 /** How long replicas are created or removed before other work gets its turn. */
 const SLICE_MS: Millis = 10
@@ -92,7 +92,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly parking: ParkingPlace
   readonly sessions: FetchSessions
   readonly appends: GatheredAppends
-  /** Runs work on a batch that takes too long for the event loop. */
+  /** Runs CPU-heavy work on a record batch without blocking the event loop. */
   readonly runJob: RunBatchJob
   readonly produceHandler: ProduceHandler
   readonly fetchHandler: FetchHandler
@@ -337,7 +337,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void {
-    // Ignore the error if the log was replaced or deleted, which makes its pending syncs fail.
+    // Ignore the error if the log was replaced or deleted, because its pending syncs are then expected to fail.
     if (partition.log !== log || partition.isRemoved) return
     this.#onWriteFailure(partition, error)
     // Fails the requests that wait for the sync.

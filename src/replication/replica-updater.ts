@@ -42,11 +42,11 @@ interface MissingReplica {
  */
 export class ReplicaUpdater {
   readonly #parts: ReplicaUpdaterParts
-  /** Replicas whose leader changed in the current delta: followers among them fetch from the new leader. */
+  /** Replicas whose leader changed in the current delta. Those that are followers must switch to the new leader. */
   readonly #changed = new Set<Partition>()
   /** Replicas that the current delta assigns to this broker, and that do not exist yet. */
   readonly #missing: MissingReplica[] = []
-  /** True for the first metadata after a start, when the replicas from before the restart should have logs. */
+  /** True while the first metadata after startup is applied. Existing replicas should then have logs on disk. */
   #isFirst = false
   /** The metadata that is being applied. */
   #step: { readonly image: MetadataImage; readonly isFromSnapshot: boolean } | null = null
@@ -95,7 +95,7 @@ export class ReplicaUpdater {
     if (brokers.size === 0) return
     const { cluster, deletions, topics } = this.#parts
     cluster?.fetchers.brokersChanged(image)
-    // Recheck the waiting DeleteRecords and Produce requests, which need not wait for a broker that is now fenced.
+    // Recheck delayed DeleteRecords and Produce requests, because they no longer have to wait for fenced brokers.
     deletions.onAllMoved()
     for (const { hosted } of topics.all()) for (const partition of hosted) partition?.advanceHighWatermark()
   }
@@ -191,7 +191,7 @@ export class ReplicaUpdater {
       topic.offline.delete(index)
       placement.count(directory, 1)
       futures.resumeIn(placement.online(), partition)
-      // The controller may not know the directory of the replica, or may have another one on record.
+      // Tell the controller the replica's actual directory if the metadata lists none or a different one.
       if (assigned === DirectoryId.LOST && cluster?.handOver != null) cluster.handOver.adopt(partition)
       else if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)
       return partition

@@ -20,7 +20,7 @@ export function apiError(name: ErrorName, message?: string): ApiError {
   return new ApiError(ErrorCode[name], message)
 }
 
-/** Calls `run` and ignores a LogError, after which the log directory is offline and has logged its failure. */
+/** Calls `run` and swallows a LogError. The log directory has already logged that error and gone offline. */
 export function ignoreLogError(run: () => void): void {
   try {
     run()

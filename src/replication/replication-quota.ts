@@ -1,6 +1,6 @@
 import type { Millis } from '../runtime/ports.js'
 
-/** Parsed `leader.replication.throttled.replicas` or `follower.…`: pairs of partition and broker, or all replicas. */
+/** A parsed `*.replication.throttled.replicas` option: a set of partition:broker pairs, or all replicas. */
 export class ThrottledReplicas {
   readonly #pairs: ReadonlySet<string> | 'all'
 
@@ -27,7 +27,7 @@ export interface QuotaOptions {
   readonly windowMs: Millis
 }
 
-/** Limits the bytes per second between replicas. Measures over several windows and drops the oldest. */
+/** A byte rate limit for replication traffic, measured over a rolling set of time windows. */
 export class ReplicationQuota {
   readonly #options: QuotaOptions
   readonly #bytes: number[]

@@ -4,11 +4,11 @@ import type { Partition } from './partition/partition.js'
 /** A topic of the cluster, with the replicas that this broker has. */
 export interface HostedTopic {
   readonly name: string
-  /** The topic id in Kafka's text form. */
+  /** The topic id as base64url text. */
   readonly id: string
   /** An internal topic of Kafka, which clients must not write to. */
   readonly isInternal: boolean
-  /** Number of partitions in the cluster. */
+  /** The topic's total number of partitions, including those on other brokers. */
   partitionCount: number
   /** The replicas by partition number. An entry is undefined if this broker has no replica of the partition. */
   readonly hosted: (Partition | undefined)[]
@@ -25,7 +25,6 @@ const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   '__share_group_state',
 ])
 
-/** Whether this is an internal topic of Kafka. */
 export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name)
 }
@@ -40,7 +39,7 @@ const UUID_BYTES = 16
 
 /** Entries of each cache; a power of two. */
 const CACHE_SIZE = 1024
-/** The longest topic name. */
+/** The maximum length of a topic name. */
 const NAME_BYTES_MAX = 249
 
 /** A hash table with one entry per slot. After a collision, the new entry replaces the old entry. */
@@ -52,8 +51,8 @@ interface CacheEntry {
 }
 
 /**
- * Finds the topics of the cluster by name and by id. Requests look topics up by the bytes of either, without creating a
- * string on the hot path.
+ * Indexes the cluster's topics by name and by id. Lookups can use the raw bytes of a request, so the hot path creates
+ * no strings.
  */
 export class TopicIndex {
   /** The summed traffic of all deleted topics, so that the totals of the broker never decrease. */

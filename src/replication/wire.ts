@@ -12,7 +12,7 @@ export function skipTaggedFields(reader: Reader): void {
   })
 }
 
-/** Passes each tagged field to `read`, which must consume exactly its size. Throws ProtocolError. */
+/** Calls `read` for each tagged field. The callback must consume exactly `size` bytes. Throws ProtocolError. */
 export function readTaggedFields(reader: Reader, read: (tag: number, size: number) => void): void {
   let previous = -1
   for (let left = reader.count(reader.unsignedVarint()); left > 0; left--) {

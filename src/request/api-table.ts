@@ -18,7 +18,7 @@ export interface ServedApi<Services> {
   readonly versionMin: number
   readonly versionMax: number
   readonly flexibleFrom: number
-  /** The request has byte fields, which are views into the frame: the frame is copied before it is decoded. */
+  /** Whether the request has byte fields. They point into the frame, so the frame is copied before decoding. */
   readonly hasByteFields: boolean
 }
 
@@ -37,8 +37,8 @@ export function versionMaxOf(api: Api, unstableVersions: boolean): number {
 }
 
 /**
- * The ApiVersions response for a table, by API key. Produce is listed from version 0 on, though that is no longer
- * served: otherwise librdkafka before 2.12 assumes that the broker supports no compression (KAFKA-18659).
+ * Lists the API versions to advertise in ApiVersions, sorted by API key. Produce is advertised from version 0, although
+ * that version is not served. Otherwise librdkafka before 2.12 disables compression (KAFKA-18659).
  */
 export function advertisedApis<Services>(
   table: readonly AnyHandler<Services>[],

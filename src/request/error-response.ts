@@ -1,8 +1,8 @@
 import { type Api, inRange } from '#protocol/schema.js'
 
 /**
- * The response to a request that failed as a whole, with the error code wherever Kafka puts it. Most APIs have one
- * error code at the top. The table below has the others, which have a code for each item of the request.
+ * Builds the response to a request that failed as a whole, placing the error code where Kafka does. Most APIs have one
+ * top-level error code. The table below covers the APIs that have a code for each item of the request.
  */
 export function errorResponse(
   // biome-ignore lint/suspicious/noExplicitAny: any API at all
@@ -116,7 +116,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
   // OffsetCommit, TxnOffsetCommit
   8: committed,
   28: committed,
-  // OffsetFetch: the code is in each partition before version 2, then at the top, and from version 8 in each group.
+  // OffsetFetch: the error code is per partition before v2, top-level in v2 to v7, and per group from v8.
   9: (q, { code, version }) => {
     if (version >= 8)
       return { groups: q.groups.map((g: Items) => ({ groupId: g.groupId, topics: [], errorCode: code })) }

@@ -9,7 +9,7 @@ const SASL_HANDSHAKE_KEY = 17
 const API_VERSIONS_KEY = 18
 const SASL_AUTHENTICATE_KEY = 36
 
-/** The most requests that one login may take. No mechanism needs more than five. */
+/** The maximum number of requests per login. No SASL mechanism needs more than five. */
 const REQUESTS_MAX = 16
 /** The shortest time between two re-authentications, as in Kafka. */
 const REAUTHENTICATION_MS_MIN: Millis = 1000

@@ -37,7 +37,7 @@ export interface RawRequest {
   readonly end: number
   readonly apiVersion: number
   readonly correlationId: number
-  /** The client id is `buffer[clientIdAt, clientIdAt + clientIdBytes)`; with -1 bytes it is null. */
+  /** The position and length of the client id in `buffer`. The length is -1 for a null client id. */
   readonly clientIdAt: number
   readonly clientIdBytes: number
   readonly channel: Channel
@@ -54,9 +54,9 @@ export interface Channel {
   readonly throttle: Throttle | null
   readonly responses: Responses
   readonly closed: boolean
-  /** Calls `forget` once when the connection is closed. The function returned cancels this. */
+  /** Registers `forget` to be called once when the connection closes. Returns a function that unregisters it. */
   onceClosed(forget: () => void): () => void
-  /** Closes the connection; `why` is for the log. */
+  /** Closes the connection and logs `why` as the reason. */
   refuse(why: string): void
   /**
    * Hints that the client will probably send another request as soon as it has the response. Returns whether the client
@@ -78,7 +78,7 @@ export interface Channel {
 
 /** The responses of one connection. They are sent in the order of the requests. */
 export interface Responses {
-  /** After `reserve`, the response is written here from `at` on. */
+  /** The buffer and position at which to write the response. Valid after `reserve`. */
   readonly buffer: Buffer
   readonly at: number
   /** Makes room for a response of at most `bytes`. Write it into `buffer` from `at` on, then call `commit`. */
@@ -113,7 +113,7 @@ export interface Response {
   allowNext?(): void
 }
 
-/** Declares a handler of the data path. */
+/** Declares a handler that works directly on the request and response bytes, without decoding them. */
 export function rawHandler<Services>(
   // biome-ignore lint/suspicious/noExplicitAny: a table of handlers holds every shape
   api: Api<any, any>,

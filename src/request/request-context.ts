@@ -11,7 +11,7 @@ export interface ClientConnection {
   software: { readonly name: string; readonly version: string } | null
 }
 
-/** What a handler may know of the request beyond its body. */
+/** The information about a request, other than its body, that is available to handlers. */
 export interface RequestContext {
   /** The version of the request, for the few handlers whose behaviour depends on it. */
   readonly apiVersion: number
@@ -21,7 +21,7 @@ export interface RequestContext {
   readonly listenerName: string
   /** Whether the request came on a broker listener or a controller listener. */
   readonly listenerKind: 'broker' | 'controller'
-  /** The client's address without a port: '127.0.0.1', '::1'. For a forwarded request, it is the original client's. */
+  /** The client's IP address, such as '127.0.0.1'. A forwarded request has the address of the original client. */
   readonly clientAddress: string
   /** Who sent the request. A forwarded request has the principal and address of the original client. */
   readonly session: Session

@@ -64,7 +64,7 @@ export class RequestRunner {
   }
 }
 
-/** Waits for the ACLs. Rejects if the connection is closed or the node stops first. */
+/** Waits until the ACLs are loaded. Rejects if the connection closes or the node stops first. */
 function untilLoaded(wait: PublishedWait, { onClose }: RequestContext): Promise<void> {
   return new Promise((resolve, reject) => {
     const giveUp = (): void => {

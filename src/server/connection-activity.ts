@@ -8,9 +8,9 @@ const MOVED_BYTES_MIN = 64 * 1024
 
 /** Tracks the traffic of a connection, so that the server can close idle and stalled connections. */
 export class ConnectionActivity {
-  /** When any byte was last received or sent, by the server's coarse clock. */
+  /** The time at which a byte was last received or sent, accurate to a few seconds. */
   lastActive: Millis
-  /** When the connection last made progress, which takes more than a byte now and then (see MOVED_BYTES_MIN). */
+  /** When the connection last made progress, meaning that it transferred at least MOVED_BYTES_MIN bytes. */
   lastProgress: Millis
   /** The bytes received or sent since `lastProgress`. */
   #movedBytes = 0
@@ -37,7 +37,7 @@ export class ConnectionActivity {
     this.lastProgress = now
   }
 
-  /** Updates both times; call it periodically. A client that slowly reads a large response counts as active. */
+  /** Periodically updates `lastActive` and `lastProgress`. Slowly reading a large response counts as activity. */
   check(bytesLeaving: number, heldBytes: number, now: Millis): void {
     const change = Math.abs(bytesLeaving - this.#bytesLeaving)
     if (bytesLeaving > 0 && change > 0) this.onMoved(change, now)

@@ -1,10 +1,10 @@
-/** The received bytes that a connection must keep beyond one read from its socket. */
+/** Buffers for received bytes that a connection must keep across socket reads. */
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { ConnectionHost, ServerConnection } from './connection.js'
 
 /**
- * A larger request gets a buffer of only this size at first, until the client has shown that it really sends as many
- * bytes as it announces.
+ * The initial buffer size for a large request. The full buffer is allocated only after the client has sent this much,
+ * so merely announcing a large size costs little memory.
  */
 const FIRST_BYTES = 64 * 1024
 /** When at least this much of a frame is missing, the next read goes straight into its buffer. */
@@ -18,13 +18,13 @@ export class PartialFrame {
   filled = 0
   /** The memory that RequestBuffers has granted: 0 or the whole size of the request. It may not be allocated yet. */
   requestBytes = 0
-  /** True if `buffer` is charged to RequestBuffers. A small, first buffer is charged to the memory budget instead. */
+  /** True if `buffer` is charged to RequestBuffers. The small initial buffer is charged to the memory budget. */
   #isWhole = false
-  /** The empty part of `buffer`, while the socket reads directly into it. */
+  /** The unfilled part of `buffer` if the socket is reading directly into it; otherwise null. */
   direct: Buffer | null = null
   /** The size of the largest request collected so far. Requests up to this size get their whole buffer at once. */
   #trustedBytes = FIRST_BYTES
-  /** The buffer of the request that is being handled, and its `requestBytes`. Null once the handler has kept it. */
+  /** The current request's buffer and its granted size. The buffer is null once the handler takes ownership. */
   #started: Buffer | null = null
   #startedBytes = 0
   readonly #connection: ServerConnection
@@ -106,7 +106,7 @@ export class PartialFrame {
     this.#started = null
   }
 
-  /** Implements `Channel.keepBuffer`. */
+  /** Keeps the current request's buffer alive. Returns a function that frees it, or null if it cannot be kept. */
   keep(buffer: Buffer): (() => void) | null {
     const requestBytes = this.#startedBytes
     if (buffer !== this.#started || requestBytes === 0) return null

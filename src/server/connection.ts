@@ -47,15 +47,15 @@ export interface ConnectionHost {
   readonly peekBuffer: Buffer
   /** A large buffer for reads, shared by all connections. */
   readonly wideBuffer: Buffer
-  /** The time, exact to a few seconds. */
+  /** A cached clock reading that may be a few seconds old. */
   readonly coarseNow: Millis
   /** Schedules `connection.responses.flush` for the end of the turn. */
   flushLater(connection: ServerConnection): void
   /** Schedules `connection.resume` for the end of the turn. */
   resumeLater(connection: ServerConnection): void
   /**
-   * Frees a request's buffer after its records have been written. `requestBytes` is returned to `buffers`. If it is 0,
-   * the buffer was charged to `budget`, which gets its length back.
+   * Frees a request's buffer after its records have been written. Credits `requestBytes` to `buffers`. If
+   * `requestBytes` is 0, credits the buffer's length to `budget` instead.
    */
   releaseAfterWrites(frame: Buffer, requestBytes: number): void
   /**
@@ -106,7 +106,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   software: ClientConnection['software'] = null
   /** The client id of the first request after the login; null before that request, and empty if it has no client id. */
   clientId: string | null = null
-  /** Set until the TLS handshake and the first login are complete. */
+  /** The listener's authentication gate; null once the TLS handshake and the first login are complete. */
   gate: Gate | null = null
   /** The state of the SASL login; null on listeners without SASL. */
   login: Login | null = null
@@ -116,7 +116,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false
-  /** Whether the connection is in the server's lists of connections to flush and to resume at the end of the turn. */
+  /** Whether a flush or a resume of this connection is already scheduled for the end of the turn. */
   isFlushQueued = false
   isResumeQueued = false
 
@@ -124,10 +124,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   /** The size of the frame that is being received; -1 between frames. */
   #frameSize = -1
-  /** The size of the previous request, from which the buffer for the next read is chosen. */
+  /** The size of the previous request. It determines which buffer the next socket read uses. */
   #lastFrameBytes = 0
   readonly #sizeReader = new FrameSizeReader()
-  /** The request that arrives in parts. It has no buffer while `#frameSize` is -1. */
+  /** Assembles a request that spans several socket reads. It has no buffer while `#frameSize` is -1. */
   readonly #partial: PartialFrame
   /** The unprocessed input. It is empty unless the connection is paused or is just resuming. */
   readonly #held = new HeldInput()
@@ -212,7 +212,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.#refused
   }
 
-  /** The memory that the client holds by being slow: a partly sent request, and responses that it has not read. */
+  /** The memory that a slow client ties up with a partly sent request and unread responses. */
   get stalledBytes(): number {
     const unread = this.transport.bytesWaiting
     // The request does not count while it waits for a buffer, because the client cannot send the rest until then.
@@ -253,7 +253,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#partial.direct = null
     if (this.#paused) return null
     const isWide = this.hasWideRequests && Math.max(this.#lastFrameBytes, this.#frameSize) <= WIDE_BYTES / 2
-    // Do not use the wide buffer with TLS, which would then deliver its records one by one instead of in bulk.
+    // Do not use the large read buffer with TLS, because TLS records would then arrive one by one, not in bulk.
     if (isWide && !this.#isSecure) return this.#host.wideBuffer
     if (frame === null) return this.#lastFrameBytes >= LARGE_FRAME_BYTES ? this.#host.peekBuffer : null
     return this.#partial.offerDirect(this.#frameSize)
@@ -304,7 +304,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#held.release(budget)
     for (const forget of this.#closeListeners) forget()
     this.#closeListeners.clear()
-    // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
+    // Wake the next connection that waits for memory, in case this closing connection was the one woken.
     budget.pass()
   }
 
@@ -354,7 +354,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     }
   }
 
-  /** Reads the size of a frame, which may arrive in parts. Returns the position after it. */
+  /** Reads a frame's size prefix, which may span socket reads. Returns the position after the consumed bytes. */
   #readSize(buffer: Buffer, at: number, end: number): number {
     at = this.#sizeReader.read(buffer, at, end)
     const { isComplete, size } = this.#sizeReader
@@ -398,7 +398,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.#host.frames.orderOf(this.listenerKind, (buffer[at]! << 8) | buffer[at + 1]!)
   }
 
-  /** Keeps bytes of requests that may not start yet, and stops reading. */
+  /** Buffers the input of requests that cannot start yet, and pauses the socket. */
   #hold(buffer: Buffer, at: number, end: number): void {
     this.#paused = true
     if (this.#held.isReplaying && buffer === this.#held.buffer) {
@@ -437,8 +437,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   /**
-   * Closes the connection because of what the client sent. `why` is for the log. Earlier requests get their responses
-   * first, because they may have taken effect.
+   * Closes the connection after invalid input, and logs `why`. Earlier requests get their responses first, because they
+   * may have taken effect.
    */
   refuse(why: string): void {
     this.#refuse(why, null)

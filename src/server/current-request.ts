@@ -5,7 +5,7 @@ import type { ServerConnection } from './connection.js'
 
 const SHORT_ID_BYTES_MAX = 512
 
-/** Reads the client id of the request at `start`. It is truncated, because each connection keeps a copy. */
+/** Reads the client id of the request at `start`. Truncates the id, because each connection keeps a copy. */
 export function shortClientId(buffer: Buffer, start: number): string {
   return buffer.toString('utf8', start + 10, start + 10 + Math.min(buffer.readInt16BE(start + 8), SHORT_ID_BYTES_MAX))
 }
@@ -21,7 +21,7 @@ export class CurrentRequest implements RawRequest {
   clientIdBytes = -1
   channel!: ServerConnection
 
-  /** Reads the request header through the client id. Returns false if the id overruns the request or is not UTF-8. */
+  /** Parses the header up to the end of the client id. Returns false if the id is truncated or is not UTF-8. */
   begin(channel: ServerConnection, buffer: Buffer, start: number, end: number): boolean {
     this.channel = channel
     this.buffer = buffer

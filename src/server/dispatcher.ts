@@ -27,10 +27,10 @@ const WRITE_TXN_MARKERS_KEY = 27
 /** Only brokers send AddPartitionsToTxn in this version or later. */
 const VERIFICATION_FROM = 4
 
-/** An unexpected request during a login gets an error response only up to this size. A larger one is not decoded. */
+/** During a login, an unexpected request above this size is not decoded and gets no error response. */
 const UNEXPECTED_BYTES_MAX = 4096
 
-/** Limits the array elements in one request, because each becomes an object, and most of them add to the response. */
+/** The maximum number of array elements in a request. It bounds the decoded objects and the response size. */
 const ELEMENTS_MAX = 500_000
 /** Limits the array elements in a request before the login, so that anonymous clients cannot use much memory. */
 const LOGIN_ELEMENTS_MAX = 100
@@ -65,16 +65,16 @@ export interface DispatcherOptions<Services> {
 interface Entry<Services> extends ServedApi<Services>, ResponseObserver {
   readonly counters: ApiCounters
   readonly order: RequestOrder
-  /** Responses of the current turn. They are counted together at its end. */
+  /** The number of responses in the current turn. It is added to the metrics when the turn ends. */
   responsesNow: number
 }
 
 /**
  * Passes each request to its handler and encodes the response.
  *
- * As in Kafka, a request that cannot be read or is not served on this listener closes the connection: an unknown API, a
- * version out of range. The exception is ApiVersions in an unknown version. Its response has version 0 and lists the
- * versions that are served, which is how clients learn them.
+ * As in Kafka, the connection is closed if a request is malformed, or if this listener does not serve its API or
+ * version. The exception is an ApiVersions request with an unknown version. It gets a version 0 response that lists the
+ * supported versions.
  */
 export class Dispatcher<Services> implements FrameHandler {
   readonly #services: Services
@@ -87,7 +87,7 @@ export class Dispatcher<Services> implements FrameHandler {
   readonly #isMetadataOutdated: (() => boolean) | undefined
   readonly #turn: Turn
   readonly #quotas: ClientQuotas | null
-  /** When the current turn began, the number of that turn, and the APIs that had responses in it. */
+  /** For the request metrics: the current turn's start time, its number, and the APIs that responded in it. */
   #startedAt: Millis = 0
   #startedIn = -1
   #responded: Entry<Services>[] = []
@@ -250,7 +250,7 @@ export class Dispatcher<Services> implements FrameHandler {
       entry.counters.errors++
       if (!(error instanceof ProtocolError)) this.#logFailure(entry, request, error)
       channel.refuse(`${entry.api.name} ${request.apiVersion}: ${(error as Error).message}`)
-      // The handler failed after `defer`: that response will never come.
+      // If the handler deferred its response before failing, close the connection: that response will never come.
       if (channel.responses.pending > pending) channel.close()
     }
   }
@@ -365,7 +365,7 @@ function throttled(entry: Pick<ServedApi<unknown>, 'api'>, target: ResponseTarge
   return throttleTimeMs > ofController ? { ...message, throttleTimeMs } : message
 }
 
-/** Handles a login message without a header, which follows SaslHandshake version 0. A failure gets no response. */
+/** Handles a raw SASL token, which clients send after SaslHandshake v0. A failed login gets no response. */
 async function respondToBareMessage({ responses }: ServerConnection, login: Login, message: Buffer): Promise<void> {
   responses.observer = null
   const response = responses.defer('serial', 0)
@@ -413,14 +413,14 @@ function encodeResponse<Services>(
 
 /** The parts of a node that a RequestTap may use. */
 export interface TappedNode {
-  /** The node's dispatcher, to which the tap passes requests on. */
+  /** The node's dispatcher. The intercepting handler forwards requests to it. */
   readonly frames: FrameHandler
   readonly turn: Turn
   readonly image: () => MetadataImage
 }
 
 /**
- * Puts a handler between the connections of a node and its dispatcher, for faults and traces. It gets requests after
- * TLS, and can see their responses with `ResponseQueue.redirect`.
+ * Creates a handler that intercepts requests before the dispatcher, for fault injection and tracing. The handler sees
+ * decrypted requests, and can observe responses through `ResponseQueue.redirect`.
  */
 export type RequestTap = (node: TappedNode) => FrameHandler

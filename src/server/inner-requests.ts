@@ -33,9 +33,8 @@ const HEADER_BYTES_MIN = 8
 const UNCOPIED_KEYS: ReadonlySet<number> = new Set([WriteTxnMarkers.key])
 
 /**
- * Handles requests that do not arrive on a connection of their own: those inside an Envelope, and those that this
- * process sends to itself, as a broker to its controller or to its own partitions. Their responses are the same as on a
- * connection.
+ * Handles requests that have no connection of their own: requests forwarded in an Envelope, and in-process requests,
+ * such as from a broker to the controller on the same node. The responses are the same as over a connection.
  */
 export class HandledRequests<Services extends { readonly controller: ControllerRequests }>
   implements InnerRequests, LocalRequests

@@ -1,8 +1,8 @@
 import type { Clock, Millis, Timer } from '../runtime/ports.js'
 
-/** Time for the TLS handshake and the SASL login together. */
+/** The timeout for completing both the TLS handshake and the SASL login. */
 export const LOGIN_MS_MAX: Millis = 30_000
-/** The limits of one listener for connections that have not logged in: their number, and their total bytes. */
+/** Per-listener limits on the number and the total memory of unauthenticated connections. */
 export const PENDING_LOGINS_MAX = 2000
 export const PENDING_BYTES_MAX = 16 * 1024 * 1024
 /** Connections that have not logged in may use at most this share of the memory budget. */

@@ -1,6 +1,6 @@
 /** A connection that waits for a buffer. */
 export interface BufferWaiter {
-  /** Called when the waiter has been granted the bytes that it asked for. Never called during a call by the waiter. */
+  /** Called when the requested memory is granted. Never called from inside the waiter's own call. */
   onBuffer(): void
 }
 
@@ -46,7 +46,7 @@ export class RequestBuffers {
     return this.#usual.waiting.has(waiter) || this.#large.waiting.has(waiter)
   }
 
-  /** Takes the memory for a request. Returns false if the waiter must wait; `onBuffer` is called when it is granted. */
+  /** Reserves memory for a request. If none is free, returns false and calls `onBuffer` once it is granted. */
   take(waiter: BufferWaiter, bytes: number): boolean {
     const sizeClass = this.#sizeClassOf(bytes)
     if (sizeClass.waiting.size === 0 && this.#hasRoom(sizeClass, bytes)) {

@@ -5,7 +5,7 @@ export interface ApiCounters {
   readonly apiKey: number
   readonly apiName: string
   requests: number
-  /** Requests that failed as a whole. */
+  /** The number of requests that failed as a whole. */
   errors: number
   requestBytes: number
   responseBytes: number

@@ -12,11 +12,11 @@ const OUT_BYTES = 16 * 1024
 /** Settled slots are removed from the start of the array once there are this many of them. */
 const SLOTS_COMPACTED = 256
 
-/** Where responses go. Each write contains only whole responses. */
+/** The socket operations used to send responses. A response is never split across writes. */
 export type ResponseOutput = Pick<Connection, 'write' | 'bytesWaiting' | 'takesFiles' | 'writeFiles'>
 
 export interface ResponseQueueEvents {
-  /** Called when there are responses to send. The owner must call `flush` at the end of the turn. */
+  /** Called when there are responses to send. The connection must then call `flush` at the end of the turn. */
   onReady(): void
   /** Called when a response is complete or has been sent, so that waiting requests may start. */
   onRoom(): void
@@ -29,7 +29,7 @@ export interface QueuedRequests {
 
 /** Receives events of deferred responses. */
 export interface ResponseObserver {
-  /** `bytes`: the size of the response. `startedAt`: when its request was received. */
+  /** Records a response of `bytes` bytes to a request that was received at `startedAt`. */
   onResponse(bytes: number, startedAt: number): void
 }
 
@@ -55,9 +55,9 @@ export class ResponseQueue implements Responses {
   /** The metrics observer and the start time of the current request. `defer` copies both into the request's slot. */
   observer: ResponseObserver | null = null
   startedAt = 0
-  /** Bytes of all responses so far. */
+  /** The total size of all responses so far, in bytes. */
   totalBytes = 0
-  /** Sees the responses of each write before they are sent. The chunks are valid only during the call. */
+  /** An observer called with the response bytes before each socket write. They are valid only during the call. */
   onWrite: ((chunks: readonly Uint8Array[]) => void) | null = null
 
   #transport: ResponseOutput
@@ -67,7 +67,7 @@ export class ResponseQueue implements Responses {
   readonly #events: ResponseQueueEvents
   #closed = false
 
-  /** The buffer of small responses, and how much of it is written and not flushed. */
+  /** The buffer shared by small responses, and the number of unflushed bytes in it. */
   #out: Buffer | null = null
   #outEnd = 0
   #chunks: Uint8Array[] = []
@@ -97,7 +97,7 @@ export class ResponseQueue implements Responses {
     this.#transport = output
   }
 
-  /** Bytes of responses that the operating system has not taken. */
+  /** The number of response bytes not yet handed to the operating system. */
   get unsentBytes(): number {
     return this.#readyBytes + this.#blockedBytes + this.#transport.bytesWaiting
   }
@@ -166,7 +166,7 @@ export class ResponseQueue implements Responses {
     if (place !== null) this.#slots[this.#head]!.onSentPast(bytes)
   }
 
-  /** Reserves the place of a later response. `keptBytes`: memory that the request keeps until then. */
+  /** Reserves a queue slot for a deferred response. The request holds `keptBytes` of memory until it is answered. */
   defer(order: RequestOrder, keptBytes: number): Response {
     const slot = new Slot(this, order, keptBytes, this.observer, this.startedAt)
     if (this.pending++ > 0 && !this.#closed) this.#queued.count++
@@ -212,7 +212,7 @@ export class ResponseQueue implements Responses {
     this.#budget.give(out.length)
   }
 
-  /** See `Response.allowNext`. */
+  /** Lets later requests start before this slot's response is ready, and releases the memory charged to the slot. */
   allowNext(slot: Slot): void {
     this.#free(slot)
     if (!this.#closed) this.#events.onRoom()
@@ -243,7 +243,7 @@ export class ResponseQueue implements Responses {
     this.#events.onRoom()
   }
 
-  /** Moves responses to the next flush, up to the first request that is still pending. */
+  /** Queues finished responses for the next flush, stopping at the first request that is still pending. */
   #advance(): void {
     const slots = this.#slots
     let ready = false

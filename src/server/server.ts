@@ -46,7 +46,7 @@ export interface ServerOptions {
 }
 
 export interface ListenerOptions {
-  /** As in `listeners`: 'PLAINTEXT'. */
+  /** The listener's name in the `listeners` option, such as 'PLAINTEXT'. */
   readonly name: string
   readonly kind: ListenerKind
   readonly host: string
@@ -64,12 +64,12 @@ class ConnectionCounters {
   accepted = 0
   /** Connections that were closed because of `max.connections.per.ip`. */
   refusedByIp = 0
-  /** Connections that were closed because of `max.connections`. */
+  /** The number of connections closed because of `max.connections`. */
   refusedByCount = 0
   closedIdle = 0
   /** Connections that were closed because they held memory that others waited for, and made no progress. */
   closedStalled = 0
-  /** Connections that were closed because they sent invalid requests. */
+  /** The number of connections closed because of an invalid request. */
   closedBad = 0
 }
 
@@ -81,17 +81,17 @@ interface WaitingConnection {
 
 /** The maximum number of waiting connections. */
 const WAITING_MAX = 1000
-/** The longest and the shortest interval between checks for idle connections, ms. */
+/** The upper and lower bounds on the interval between checks for idle connections, in milliseconds. */
 const SWEEP_MS_MAX = 5000
 const SWEEP_MS_MIN = 50
-/** While memory is short, a connection that holds some and has made no progress for this long is closed, ms. */
+/** Under memory pressure, a connection that holds memory is closed after this long without progress. */
 const STALLED_MS = 10_000
-/** The limit of each size class of RequestBuffers, as a share of the memory budget. It is on top of that budget. */
+/** The memory limit of each RequestBuffers size class, as a fraction of the memory budget but not charged to it. */
 const REQUEST_BUFFERS_SHARE = 1 / 2
 /** Log lines about refused connections, per second. */
 const REFUSALS_PER_SECOND = 5
 
-/** The listeners of a node and their connections. One timer checks all connections for being idle. */
+/** Manages a node's listeners and their connections. A single timer detects idle connections. */
 export class Server implements ConnectionHost {
   readonly pool: BufferPool
   readonly budget: MemoryBudget
@@ -99,7 +99,7 @@ export class Server implements ConnectionHost {
   readonly clock: Clock
   readonly queued = { count: 0 }
   readonly turn: Turn
-  /** Handles the requests. The console's timeline replaces it with a wrapper while it is recording. */
+  /** The request handler. The web console wraps it while recording a request timeline. */
   frames: FrameHandler
   readonly peekBuffer = Buffer.allocUnsafeSlow(PEEK_BYTES)
   coarseNow: Millis = 0
@@ -176,7 +176,7 @@ export class Server implements ConnectionHost {
     }
     const addressed = { host, port, backlog, onAcceptError }
     const listener = await this.#network.listen(addressed, transport => this.#accept(transport, options))
-    // If the server was closed meanwhile, it did not know this listener yet, so close it here.
+    // If the server was closed during the await, it missed this listener, so close the listener here.
     if (this.#closing) await listener.close()
     else this.#listeners.push({ kind: options.kind, listener })
     return listener.port
@@ -239,7 +239,7 @@ export class Server implements ConnectionHost {
     }
   }
 
-  /** Whether a connection may start now. If so, it counts for `max.connection.creation.rate`. */
+  /** Returns whether a connection may start now, and if so counts it against `max.connection.creation.rate`. */
   #takePlace(transport: Connection, options: ListenerOptions): boolean {
     const { name, kind } = options
     const limits = this.#limits
@@ -319,7 +319,7 @@ export class Server implements ConnectionHost {
         longestIdle = connection
     }
     const needed = excess - closing
-    // Usually only one connection must go. Avoid sorting all connections in that case.
+    // Usually only one connection must be closed. Avoid sorting all connections in that case.
     if (needed === 1 && longestIdle !== null) this.#closeForRoom(longestIdle)
     if (needed <= 1) return
     const open = [...this.#connections].filter(each => !each.closed && this.#mayMakeRoom(each, kind))

@@ -14,7 +14,7 @@ const NOT_LOADED: StateResult = {
   errorMessage: 'This server does not host this topic-partition.',
 }
 
-/** Limits how often a request may repeat partitions, because each repetition can scan all records in flight. */
+/** The maximum number of duplicate partitions in a request. Each duplicate can scan all in-flight records. */
 const REPEATS_MAX = 100
 
 /** The member that sent a request. */
@@ -53,8 +53,8 @@ export function acknowledgeAll(
   let waiting = 1
   const finishOne = (): void => {
     if (--waiting > 0) return
-    // Errors come last, so that they win for a partition that the request lists twice. As in Kafka, partitions without
-    // acknowledgements are listed only if the request also has valid acknowledgements.
+    // Append the errors, so that they override a success if the request lists a partition twice. As in Kafka,
+    // partitions without acknowledgements are listed only if the request also has valid acknowledgements.
     const failed = all.filter(({ result }) => result !== SUCCESS)
     done(hasValid ? all.concat(failed) : failed)
   }

@@ -31,7 +31,7 @@ export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 
 /** A response may always have this size, even if memory is short. */
 const RESPONSE_BYTES_MIN = 64 * 1024
-/** A fetch waits this long for the disk of one partition. Then it goes on with its other partitions. */
+/** How long a fetch waits for one partition's disk read before it moves on to the other partitions. */
 const READ_WAIT_MS_MAX: Millis = 500
 
 export interface FetchedPartition {
@@ -84,7 +84,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     this.#recordsLeft = request.maxRecords
   }
 
-  /** The member has gone, or has sent a later request on another connection. */
+  /** Whether the member has disconnected, or has sent a newer request on another connection. */
   get isAbandoned(): boolean {
     return this.#channel.closed || this.#requester.session.epoch !== this.#sessionEpoch
   }
@@ -119,7 +119,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       const fetched: FetchedPartition = { asked, share: null, errorCode, isTried: false, records: null, acquired: [] }
       this.partitions.push(fetched)
       if (errorCode !== ErrorCode.NONE || maxRecords === 0 || maxBytes === 0) continue
-      // Kafka has no better error for a negative size.
+      // A negative size gets UNKNOWN_SERVER_ERROR, as in Kafka.
       const share =
         maxBytes < 0 ? ErrorCode.UNKNOWN_SERVER_ERROR : shares.open(session.groupId, asked.topic!, asked.index)
       if (typeof share === 'number') fetched.errorCode = share
@@ -180,7 +180,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     this.#bytesMax = Math.min(this.#bytesMax, memoryBytes)
     for (const fetched of this.#led) {
       const { asked, share } = fetched
-      // The topic or the permission may have gone while the fetch was waiting.
+      // Check access again, because the topic may have been deleted or the permission revoked during the wait.
       if (this.#hasWaited) fetched.errorCode ||= accessCode(asked.topic, asked.index, this.#requester.permissions)
       fetched.errorCode ||= share!.errorCode
       fetched.isTried = fetched.errorCode === ErrorCode.NONE && share!.canAcquire(this.config)
@@ -361,7 +361,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     this.#options.budget.give(buffer.length)
   }
 
-  /** Gives the acquired records back, because the response will not contain them. */
+  /** Releases the acquired records when the response is not going to contain them. */
   undo(): void {
     for (const { share, acquired } of this.#led) {
       if (acquired.length > 0) share!.undoAcquire(this.#requester.session.memberId, acquired)

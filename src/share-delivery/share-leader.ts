@@ -24,7 +24,7 @@ import { ShareResponseBuilder } from './share-response.js'
 import { CLOSE_EPOCH, OPEN_EPOCH, type ShareSession, ShareSessions } from './share-sessions.js'
 
 const MEMBER_ID_LENGTH_MAX = 36
-/** Memory of a fetch in progress, per byte of the request and per partition of the session. */
+/** Memory estimates for an active fetch: per request byte, and per partition in the session. */
 const DECODED_BYTES_PER_BYTE = 8
 const PARTITION_BYTES = 150
 
@@ -131,7 +131,7 @@ export class ShareLeader {
       session = this.#updateSession(request, acknowledges, channel)
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      // The pause keeps the client from asking for a session again at once.
+      // Delay the response if the session limit is reached, so that the client does not retry immediately.
       this.#refuse(raw, error.code, error.code === ErrorCode.SHARE_SESSION_LIMIT_REACHED ? request.maxWaitMs : 0)
       return
     }
@@ -231,7 +231,7 @@ export class ShareLeader {
     return this.#shares.find(groupId, this.#options.replicas.topics.byId(topicId)?.hosted[partition])?.inFlight != null
   }
 
-  /** Closes without storing anything. The next leaders deliver the locked records again. */
+  /** Shuts down without persisting any state. The next leader of each partition redelivers its locked records. */
   close(): void {
     this.#shares.closeAll()
     this.#locks.close()

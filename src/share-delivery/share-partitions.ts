@@ -6,7 +6,7 @@ import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from '
 interface Group {
   readonly shares: Map<Partition, SharePartition>
   users: number
-  /** The number of share sessions among `users`, which counts sessions and connections. */
+  /** The number of share sessions. `users` counts both these sessions and connections. */
   sessions: number
 }
 
@@ -37,8 +37,8 @@ export class SharePartitions {
   }
 
   /**
-   * Like `release`, for a connection that has closed. If the group has no session left, its share partitions are
-   * dropped as in Kafka, even if former members are still connected.
+   * Drops a closed connection's reference to a group. As in Kafka, the group's share partitions are unloaded if it has
+   * no session left, even if former members are still connected.
    */
   disconnect(groupId: string): void {
     const group = this.#groups.get(groupId)!

@@ -10,7 +10,7 @@ import type { InclusiveRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 
-/** The size of a remote read: far below the 50 MB that clients allow, because they acquire few records at once. */
+/** The size of a remote read. Clients allow 50 MB, but acquire so few records at a time that less is enough. */
 const REMOTE_BYTES = 1024 * 1024
 
 /** A batch in `buffer[start, end)`. */
@@ -21,8 +21,8 @@ export interface ReadBatch extends LogBatch {
 }
 
 /**
- * Locates `bytesMax` bytes, or one larger batch, from the first available record on. Archives available records that
- * the log no longer has. Throws LogError.
+ * Locates the next batches to deliver, starting at the first available record. The limit is `bytesMax`, but the first
+ * batch may exceed it. Archives any available records that are no longer in the log. Throws LogError.
  */
 export function locateAvailable(share: SharePartition, config: DeliveryConfig, bytesMax: number): ReadLocation | null {
   const inFlight = share.inFlight!
@@ -65,8 +65,8 @@ export function loadAvailable(share: SharePartition, config: DeliveryConfig): Re
 }
 
 /**
- * Whether the batch has an old message format. The header of such a compressed message holds its last offset, so the
- * log only seems to have a gap before it.
+ * Whether the batch uses message format v0 or v1. In these formats, a compressed batch's header holds the last offset
+ * instead of the first, which must not be mistaken for a gap in the log.
  */
 function isOldFormat(log: PartitionLog, location: ReadLocation): boolean {
   const header = Buffer.alloc(batch.HEADER_UP_TO_MAGIC_BYTES)
@@ -74,7 +74,7 @@ function isOldFormat(log: PartitionLog, location: ReadLocation): boolean {
   return batch.magic(header, 0) !== batch.CURRENT_MAGIC
 }
 
-/** Shortens a read to the batches that the member can acquire. Its record limit is usually far below its byte limit. */
+/** Shortens a read to the batches that the member can acquire, which is usually far less than its byte limit. */
 export function trimToDemand(location: ReadLocation, share: SharePartition, demand: Demand, config: DeliveryConfig) {
   const { log } = share.partition
   const offset = lastWantedOffset(share.inFlight!, demand, config)
@@ -84,7 +84,7 @@ export function trimToDemand(location: ReadLocation, share: SharePartition, dema
   location.length = Math.min(location.length, last.position + last.length - location.position)
 }
 
-/** The complete batches in `buffer[0, length)`, which was read from `fetchOffset` on. Throws InvalidRecordError. */
+/** Parses the complete batches in `buffer[0, length)`, read at `fetchOffset`. Throws InvalidRecordError. */
 export function parseBatches(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
   const batches: ReadBatch[] = []
   for (let start = 0; ; ) {
@@ -122,7 +122,7 @@ export function markAborted(
   }
 }
 
-/** The batches from the first acquired offset to the last. */
+/** Returns the slice of `buffer` whose batches cover the first through the last acquired offset. */
 export function sliceAcquired(
   buffer: Buffer,
   batches: readonly ReadBatch[],

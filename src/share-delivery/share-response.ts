@@ -21,7 +21,7 @@ export interface PartitionResult {
   acquiredRecords: readonly AcquiredRange[]
 }
 
-/** Collects a response to ShareFetch or ShareAcknowledge. */
+/** Builds a ShareFetch or ShareAcknowledge response. */
 export class ShareResponseBuilder {
   readonly #replicas: Pick<ReplicaManager, 'topics' | 'leaderHint'>
   readonly #listenerName: string

@@ -3,7 +3,7 @@ import type { FetchPass } from './fetch-pass.js'
 import type { FetchLoad, LoadWaiter } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
-/** How long a consumer's fetch that has enough records still waits for disk reads that are making progress. */
+/** The extra time that a consumer fetch waits for active disk reads once it has enough records. */
 const LINGER_MS: Millis = 50
 /** A fetch without records waits this long for its disk reads, even if its `maxWaitMs` is shorter. */
 const EMPTY_WAIT_MS: Millis = 500
@@ -13,22 +13,22 @@ export interface ColdWaitLimits {
   /** The time at which the request's `maxWaitMs` expires. */
   readonly waitsUntil: Millis
   readonly minBytes: number
-  /** The records for a follower are sent without lingering, because producers may be waiting for replication. */
+  /** True for a follower, which gets records without extra delay because producers may be waiting for acks. */
   readonly isFollower: boolean
 }
 
 /**
  * Decides how long a fetch waits for its loads, the background reads of records that are not in the page cache:
  *
- *   no records          until `maxWaitMs` is over, but a consumer at least EMPTY_WAIT_MS
+ *   no records          until `maxWaitMs` is over; a consumer waits at least EMPTY_WAIT_MS
  *   too few records     until `maxWaitMs` is over
- *   enough records      a consumer waits for moving loads, at most LINGER_MS; a follower does not wait
+ *   enough records      a consumer waits up to LINGER_MS for moving loads; a follower does not wait
  *
  * A load is moving if it has just begun, or if its directory has just finished another one. So a stalled directory
  * delays a consumer's other records only once, and a busy one does not cause a response for each load.
  *
  * For a remote load, `remote.fetch.max.wait.ms` takes the place of EMPTY_WAIT_MS, and counts from the first fetch that
- * asked for it. Remote records are always enough, and local records never wait for remote ones.
+ * asked for it. Any remote records satisfy `minBytes`, and local records never wait for remote ones.
  */
 export class ColdWait {
   readonly #terms: ColdWaitLimits
@@ -98,7 +98,7 @@ export class ColdWait {
     this.#hasNews ||= load.error !== null || this.#terms.isFollower
   }
 
-  /** When the fetch must respond although loads are pending. */
+  /** The time at which the fetch responds even if loads are still pending. */
   get deadline(): Millis {
     const { waitsUntil, minBytes } = this.#terms
     if (this.#hasNews) return -Infinity

@@ -64,7 +64,7 @@ export interface FetchHandlerOptions {
   readonly config: ReplicationConfig
 }
 
-/** A consumer whose response has this size is catching up and will fetch again at once. */
+/** A response of at least this size suggests that the consumer is catching up and will fetch again at once. */
 const CATCHING_UP_BYTES = 32 * 1024
 /** Records below this size are copied into the response, which is cheaper than sending them from their file. */
 const RANGE_BYTES_MIN = 32 * 1024
@@ -78,7 +78,7 @@ export class FetchHandler {
   readonly parking: ParkingPlace
   readonly clock: Clock
   readonly loads: RecordLoads
-  /** Gets the duration of each fetch while metrics are on. */
+  /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
@@ -133,7 +133,7 @@ export class FetchHandler {
     this.#respondOrPark(operation, pass, false, operation.startedAt)
   }
 
-  /** Reads the partitions of a waiting fetch again. For `isWoken`, see FetchOperation.deadlineAfter. */
+  /** Rereads a waiting fetch's partitions. If `isWoken` is true, the fetch stops waiting for new records. */
   resume(operation: FetchOperation, isWoken: boolean): void {
     this.#refresh(operation)
     this.#respondOrPark(operation, this.#readAll(operation), isWoken, this.clock.now())
@@ -376,7 +376,7 @@ export class FetchHandler {
     return isComplete
   }
 
-  /** Removes a partition's records from the result, because they have left the page cache or the disk has failed. */
+  /** Drops a partition's records from the response after a page cache miss or a disk failure. */
   #withdraw(operation: FetchOperation, asked: FetchPartition, error: unknown): void {
     if (error instanceof ColdRead) {
       asked.bytes = 0
@@ -389,7 +389,7 @@ export class FetchHandler {
     this.#addLeaderHint(operation, asked)
   }
 
-  /** Chooses the partitions and the session of the response. A throttled consumer gets no partitions or new session. */
+  /** Decides which partitions and session id to return. A throttled consumer gets no partitions or new session. */
   #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation): FetchOutcome {
     const throttleMs = parameters.replicaId >= 0 ? 0 : (channel.throttle?.onFetch(totalBytes(partitions)) ?? 0)
     const results = throttleMs > 0 ? [] : [...partitions, ...unknown]

@@ -25,7 +25,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
   readonly startedAt: Millis
   /** The time at which the request's `maxWaitMs` expires. */
   readonly waitsUntil: Millis
-  /** When the parked fetch responds. Pending disk reads can move this before or after `waitsUntil`. */
+  /** The time at which the waiting fetch responds. Pending disk reads can make it differ from `waitsUntil`. */
   deadline: Millis
   parkedAt = -1
   readonly version: number
@@ -39,13 +39,13 @@ export class FetchOperation implements Parkable, LoadWaiter {
   readonly channel: Channel
   /** The place of a delayed response in the connection's queue. */
   response: Response | null = null
-  /** Contents and session of the response, determined once. */
+  /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
   readonly #handler: FetchHandler
   /** A unique number for each wait of this fetch. `FetchPartition.countedBy` uses it to detect stale byte counts. */
   #number = 0
   #forgetClose: (() => void) | null = null
-  /** Readable bytes of all partitions at their last change; -1 before the first count. */
+  /** The running total of readable bytes across all partitions; -1 before the first count. */
   #bytesReadable = -1
   /** Decides how long to wait for disk reads and remote reads. Null until the fetch needs such a read. */
   #cold: ColdWait | null = null
@@ -73,8 +73,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   }
 
   /**
-   * Computes when the fetch should respond, from the results of a pass over its partitions. With `isWoken`, the fetch
-   * no longer waits for new records, but only for pending disk reads and remote reads.
+   * Computes the response deadline from the latest pass over the partitions. If `isWoken` is true, the fetch waits only
+   * for pending disk reads and remote reads, not for new records.
    */
   deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
     const { startedAt, waitsUntil, parameters, partitions } = this
@@ -127,7 +127,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     cold.onLoaded(load)
     const { deadline } = cold
     if (!cold.isPending || deadline <= clock.now()) {
-      // Answer a follower even without records: the leader records its progress only when a new fetch arrives.
+      // Answer a follower even without records, because only its next fetch updates its position on the leader.
       this.#finish(this.parameters.replicaId >= 0)
     } else if (deadline !== this.deadline) {
       parking.leave(this)
@@ -155,8 +155,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   }
 
   /**
-   * Number of readable bytes. The first call counts all partitions, later calls only the one that changed. Otherwise a
-   * request that writes to every partition of a fetch would count each of them as often as there are partitions.
+   * Returns the fetch's readable bytes. The first call counts all partitions, and later calls recount only `moved`.
+   * This avoids quadratic work when one Produce request writes to every partition of the fetch.
    */
   #countReadable(moved: FetchPartition): number {
     if (this.#bytesReadable === -1) {

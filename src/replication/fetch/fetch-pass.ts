@@ -8,7 +8,7 @@ import { type FetchParameters, isConsumer, locateRecords, readOffsets, requireRe
 import type { FetchLoad, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
-/** A pass looks up at most this many partitions on the event loop. The remaining lookups run in the background. */
+/** The maximum number of partition lookups per pass on the event loop. The rest run in the background. */
 const LOCATES_MAX = 2000
 const HISTORY_LOCATES = 10
 /** The smallest size of a background read, even for a log that is smaller. */
@@ -167,7 +167,7 @@ export class FetchPass {
     asked.bytes = load.bytesWithin(limit, minOneBatch)
     if (asked.bytes === 0 && load.bytes > 0) {
       asked.abortedTransactions = null
-      // The response is nearly full, and these records wait for the next one.
+      // The loaded records do not fit into this response, so keep them for the next fetch.
       this.#expect(load, load.bytes)
       return
     }

@@ -6,7 +6,7 @@ import type { Partition } from '../partition/partition.js'
 import { apiError } from '../replication-error.js'
 import type { FetchPartition } from './fetch-partition.js'
 
-/** Read limit: log end offset, high watermark or last stable offset. */
+/** Returns the offset up to which a fetch may read: the log end offset, high watermark or last stable offset. */
 export function readBound(partition: Partition, { replicaId, isReadCommitted }: FetchParameters): number {
   if (!isConsumer(replicaId)) return partition.log.logEndOffset
   return isReadCommitted ? partition.lastStableOffset : partition.highWatermark
@@ -119,20 +119,20 @@ export function presenceCode(asked: FetchPartition): number {
 
 const FUTURE_REPLICA = -3
 
-/** Whether the reader sees only committed records. */
+/** Whether the replica id belongs to a consumer, which may read only committed records. */
 export function isConsumer(replicaId: number): boolean {
   return replicaId < 0 && replicaId !== FUTURE_REPLICA
 }
 
-/** How the partitions of a fetch are read. */
+/** The parameters that apply to all partitions of a fetch. */
 export interface FetchParameters {
   /** -1 and -2 for consumers, -3 for a copy in another log directory, otherwise the broker id of a follower. */
   readonly replicaId: number
   readonly replicaEpoch: number
   readonly isReadCommitted: boolean
-  /** Only the leader may respond: for followers, and for consumers that do not know preferred replicas. */
+  /** Whether only the leader may serve the fetch. True for followers and for consumers that predate KIP-392. */
   readonly onlyLeader: boolean
-  /** Rack of a consumer that can read from the nearest replica (KIP-392); otherwise ''. */
+  /** The consumer's rack, used to choose the nearest replica (KIP-392); '' if not applicable. */
   readonly rackId: string
   readonly minBytes: number
   readonly maxBytes: number

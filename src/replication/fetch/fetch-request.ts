@@ -5,7 +5,7 @@ import type { TopicIndex } from '../topic-index.js'
 import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
 import { FetchPartition } from './fetch-partition.js'
 
-/** Maximum number of partitions in a request, including forgotten ones. */
+/** The maximum number of partitions in a request, including those in `forgottenTopicsData`. */
 const PARTITIONS_MAX = 500_000
 
 const LOG_START_FROM = 5
@@ -121,9 +121,7 @@ function readReplicaState(reader: Reader, request: FetchRequestData): void {
   skipTaggedFields(reader)
 }
 
-/**
- * Reads an offset, which is exact up to 2^53. Larger offsets are out of range in any log, so precision does not matter.
- */
+/** Reads an offset as a number. Precision is lost above 2^53, but such offsets are out of range anyway. */
 function readInt64(reader: Reader): number {
   const high = reader.int32()
   return high * 0x1_0000_0000 + (reader.int32() >>> 0)

@@ -130,7 +130,7 @@ export class FetchResponseWriter {
     return chunk
   }
 
-  /** Makes sure that the next `bytes` are in one buffer. Returns their position. */
+  /** Ensures that `bytes` of contiguous space are available, and returns the position to write at. */
   #need(bytes: number): number {
     if (this.#at + bytes > this.#chunk.length) {
       this.#ends.push(this.#at)

@@ -20,7 +20,7 @@ const CACHED_PARTITIONS_MAX = 500_000
 /** The partitions that a client fetches repeatedly, so that its requests contain only changes. */
 export interface FetchSession {
   readonly id: number
-  /** Only the owner may use or close the session, because its responses would reveal topic names to other users. */
+  /** The only principal that may use or close the session. Other users could otherwise learn its topic names. */
   readonly owner: Principal
   /** True for the session of a follower, which a consumer's session cannot evict. */
   readonly isPrivileged: boolean
@@ -35,7 +35,7 @@ export interface FetchSession {
   readonly followerSession: FollowerFetchSession | null
 }
 
-/** How a request relates to sessions. */
+/** The result of resolving a Fetch request against the session cache. */
 export type FetchContext =
   /** The client wants no session, or closed it. */
   | { readonly kind: 'sessionless'; readonly partitions: readonly FetchPartition[] }
@@ -62,8 +62,9 @@ function sessionKey(partition: ForgottenPartition): string {
 }
 
 /**
- * The fetch sessions of the broker, at most `slots`. A new session can replace one that was not used for two minutes.
- * It can also replace a smaller session that is older than two minutes, and a follower's can replace a consumer's.
+ * The broker's fetch session cache, which holds at most `slots` sessions. A new session can evict a session that has
+ * been idle for two minutes, or a smaller session that is over two minutes old. A follower session can also evict a
+ * consumer session.
  */
 export class FetchSessions {
   readonly #slots: number
@@ -243,7 +244,7 @@ export class FetchSessions {
     for (const partition of session.partitions.values()) session.followerSession?.remove(partition)
   }
 
-  /** Removes sessions of followers that stopped fetching, because every partition change updates these sessions. */
+  /** Removes idle follower sessions. They would otherwise cost an update whenever one of their partitions changes. */
   #removeStale(now: Millis): void {
     for (const session of this.#byId.values()) {
       if (session.followerSession !== null && now - session.usedAt > EVICTION_MS) this.#remove(session)
@@ -275,7 +276,7 @@ function mustInclude(session: FetchSession, partition: FetchPartition): boolean 
     must = true
   }
   if (errorCode !== ErrorCode.NONE) {
-    // Makes the next response contain the partition again, once the error is gone.
+    // Invalidate the cached value, so that the partition is sent again once the error has cleared.
     partition.cachedHighWatermark = -1
     must = true
   }
@@ -290,7 +291,7 @@ function mustInclude(session: FetchSession, partition: FetchPartition): boolean 
 /** Up to this number of partitions, comparing all pairs is faster than a map. */
 const PAIRWISE_PARTITIONS_MAX = 8
 
-/** Removes duplicates. The last request for a partition wins, at the position of the first. */
+/** Removes duplicate partitions. Each keeps the position of its first entry and the values of its last entry. */
 export function withoutRepeats(partitions: FetchPartition[]): FetchPartition[] {
   if (partitions.length <= PAIRWISE_PARTITIONS_MAX) {
     for (let i = 1; i < partitions.length; i++) {

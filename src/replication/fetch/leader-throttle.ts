@@ -11,8 +11,8 @@ export interface LeaderThrottleParts {
 }
 
 /**
- * Limits what a leader sends for the partitions in `leader.replication.throttled.replicas`. Records for all followers
- * count, but only followers outside the ISR are throttled.
+ * Throttles the leader's traffic for the partitions in `leader.replication.throttled.replicas`. Bytes sent to any
+ * follower count against the quota, but only followers outside the ISR are throttled.
  */
 export class LeaderThrottle {
   readonly #parts: LeaderThrottleParts

@@ -57,7 +57,7 @@ export interface ReplicaChoice {
   readonly brokerId: number
   readonly rack: string | null
   readonly logEndOffset: number
-  /** Time since the replica was last caught up, ms. */
+  /** The number of milliseconds since the replica was last caught up. */
   readonly sinceCaughtUpMs: number
 }
 
@@ -69,8 +69,8 @@ export type ReplicaSelector = (
 ) => ReplicaChoice | null
 
 /**
- * Chooses a replica in the consumer's rack: the leader if possible, otherwise the replica with the highest log end
- * offset, and among equals the one that was caught up last. Chooses the leader if the rack has no replica.
+ * Chooses a replica in the consumer's rack. Prefers the leader, then the highest log end offset, then the most recently
+ * caught-up replica. Falls back to the leader if the rack has no replica.
  */
 export const rackAwareSelector: ReplicaSelector = (rackId, leader, candidates) => {
   if (rackId === '') return leader
@@ -94,7 +94,7 @@ const SELECTORS: ReadonlyMap<string, ReplicaSelector> = new Map<string, ReplicaS
   ['org.apache.kafka.common.replica.LeaderSelector', (_rackId, leader) => leader],
 ])
 
-/** Returns null if consumers read only from leaders. */
+/** Looks up the selector for `replica.selector.class`. Null means that consumers read only from leaders. */
 export function selectorOf(className: string | null): ReplicaSelector | null {
   return className === null ? null : (SELECTORS.get(className) ?? null)
 }

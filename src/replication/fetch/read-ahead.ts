@@ -6,7 +6,7 @@ import { LogError } from '#storage/log/log-error.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import type { Clock } from '../../runtime/ports.js'
 
-/** Larger responses are not read ahead. This is also the memory that ReadAhead uses. */
+/** The size of the read-ahead buffer. Responses above this size are not read ahead. */
 export const AHEAD_BYTES_MAX = 128 * 1024
 /** Reading ahead pauses after this many unused reads in a row. That happens when several consumers alternate. */
 const UNUSED_READS_MAX = 4
@@ -18,7 +18,7 @@ const PAUSE_RESPONSES = 64
  *
  *   fetch | read | respond | (read ahead)   fetch | copy | respond | (read ahead)   fetch | ...
  *
- * Holds records for one consumer, the latest fast one.
+ * Only one consumer benefits at a time: the most recent one that sends its fetches back to back.
  */
 export class ReadAhead {
   readonly #clock: Clock
@@ -71,7 +71,7 @@ export class ReadAhead {
       const { bytes } = this.#held
       if (bytes !== null) log.rememberBatch(location, bytes)
     } catch (error) {
-      // No consumer is waiting for these records. The next fetch loads them, or gets the error.
+      // Ignore disk errors and cache misses during read-ahead. The next fetch repeats the read and handles them.
       if (!(error instanceof LogError || error instanceof ColdRead)) this.#onUnexpected(error)
     }
   }

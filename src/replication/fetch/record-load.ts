@@ -31,10 +31,10 @@ export interface LoadRequest {
 export class RecordLoad {
   readonly isRemote = false
   readonly request: LoadRequest
-  /** The log of the partition when the load began. A move to another directory replaces that log. */
+  /** The partition's log when the load began. A directory move may have replaced it since. */
   readonly log: PartitionLog
   readonly createdAt: Millis
-  /** When a fetch last asked for the load, or when it ended. */
+  /** The time at which the load was last requested or finished, whichever is later. */
   wantedAt: Millis
   readonly waiters = new Set<LoadWaiter>()
   isDone = false
@@ -49,7 +49,7 @@ export class RecordLoad {
   error: unknown = null
 
   readonly #location: ReadLocation = readLocation()
-  /** The read limit at the moment when the records were located. */
+  /** The fetch's upper offset limit at the time when the records were located. */
   #bound = -1
 
   constructor(request: LoadRequest, now: Millis) {
@@ -102,7 +102,7 @@ export class RecordLoad {
     return segment === null || (!segment.isRemoved && !isOutdated(this.#location))
   }
 
-  /** Whether the finished load is a correct answer to a fetch that may read up to the offset `bound`. */
+  /** Whether this finished load can serve a fetch that may read up to the offset `bound`. */
   answers(bound: number): boolean {
     if (!this.#isIntact) return false
     // An empty result, which compaction can cause, is valid only for the same read limit.

@@ -6,7 +6,7 @@ import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { type FetchParameters, isConsumer } from './fetch-reading.js'
 import { type LoadRequest, RecordLoad } from './record-load.js'
 
-/** The limits of one LoadQueue. It runs two loads for each read thread of a directory, to keep the threads busy. */
+/** Limits per LoadQueue. RUNNING_MAX allows two loads per disk read thread, to keep the threads busy. */
 const RUNNING_MAX = 16
 const LOADS_MAX = 20_000
 const QUEUE_BYTES_MAX = 32 * 1024 * 1024
@@ -33,7 +33,7 @@ class LoadQueue {
   readonly held = new Set<RecordLoad>()
   /** The memory in use: the size limits of the running loads plus the buffers of the finished loads. */
   bytes = 0
-  /** When a load last ended. */
+  /** The time at which this queue last finished a load. */
   doneAt: Millis = -Infinity
 }
 
@@ -58,7 +58,7 @@ export class RecordLoads {
   readonly #consumerQueues = new Map<DirectoryIo, LoadQueue>()
   readonly #followerQueues = new Map<DirectoryIo, LoadQueue>()
   #sweep: Timer | null = null
-  /** The number of loads started since the last yield to the event loop. */
+  /** The number of loads that have started since the last yield to the event loop. */
   #starts = 0
   #isClosed = false
 
@@ -72,7 +72,7 @@ export class RecordLoads {
     return Math.ceil(this.queueBytesMax * LOAD_SHARE)
   }
 
-  /** Finds the load for a fetch offset. The offset -1 finds the load of the log's epochs and producer state. */
+  /** Finds the load for a fetch offset. Pass -1 to find the load that reads the epochs and producer state. */
   find(log: PartitionLog, parameters: FetchParameters, fetchOffset: number): RecordLoad | undefined {
     if (this.#byLog.size === 0) return undefined
     const load = this.#byLog.get(log)?.get(loadKey(parameters, fetchOffset))
@@ -96,7 +96,7 @@ export class RecordLoads {
     return load
   }
 
-  /** Whether the load began after `since`, or its queue has finished another load since then. */
+  /** Whether the load is making progress: it was created, or its queue finished a load, after `since`. */
   isMoving(load: RecordLoad, since: Millis): boolean {
     return load.createdAt > since || this.#queueOf(load).doneAt > since
   }

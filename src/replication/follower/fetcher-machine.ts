@@ -71,9 +71,9 @@ export interface FoundEnd extends LookupResult {
 export type FetcherEffect =
   | { readonly type: 'connect' }
   | { readonly type: 'disconnect' }
-  /** The leader has not responded to a request within this time. */
+  /** Reports that a request to the leader timed out after `waitedMs`. */
   | { readonly type: 'timedOut'; readonly waitedMs: Millis }
-  /** `waitMsMax`: how long the leader may hold the fetch, if that is less than `replica.fetch.wait.max.ms`. */
+  /** Sends a fetch. Its wait time is the smaller of `waitMsMax` and `replica.fetch.wait.max.ms`. */
   | { readonly type: 'fetch'; readonly request: SessionRequest; readonly waitMsMax: Millis }
   | { readonly type: 'ask'; readonly state: FollowerFetchState; readonly question: OffsetLookup }
   /** Reads the leader epochs and producer state at `target` from the object store. The event `restored` follows. */
@@ -94,7 +94,7 @@ export interface FetcherOptions {
   readonly responseMsMax: () => Millis
   /** Whether the replication quota is exceeded, so that throttled replicas must pause. */
   readonly isThrottling: (now: Millis) => boolean
-  /** `follower.fetch.last.tiered.offset.enable`, if all brokers support it. */
+  /** Whether `follower.fetch.last.tiered.offset.enable` is set and all brokers support it. */
   readonly skipsUploaded: () => boolean
 }
 
@@ -151,7 +151,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** The number of unanswered ListOffsets and OffsetForLeaderEpoch requests. */
   #lookups = 0
   #lookupAt: Millis = 0
-  /** Logs are being changed. The next request waits until that is done. */
+  /** True while appends or truncations are being applied. The next request waits until they are done. */
   #isApplying = false
 
   constructor(options: FetcherOptions) {
@@ -499,7 +499,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     else if (succeeded) this.#begin(state, effects)
   }
 
-  /** Adds an effect that changes a log. The log end offset is read again after that. */
+  /** Emits an effect that changes a log, and marks the replica so that its log end offset is reread afterwards. */
   #change(effects: FetcherEffect[], effect: FetcherEffect & { readonly state: FollowerFetchState }): void {
     effects.push(effect)
     this.#touched.push(effect.state)
@@ -563,8 +563,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   /**
-   * How long the leader may hold the next fetch. The wait is short while logs are being synced, because a held fetch
-   * would delay the partitions whose sync ends meanwhile, and with them the high watermark.
+   * Returns the maximum wait time for the next fetch. It is short while logs are syncing. A partition whose sync
+   * finishes cannot report its progress until the pending fetch returns, which would delay the high watermark.
    */
   #waitMsMax(): Millis {
     // Keep the fetch short during an offset reset too, because the next lookup queues behind it on the connection.

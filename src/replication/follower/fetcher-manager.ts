@@ -55,8 +55,8 @@ export class FetcherManager {
   }
 
   /**
-   * Makes replicas whose leader or epoch changed fetch from their current leader. A replica that is now the leader, or
-   * that has no leader, only stops fetching.
+   * Redirects replicas to their current leader after a leader or epoch change. A replica stops fetching if it has
+   * become the leader or has no leader.
    */
   update(partitions: readonly Partition[], image: MetadataImage): void {
     // In the inline I/O mode, load the leader epochs now; a failure takes the log directory offline. In the other

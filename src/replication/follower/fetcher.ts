@@ -56,9 +56,9 @@ export interface FetcherParts {
 
 /** The first version of ListOffsets that can return the earliest offset that is not uploaded yet. */
 const PENDING_UPLOAD_FROM = 11
-/** Connection timeout, ms. */
+/** The timeout for connecting to the leader. */
 const CONNECT_MS_MAX: Millis = 3000
-/** Pause before a fetcher without a broker epoch checks again, ms. */
+/** How often a fetcher checks whether this broker has registered and received a broker epoch. */
 const UNREGISTERED_MS: Millis = 20
 
 /** Fetch errors that only an operator can fix, each with the advice for the log. */
@@ -90,7 +90,7 @@ interface Outcomes {
   readonly deferred: FollowerFetchState[]
 }
 
-/** Runs a FetcherMachine: connects to the leader and changes the logs of its followers. */
+/** Drives a FetcherMachine: talks to one leader and applies the responses to the local follower logs. */
 export class Fetcher {
   readonly leaderId: number
   readonly #parts: FetcherParts
@@ -99,7 +99,7 @@ export class Fetcher {
   readonly #lastingErrors: OnceLog
   #endpoint: LeaderEndpoint
   #connection: LeaderConnection | null = null
-  /** Incremented by each connection attempt, to recognize results of earlier ones. */
+  /** Numbers the connection attempts, so that the result of an outdated attempt can be ignored. */
   #attempt = 0
   readonly #requests: Request[] = []
   #correlationId = 0
@@ -124,7 +124,7 @@ export class Fetcher {
     })
   }
 
-  /** Number of replicas. */
+  /** The number of replicas that this fetcher serves. */
   get size(): number {
     return this.#machine.size
   }
@@ -275,11 +275,11 @@ export class Fetcher {
     }
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)
-    // Wait until the truncated records are set aside. The follower must not join the ISR while its files contain them.
+    // Wait until the truncated records have left the log files. The follower must not join the ISR before that.
     if (cause !== null) this.#awaitWritten(state, outcomes)
   }
 
-  /** Delays the replica's next fetch until its queued writes are done, because a fetch confirms the log end offset. */
+  /** Delays the replica's next fetch until its writes finish, because the fetch offset acknowledges those records. */
   #awaitWritten(state: FollowerFetchState, outcomes: Outcomes): void {
     const { log } = (state.replica as FollowerPartition).partition
     if (log.isWritten) return
@@ -452,7 +452,7 @@ function prepareChange(change: Change, partition: Partition): Promise<unknown> |
       if (change.part.records === null || change.part.records.length === 0) return null
       return log.io.isFull ? log.io.whenRoom() : log.prepare()
     case 'truncate':
-      // Never postpone the truncation of a log without epochs: no later response of the leader would ask for it again.
+      // Truncate a log without epochs immediately, because the leader would not report the divergence a second time.
       return log.latestEpoch === -1 ? null : partition.prepareTruncation(change.offset)
     case 'restart':
       return null

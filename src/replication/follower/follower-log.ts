@@ -4,7 +4,7 @@ import { LogError } from '#storage/log/log-error.js'
 import { isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Partition } from '../partition/partition.js'
 
-/** The leader's response for a partition. */
+/** The data that the leader's Fetch response contains for one partition. */
 export interface LeaderData {
   /** Batches, of which the last may be incomplete. */
   readonly records: Buffer | null
@@ -57,8 +57,8 @@ function checkBatches(partition: Partition, records: Buffer, leaderEpoch: number
 }
 
 /**
- * After DeleteRecords, the leader's log may start in the middle of a batch. If this log is empty, it restarts at the
- * beginning of that batch.
+ * Restarts an empty log at the base offset of the first fetched batch. This is needed after DeleteRecords, when the
+ * leader's log may start in the middle of a batch.
  */
 function startWithinBatch(partition: Partition, records: Buffer): void {
   const { log } = partition

@@ -11,7 +11,7 @@ export interface FollowerReplica extends FollowerEpochs {
   readonly logStartOffset: number
   /** Leader epoch of the last batch; -1 for an empty log. */
   readonly latestEpoch: number
-  /** True if `flush.messages` requires a sync before the follower may confirm its latest records. */
+  /** Whether `flush.messages` requires a sync before the follower reports its new log end offset. */
   readonly needsSync: boolean
   /** False while the epochs of the log are not loaded, or its records are in the queue of the log directory. */
   readonly isReady?: boolean
@@ -25,19 +25,19 @@ export interface FollowerReplica extends FollowerEpochs {
  * - fetching: the replica is in the fetch session, unless it is delayed;
  * - syncing: it waits for a queued write, for a sync (`flush.messages`), or for its busy log directory;
  * - resetting: its log end offset is out of the leader's range, and an offset lookup is pending;
- * - restoring: the records that it needs next are only in the object store, and it reads the state to skip them;
+ * - restoring: its next records are only in the object store, so it loads the epochs and producer state to skip them;
  * - failed: nothing is fetched until the metadata contains a new leader or epoch.
  */
 export type FollowerFetchStage = 'fetching' | 'syncing' | 'resetting' | 'restoring' | 'failed'
 
-/** The progress of a follower with its leader. */
+/** The fetch state of one follower replica. */
 export class FollowerFetchState {
   readonly replica: FollowerReplica
   readonly leaderEpoch: number
   stage: FollowerFetchStage = 'fetching'
   /** The sequence of offset lookups that runs in the stage `resetting`. */
   reset: Reset | null = null
-  /** True once the next three fields have been read from the log. */
+  /** True once `fetchOffset`, `logStartOffset` and `lastFetchedEpoch` have been initialized from the log. */
   hasBegun = false
   fetchOffset = 0
   logStartOffset = 0
@@ -48,7 +48,7 @@ export class FollowerFetchState {
   expectsRecords = false
   /** The replica is not fetched before this time. */
   delayedUntil: Millis = 0
-  /** How many times in a row the fetch of this partition was delayed. Each delay doubles the next. */
+  /** The number of consecutive backoffs for this partition. Each backoff is twice as long as the previous one. */
   delays = 0
   /** The state changed since the last request. */
   isDirty = false
@@ -98,7 +98,7 @@ export class FollowerFetchState {
     this.sentLeaderEpoch = this.leaderEpoch
   }
 
-  /** Whether a response to the last request still fits the current state. */
+  /** Whether the response still applies: the replica is fetching at the offset and epoch of the last request. */
   get isResponseCurrent(): boolean {
     return (
       this.stage === 'fetching' &&

@@ -19,8 +19,8 @@ const INITIAL_EPOCH = 0
 const EPOCH_MAX = 0x7fffffff
 
 /**
- * The follower's side of a fetch session (KIP-227). The leader remembers the partitions, and a request contains only
- * new, changed and removed ones. So a request costs as much as the changes, not as all partitions.
+ * The follower's side of a fetch session (KIP-227). The leader remembers the partitions, so a request lists only new,
+ * changed and removed ones. Its cost is proportional to the number of changes.
  */
 export class FollowerSession {
   #sessionId = NO_SESSION

@@ -25,7 +25,7 @@ const VARINT_BYTES_MAX = 5
 const PARTITION_BYTES = 33
 const TOPIC_BYTES = UUID_BYTES + VARINT_BYTES_MAX + 1
 const FORGOTTEN_BYTES = 4
-/** Maximum size of the rest of the request, without the client id. */
+/** The maximum size of a request, excluding its topics, partitions and client id. */
 const FRAME_BYTES = 96
 
 const DIVERGING_EPOCH_TAG = 0

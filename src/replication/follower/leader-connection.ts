@@ -17,9 +17,9 @@ export interface LeaderConnectionParts {
   readonly turn: Turn
   readonly pool: BufferPool
   readonly budget: MemoryBudget
-  /** A complete response, without its size, is in `buffer[start, end)`. The buffer is valid only during the call. */
+  /** Called with each response in `buffer[start, end)`, without its size prefix. Valid only during the call. */
   readonly onFrame: (buffer: Buffer, start: number, end: number) => void
-  /** The connection is closed. Called once, but not after `close`. */
+  /** Called once when the connection is lost. Not called after an explicit `close`. */
   readonly onClosed: (why: string) => void
 }
 

@@ -34,8 +34,9 @@ export type Reset = Generator<OffsetLookup, ResetDecision, LookupResult>
 const unknown: ResetDecision = { type: 'unknown' }
 
 /**
- * Decides where a follower continues after OFFSET_OUT_OF_RANGE. Its log ends either after the leader's log (following
- * an unclean election) or before the leader's log start offset. For `skipsUploaded`, see `afterMovedToStore`.
+ * Decides where a follower resumes after OFFSET_OUT_OF_RANGE. The follower is either ahead of the leader (after an
+ * unclean election) or behind the leader's log start offset. With `skipsUploaded`, a follower that is behind skips the
+ * segments that are already in the object store.
  */
 export function* afterOutOfRange(replica: FollowerReplica, skipsUploaded: boolean): Reset {
   const { offset: end } = yield 'latest'

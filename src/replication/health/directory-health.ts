@@ -5,7 +5,7 @@ import type { Millis } from '../../runtime/ports.js'
  * The states of a log directory:
  *
  *   healthy --an operation waits for SLOW_MS--> slow --no progress within the limit--> stalled
- *      ^-------none did for RECOVERY_MS--------'  ^------------operations complete-------'
+ *      ^-------all fast for RECOVERY_MS--------'  ^------------operations complete-------'
  */
 export const DIRECTORY_STATES = ['healthy', 'slow', 'stalled'] as const
 export type DirectoryState = (typeof DIRECTORY_STATES)[number]
@@ -20,11 +20,11 @@ const QUEUE_AFTER_MS: Millis = 100
 const QUEUEING_MS: Millis = 1000
 const SLOW_MS: Millis = 250
 const RECOVERY_MS: Millis = 5000
-/** A tick that is this late shows a busy event loop. It is weak evidence: three late ticks count as one punctual. */
+/** A tick delayed this long indicates a busy event loop. As evidence of a stall, it counts only one third. */
 const LATE_MS: Millis = 20
 const PUNCTUAL_SIGHTING = 3
 const SIGHTINGS_MIN = 2 * PUNCTUAL_SIGHTING
-/** One tick adds at most this much to the measured waits, so that a frozen process does not look like a stall. */
+/** The maximum time that one tick adds to a measured wait, so that a process pause does not look like a stall. */
 const COUNTED_MS_MAX: Millis = 250
 
 /**
@@ -96,7 +96,7 @@ export class DirectoryHealth {
     return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#delayedAt < QUEUEING_MS
   }
 
-  /** The longest wait of a running operation. */
+  /** How long the oldest pending disk operation has been waiting. */
   get waitMs(): Millis {
     return Math.max(this.#write.ms, this.#read.ms, this.#probe.ms)
   }
@@ -125,12 +125,12 @@ export class DirectoryHealth {
   /** Records a completed operation. Returns true if it ends an idle period, so that a probe is due. */
   onCompleted(kind: IoKind, elapsedMs: Millis, now: Millis): boolean {
     this.#completedAt = this.#counted
-    // Only a sync or probe that had to wait proves that the device makes progress. A quick one may not have reached it.
+    // Count only a slow sync or probe as progress of the device. A fast one may never have reached the device.
     const hasWaited = kind === 'sync' ? elapsedMs >= SLOW_MS : this.#probe.sightings >= PUNCTUAL_SIGHTING
     if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
     if (kind === 'probe') this.#isChecked = !this.#isIdle
     if (kind !== 'write' || !this.#isIdle) return false
-    // The directory is idle again at the next tick, unless more records follow.
+    // Mark the directory as active. The next tick marks it as idle again unless more records arrive.
     this.#isIdle = false
     this.#nextProbeAt = now + IDLE_TICK_MS
     this.deadline = Math.min(this.deadline, now + TICK_MS)

@@ -36,7 +36,7 @@ export class DirectoryWatch {
   readonly #health: DirectoryHealth
   #timer: Timer | null = null
   #bytesAppended = 0
-  /** The value that this watch last gave `io.isSlow`. The storage layer sets that flag too when an append blocks. */
+  /** The value last assigned to `io.isSlow` here. The storage layer also sets `io.isSlow` when an append blocks. */
   #isSlow = false
   #slowLoggedAt: Millis = -Infinity
   #stallLoggedAt: Millis = -Infinity
@@ -46,7 +46,7 @@ export class DirectoryWatch {
     this.#health = new DirectoryHealth(parts.limitMs, parts.clock.now())
   }
 
-  /** The longest wait of a running operation. */
+  /** How long the oldest pending disk operation has been waiting. */
   get waitMs(): Millis {
     return this.#health.waitMs
   }
@@ -131,7 +131,7 @@ export class DirectoryWatch {
   }
 }
 
-/** The upper bounds of the buckets, ms. */
+/** The upper bounds of the I/O latency histogram buckets, in milliseconds. */
 export const IO_BUCKETS_MS: readonly Millis[] = [1, 5, 25, 100, 500, 2000, 10_000, Infinity]
 
 /** A histogram of the durations of one kind of operation. */

@@ -15,9 +15,9 @@ export interface DirectoryWatchesParts {
   readonly onStallChange: () => void
 }
 
-/** The timeout for reporting a stall if `log.dir.stall.timeout.ms` is 0. */
+/** If `log.dir.stall.timeout.ms` is 0, stalls are still reported, using this timeout. */
 const REPORTED_STALL_MS: Millis = 2000
-/** A stopping node gives up a directory that has been stalled for this long. */
+/** During shutdown, the node stops waiting for a directory that has been stalled for this long. */
 const STOP_STALL_MS: Millis = 3000
 const STOP_CHECK_MS: Millis = 100
 

@@ -36,7 +36,7 @@ export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): bool
   // With unclean elections, stay: if all in-sync replicas left at once, Kafka's controller would elect a lagging one.
   const hasLaggard = image.replicas.some(id => !image.isr.includes(id) && canLead(id))
   if (hasLaggard && config.uncleanLeaderElectionEnable === true) return false
-  // A follower leaves only if the ISR keeps min.insync.replicas. A smaller ISR could not commit records either.
+  // A follower leaves only if the ISR stays at or above min.insync.replicas. Otherwise commits would remain blocked.
   return image.leader === nodeId || isLeavingCluster || image.isr.length > minIsrOf(view)
 }
 

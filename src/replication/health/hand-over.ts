@@ -18,9 +18,9 @@ export interface HandOverActions {
   elect(partitions: readonly Partition[]): void
   stopFetching(partition: Partition): void
   resumeFetching(partitions: readonly Partition[]): void
-  /** Stops leading in the current epoch, without waiting for the metadata. */
+  /** Starts or stops asking the controller to fence this broker. */
   resign(partition: Partition): void
-  /** Sets whether the broker asks to be fenced. */
+  /** Starts or stops asking the controller to fence this broker. */
   withdraw(isWithdrawn: boolean): void
 }
 
@@ -46,9 +46,9 @@ interface HandOverState {
   stage: Stage
   /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
   askedInEpoch: number
-  /** When the controller accepted the hand-over. */
+  /** The time at which the controller accepted the hand-over. */
   leftAt: Millis
-  /** True if the replica was the leader when it left. It then asks for the leadership when it is back. */
+  /** True if the replica was the leader before the hand-over. If so, it asks to lead again afterwards. */
   hasLed: boolean
   isPaused: boolean
 }
@@ -68,7 +68,7 @@ const RESIGN_MS: Millis = 1000
 export class HandOver {
   readonly #parts: HandOverParts
   readonly #states = new Map<Partition, HandOverState>()
-  /** The partitions whose leadership this broker has resigned ahead of its metadata, with the leader epoch. */
+  /** The leader epoch of each partition that this broker stopped leading before the metadata showed the change. */
   readonly #resigned = new Map<Partition, number>()
   #isWithdrawn = false
   #timer: Timer | null = null
@@ -79,12 +79,12 @@ export class HandOver {
     this.#parts = parts
   }
 
-  /** Whether this broker knows that its metadata names the wrong leaders, and cannot update it. */
+  /** Whether this broker's metadata is known to list outdated leaders and cannot currently be updated. */
   get isMetadataOutdated(): boolean {
     return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.servingStates.isMetadataStuck)
   }
 
-  /** Whether the controller has, or is about to get, LOST as the directory of the replica. */
+  /** Whether the replica is handed over: its directory has been, or is being, reported to the controller as LOST. */
   isAway(partition: Partition): boolean {
     const stage = this.#states.get(partition)?.stage
     return stage === 'leaving' || stage === 'away'
@@ -94,7 +94,7 @@ export class HandOver {
     return this.#states.get(partition)?.isPaused === true
   }
 
-  /** How many replicas of a directory are handed over. */
+  /** Counts the replicas in a directory that are currently handed over to other brokers. */
   countIn(directory: LogDirectory): number {
     let count = 0
     for (const [partition, { stage }] of this.#states) {
@@ -103,7 +103,7 @@ export class HandOver {
     return count
   }
 
-  /** Takes back a replica that an earlier process of this broker handed over. */
+  /** Starts tracking a replica that this broker handed over before its restart, in order to take it back. */
   adopt(partition: Partition): void {
     this.#states.set(partition, newState('away'))
     this.checkSoon()
@@ -179,7 +179,7 @@ export class HandOver {
         round.returned++
         this.#return(partition, state)
       } else if (leaves && isMarkedLost(view) && isr.includes(view.nodeId)) {
-        // Leave again: a Kafka leader adds a replica back to the ISR if it still fetches, even in the directory LOST.
+        // Repeat the hand-over. A Kafka leader puts a fetching replica back in the ISR even if it is marked LOST.
         this.#leave(partition, view, round)
       } else if (partition.isLeader && clock.now() - state.leftAt >= RESIGN_MS) this.#resign(partition)
     }
@@ -209,13 +209,13 @@ export class HandOver {
     })
   }
 
-  /** Completes the return of a replica that has its real directory again. */
+  /** Finishes a hand-over after the replica's real directory has been reported again. */
   #settle(partition: Partition, state: HandOverState, view: ReplicaMetadata, round: Round): void {
     const { nodeId, image } = view
     if (isMarkedLost(view)) return
     if (isNeededAsLeader(view)) {
-      // Report the directory a second time. The controller elects a leader from the directories that it knew before the
-      // request, so the first report cannot make this replica leader.
+      // Report the directory again to trigger an election. The controller elects from the assignments that it had
+      // before a request, so the first report could not make this replica the leader.
       if (state.askedInEpoch !== image.partitionEpoch) this.#return(partition, state)
       state.askedInEpoch = image.partitionEpoch
       return

@@ -12,7 +12,7 @@ export interface ServingStatesParts<Directory> {
   /** The directories of `log.dirs`. */
   readonly data: readonly Directory[]
   readonly metadata: Directory
-  /** When a directory stalled; Infinity if it is not stalled. */
+  /** Returns the time at which a directory stalled, or Infinity if it is not stalled. */
   readonly stalledAt: (directory: Directory) => Millis
   /** Whether new metadata has to wait for the metadata disk. Early in a stall, it is still applied from memory. */
   readonly metadataWaitsForDisk: () => boolean
@@ -27,13 +27,13 @@ const HOLD_RESET_MS: Millis = 600_000
 
 interface ReturnDelay {
   ms: Millis
-  /** When the directory may serve again; Infinity while it is `out`. */
+  /** The time at which the directory may serve again; Infinity while its state is `out`. */
   until: Millis
 }
 
 /** Decides which log directories of a broker should serve their replicas, based on current and recent stalls. */
 export class ServingStates<Directory extends { readonly offline: Error | null }> {
-  /** True if all data directories have been stalled for a session timeout, or such a stall blocks the metadata. */
+  /** True once a stall has blocked all data directories, or metadata updates, for a whole session timeout. */
   cannotServe = false
   readonly #parts: ServingStatesParts<Directory>
   readonly #holds = new Map<Directory, ReturnDelay>()

@@ -17,7 +17,7 @@ interface DirectoryCleaner {
   readonly directory: LogDirectory
   readonly cleaner: LogCleaner
   timer: Timer | null
-  /** Resolves when the last queued round, or other queued work, has ended. */
+  /** Resolves when all work queued for this cleaner has finished. */
   idle: Promise<void>
 }
 

@@ -9,18 +9,18 @@ export interface Chore {
   /** Time from the start of housekeeping to the first run. */
   readonly initialDelayMs: Millis
   /**
-   * Time from one run to the next. As in Kafka's scheduler, there is no further run if it is 0 or negative. Read after
-   * each run, because options are dynamic.
+   * Returns the interval between runs. As in Kafka's scheduler, 0 or less stops further runs. It is called after each
+   * run, because options can change at runtime.
    */
   readonly intervalMs: () => Millis
   /**
-   * A long chore is a generator, which yields where other work may run, or returns a promise. Its next run starts
-   * only after this one has finished.
+   * Runs the chore. A long chore either returns a promise, or is a generator that yields to let other work run. Runs of
+   * the same chore never overlap.
    */
   run(): Iterable<void> | Promise<void> | void
 }
 
-/** How long a generator runs before other work gets its turn. */
+/** How long a generator chore may run before it yields to the event loop. */
 const SLICE_MS = 5
 
 /** Runs each chore on its own schedule. A chore that throws is logged and runs again at its next time. */

@@ -8,7 +8,7 @@ import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The longest time between two checks of deleted files. It is limited because the wall clock may jump ahead. */
 const SECOND_MS = 1000
-/** Deleted files stay up to this long after `file.delete.delay.ms`, so that one run removes many. */
+/** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
 
 export interface ChoreOptions {
@@ -32,7 +32,7 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
       run: () => enforceRetention(replicas),
     },
     {
-      // With the default options this runs only once, as in Kafka: flush.ms needs log.flush.scheduler.interval.ms.
+      // As in Kafka, this task repeats only if log.flush.scheduler.interval.ms is set. flush.ms depends on it.
       name: 'log flush',
       initialDelayMs: initialTaskDelayMs,
       intervalMs: () => config.flushCheckMs,
@@ -54,7 +54,7 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
   ]
 }
 
-/** Each directory has its own chores, so that a stalled one does not delay the checkpoints of the others. */
+/** Creates one directory's checkpoint tasks. They are separate so that a stalled directory cannot delay the others. */
 function createCheckpointChores(
   directory: LogDirectory,
   replicas: ReplicaManager,

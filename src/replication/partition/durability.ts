@@ -44,7 +44,7 @@ export class Durability {
   truncations = 0
   /** True on a follower whose high watermark covers its latest change of the log, which may not be stored yet. */
   isCatchingUp = false
-  /** Set while a follower that became leader during its catch-up stores its log. It must not serve meanwhile. */
+  /** The pending write or sync of a replica that became leader while catching up. It blocks serving. */
   #storing: Promise<void> | null = null
   readonly #partition: Partition
   readonly #host: PartitionHost
@@ -58,12 +58,12 @@ export class Durability {
     return this.#storing !== null
   }
 
-  /** Whether the records before `endOffset` are stored by the end of this turn, without a queued write or a sync. */
+  /** Whether the records before `endOffset` can be acknowledged without waiting for a queued write or a sync. */
   isStored(endOffset: number): boolean {
     return this.synced.covers(endOffset) && this.written.covers(endOffset)
   }
 
-  /** The end offset of the stored records. Records before `lowest` count as stored. */
+  /** Returns the offset up to which records are on disk. Records before `lowest` are assumed to be on disk. */
   storedEnd(lowest: number): number {
     return this.written.limit(this.synced.limit(this.#partition.log.logEndOffset, lowest), lowest)
   }
@@ -100,7 +100,7 @@ export class Durability {
     this.#storing = storing
   }
 
-  /** Drops the requirements of a leader. On a follower, the fetcher waits for writes and syncs instead. */
+  /** Clears the offsets that had to be written and synced as leader. On a follower, the fetcher tracks that. */
   onFollowing(): void {
     this.synced.requiredEnd = 0
     this.written.requiredEnd = 0
@@ -111,7 +111,7 @@ export class Durability {
     for (const step of [this.synced, this.written]) step.doneEnd = Math.min(step.doneEnd, logEndOffset)
   }
 
-  /** Counts the records of a moved log as stored once its rename is written, which follows them in the queue. */
+  /** Marks a moved log's records as stored when its rename completes. The rename is queued after those records. */
   onRenamed(): void {
     const { log, directory } = this.#partition
     const endOffset = log.logEndOffset
@@ -139,7 +139,7 @@ export class Durability {
     }
   }
 
-  /** Starts the steps that the latest batches need. Call this after the log has written or queued those batches. */
+  /** Starts any required sync and waits for queued writes. Call this after passing new batches to the log. */
   store(): void {
     if (this.synced.isWanted) {
       this.synced.isWanted = false
@@ -152,7 +152,7 @@ export class Durability {
     this.#partition.onStored()
   }
 
-  /** Runs a step for all records up to the current log end. Appends that arrive during a sync share the next sync. */
+  /** Waits for a write or sync of the whole log, then advances `step`. Appends during a sync share the next sync. */
   #start(step: StoreProgress): void {
     const { log } = this.#partition
     const endOffset = log.logEndOffset

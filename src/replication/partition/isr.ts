@@ -40,8 +40,8 @@ const WAITING: ReadonlySet<number> = new Set([
 /**
  * The ISR as the leader knows it, with at most one pending change.
  *
- *   committed {1,2}    proposed {1,2,3}   maximal {1,2,3}   records need 3, which may be in the ISR already
- *   committed {1,2,3}  proposed {1,2}     maximal {1,2,3}   records need 3, which may still be in the ISR
+ *   committed {1,2}    proposed {1,2,3}   maximal {1,2,3}   commits wait for broker 3, which may have joined
+ *   committed {1,2,3}  proposed {1,2}     maximal {1,2,3}   commits wait for broker 3, which may not have left
  *
  * The high watermark uses the maximal ISR, so every replica that the controller may elect has all committed records.
  */
@@ -83,7 +83,7 @@ export class IsrState {
     return this.#maximal.size
   }
 
-  /** Starts a change. There must be no pending one. */
+  /** Starts an ISR change. No other change may be pending. */
   propose(isr: readonly number[]): IsrProposal {
     assert(this.#pending === null, 'the ISR has all committed records: a change of it is under way')
     const proposal = { isr, leaderEpoch: this.leaderEpoch, partitionEpoch: this.partitionEpoch }

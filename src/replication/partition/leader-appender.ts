@@ -37,7 +37,7 @@ const validated: ValidatedBatch = newValidatedBatch()
 export class LeaderAppender {
   /** The validation rules of the topic. Each change of the topic's options replaces this object. */
   policy: AppendPolicy
-  /** True exactly while the partition is in the host's list of logs to write at the end of the turn. */
+  /** True while the partition has a write scheduled for the end of the turn. */
   isGathered = false
   readonly #partition: Partition
   readonly #host: PartitionHost
@@ -183,7 +183,7 @@ export class LeaderAppender {
     durability.onAppended(info)
   }
 
-  /** Writes the gathered batches. Throws LogError, and then the directory is offline. */
+  /** Writes the batches staged in this turn. A failure takes the log directory offline and throws LogError. */
   write(): void {
     this.#partition.log.writeGathered()
     this.#partition.durability.store()

@@ -10,7 +10,7 @@ export interface LeaderHint {
   readonly endpoint: { readonly host: string; readonly port: number; readonly rack: string | null } | null
 }
 
-/** Size of the tagged field CurrentLeader: leader id, leader epoch, no tagged fields. */
+/** The encoded size of the CurrentLeader field: the leader id, the leader epoch and an empty tag section. */
 export const CURRENT_LEADER_BYTES = 9
 
 /** Writes the tagged field CurrentLeader of a partition, and returns its end. */

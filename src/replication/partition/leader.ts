@@ -90,8 +90,8 @@ export class LeaderState {
   }
 
   /**
-   * Continues as leader in a new epoch. Log end offsets of followers stay known, unless this broker missed an epoch:
-   * then another leader may have made the followers truncate. `leaderEnd` is the log end offset of the leader.
+   * Continues as leader in a new epoch. Forgets the followers' log end offsets if this broker skipped an epoch, because
+   * they may have truncated under another leader. `leaderEnd` is this leader's log end offset.
    */
   renew(image: LeaderMetadata, leaderEnd: number, now: Millis): void {
     if (image.leaderEpoch !== this.isr.leaderEpoch + 1) this.#followers.clear()
@@ -136,7 +136,7 @@ export class LeaderState {
     return this.isr.committed.length < this.effectiveMinInsyncReplicas
   }
 
-  /** Whether even the maximal ISR is too small for acks=all. */
+  /** Whether the maximal ISR (committed plus proposed members) is too small for acks=all. */
   get isMaximalIsrUnderMin(): boolean {
     return this.isr.maximalSize < this.effectiveMinInsyncReplicas
   }
@@ -179,7 +179,7 @@ export class LeaderState {
     state.lastFetchAt = now
   }
 
-  /** A follower whose fetch at `fetchedAt` found no new records was caught up at that time. */
+  /** Records that a follower was caught up at `fetchedAt`, because its fetch found no new records. */
   onIdleFollower(id: number, fetchedAt: Millis): void {
     const state = this.#followers.get(id)
     if (state === undefined || state.logEndOffset < state.leaderEndAtFetch) return
@@ -228,8 +228,8 @@ export class LeaderState {
   }
 
   /**
-   * Proposes to add a follower to the ISR once it has all committed records and all records from before this leader
-   * epoch (`epochStart`). Returns null if it lacks some, is in the ISR, or another change is pending.
+   * Proposes to add a follower to the ISR. Returns null if the follower is already in the ISR, is not eligible, or has
+   * not reached both the high watermark and `epochStart`. Also returns null while another ISR change is pending.
    */
   expand(id: number, highWatermark: number, epochStart: number): IsrProposal | null {
     const { isr } = this

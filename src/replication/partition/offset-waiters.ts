@@ -1,9 +1,9 @@
 import type { ErrorCode } from '#protocol/errors.js'
 
-/** Waits until all records before an offset are committed, or are on the device. */
+/** A request that waits until all records before `endOffset` are committed or stored on disk. */
 export interface OffsetWaiter {
   readonly endOffset: number
-  /** The waiter gave up and can be removed. */
+  /** True if the waiter has given up and can be removed from the queue. */
   readonly isOver?: boolean
   onReached(): void
   /** Called if the broker stops leading (NOT_LEADER_OR_FOLLOWER) or cannot write (KAFKA_STORAGE_ERROR). */
@@ -12,7 +12,7 @@ export interface OffsetWaiter {
 
 /** Completed waiters are removed from the array in groups of this size. */
 const COMPACT_WAITERS_MIN = 256
-/** When the queue has at least this many waiters, those that gave up are removed. */
+/** The minimum queue length at which abandoned waiters are purged. */
 const SWEEP_WAITERS_MIN = 1024
 
 /**
@@ -47,7 +47,7 @@ export class OffsetWaiters {
     this.#sweepAt = Math.max(SWEEP_WAITERS_MIN, 2 * this.#waiters.length)
   }
 
-  /** Completes the waiters before `offset`. A completed waiter may change the queue. */
+  /** Completes all waiters whose end offset is at most `offset`. Their callbacks may modify the queue. */
   advance(offset: number): void {
     while (this.#first < this.#waiters.length && this.#waiters[this.#first]!.endOffset <= offset) {
       this.#waiters[this.#first++]!.onReached()

@@ -10,7 +10,7 @@ export interface PartitionConfig extends LogConfig {
   readonly uncleanLeaderElectionEnable?: boolean
   readonly remoteLogDeleteOnDisable?: boolean
   readonly schemaValidation?: SchemaValidation | null
-  /** `leader.replication.throttled.replicas` and `follower.…`; null or missing if there are none. */
+  /** The leader and follower `*.replication.throttled.replicas` options; null or omitted if they are empty. */
   readonly leaderThrottledReplicas?: ThrottledReplicas | null
   readonly followerThrottledReplicas?: ThrottledReplicas | null
 }

@@ -16,8 +16,8 @@ export function lookUpIn<T>(partition: Partition, read: () => T): T | Promise<T>
 }
 
 /**
- * Waits for the disk of a replica, but rejects with ApiError as soon as the replica loses its leadership, is removed or
- * goes offline. A stalled directory hands over its leaderships, so the client can ask the new leader.
+ * Awaits disk I/O on a replica. Rejects early with ApiError if the replica loses its leadership, is removed or goes
+ * offline. So when a stalled disk causes a leader change, the client can retry at the new leader.
  */
 export function whileInPlace<T>(partition: Partition, work: Promise<T>): Promise<T> {
   const wasLeader = partition.isLeader

@@ -30,7 +30,7 @@ export interface PartitionHost {
   readonly brokers: BrokerView
   /** `transaction.partition.verification.enable`. */
   readonly verification: { readonly transactionVerification: boolean }
-  /** Runs work on a batch that takes too long for the event loop. */
+  /** Runs CPU-heavy work on a record batch without blocking the event loop. */
   readonly runJob?: RunBatchJob
   /** The broker's tiered storage, if it has an object store. */
   readonly tier?: Pick<Tier, 'reader'> | null
@@ -180,7 +180,7 @@ export class Partition {
     expectSuccession(this, image)
     const isNewEpoch = image.leaderEpoch !== this.leaderEpoch
     const leads = image.leader === this.#host.nodeId && image.leaderEpoch !== this.#resignedEpoch
-    // Gathered records have offsets and the old epoch already, so write them before the epoch ends.
+    // Write the staged records before the epoch ends, because they already have offsets and the old epoch.
     if (isNewEpoch || !leads) this.log.writeGathered()
     const { leader, leaderEpoch, partitionEpoch, replicas } = image
     this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
@@ -223,7 +223,7 @@ export class Partition {
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Stops leading ahead of the metadata, because the controller has chosen another leader. Throws LogError. */
+  /** Stops leading without waiting for the metadata, once the controller has chosen a new leader. Throws LogError. */
   resign(): void {
     this.#resignedEpoch = this.leaderEpoch
     this.#follow(false)
@@ -367,10 +367,10 @@ export class Partition {
     this.directory = directory
     this.future = null
     this.#isEpochAssigned = false
-    // A copy that missed a truncation of the log may start later than the log did.
+    // Raise the high watermark to the copy's start offset, which may be higher if the copy missed a truncation.
     this.#setHighWatermark(log.localStartOffset)
     const syncName = (): void => {
-      // Until the copy's new name is synced, a power failure brings the old log back, without its unsynced records.
+      // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
       directory.syncNames()
       this.durability.onRenamed()
     }
@@ -480,7 +480,7 @@ export class Partition {
     return to
   }
 
-  /** The lowest log start offset of all live replicas, and of the copy in another log directory. */
+  /** The lowest log start offset among all live replicas, including this broker's future replica. */
   get lowWatermark(): number {
     const own = this.log.logStartOffset
     const start = this.future === null ? own : Math.min(own, this.future.log.logStartOffset)

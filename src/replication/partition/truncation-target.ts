@@ -17,12 +17,12 @@ export interface FollowerEpochs {
  */
 export function truncationTarget(log: FollowerEpochs, { epoch, endOffset }: EpochEnd): number {
   const { logEndOffset } = log
-  // A leader without epochs: only committed records are certain to be equal.
+  // If the leader has no epoch information, truncate to the high watermark: only committed records surely match.
   if (endOffset < 0) return Math.min(log.highWatermark, logEndOffset)
   if (epoch < 0) return Math.min(endOffset, logEndOffset)
   const own = log.endOffsetOf(epoch)
   if (own.endOffset < 0) return Math.min(endOffset, logEndOffset)
-  // The follower lacks that epoch. Truncate to the end of its previous epoch, which the next fetch compares.
+  // The follower lacks that epoch, so truncate to the end of the preceding epoch. The next fetch checks again.
   if (own.epoch !== epoch) return Math.min(own.endOffset, logEndOffset)
   return Math.min(own.endOffset, endOffset, logEndOffset)
 }

@@ -17,7 +17,7 @@ export class WaitingRequests {
   readonly stores = new OffsetWaiters()
   /** Callbacks for when this broker stops leading the partition, or its log directory fails. */
   readonly lossListeners = new Set<() => void>()
-  /** True exactly while the partition is in ReplicaManager's list of partitions to wake. */
+  /** True while a wake-up of the partition's fetches is scheduled for the end of the turn. */
   isWaking = false
   /** The head of the linked list of fetches, which are added and removed in constant time. */
   #first: WaitingFetch | null = null

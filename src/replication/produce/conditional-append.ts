@@ -3,11 +3,11 @@
  * without electing a writer. The condition is in ordinary fields of the batch:
  *
  *   producer id    FIRST_PRODUCER_ID + the offset at which the current run of conditional batches began
- *   sequence       the expected offset, counted from there
+ *   sequence       the expected offset, relative to the start of that run
  *   leader epoch   the epoch in which the writer has read the log
  *
- * So all writers that expect the same offset send the same producer id and sequence, and a leader of Apache Kafka
- * appends only one of their batches, too. This leader compares the offset and the epoch themselves. That also holds
+ * All writers that expect the same offset therefore send the same producer id and sequence, so even an Apache Kafka
+ * leader appends only one of their batches. Ottla checks the expected offset and epoch directly. That check still works
  * after the producer state has expired, after a truncation, and if another producer writes in between.
  */
 import * as batch from '#protocol/records/batch.js'
@@ -40,8 +40,8 @@ export function encodeCondition(offset: number, lastProducerId: number) {
 /** Checks the conditional batches of one partition. */
 export class ConditionalAppends {
   /**
-   * The longest retry time among the writers refused since the last append. The next batch must have waited at least as
-   * long. Otherwise a fast writer could starve a slow writer.
+   * How long the longest-waiting rejected writer has been retrying; reset by each append. Only a writer that has waited
+   * at least as long may append next, so that a fast writer cannot starve a slow one.
    */
   #precedenceMs: Millis = 0
 

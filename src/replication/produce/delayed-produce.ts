@@ -45,7 +45,6 @@ export class DelayedProduce implements Parkable {
     this.#left++
   }
 
-  /** Starts to wait. */
   start(): void {
     for (const part of this.#parts) part.start()
     if (this.#left === 0) this.#finish()

@@ -4,7 +4,7 @@ import type { Partition } from '../partition/partition.js'
 import { changeToError } from './produce-response.js'
 
 /**
- * Batches that were gathered in this turn, and their responses, which are written as if the batches were in the logs.
+ * Tracks the batches staged in this turn and their responses. The responses are encoded in advance, assuming success.
  * At the end of the turn each log writes its batches with one system call, and then the responses are sent. If a write
  * fails, its responses are corrected first.
  *
@@ -37,7 +37,7 @@ export class GatheredAppends {
     this.#partitions.push(partition)
   }
 
-  /** Remembers a response that acknowledges the records before `endOffset`, to correct it if their write fails. */
+  /** Tracks a response that acknowledges records before `endOffset`, so it can be corrected if the write fails. */
   note(
     partition: Partition,
     endOffset: number,
@@ -98,5 +98,5 @@ export class GatheredAppends {
   }
 }
 
-/** Maximum length that the arrays keep after a turn. */
+/** Arrays that have grown beyond this length are emptied at the end of the turn, to free their memory. */
 const KEPT_MAX = 4096

@@ -40,7 +40,7 @@ export class KeptRequest implements RawRequest {
     return this.#context
   }
 
-  /** Gives the buffer back when the gathered records are written. Call it once. */
+  /** Frees the request's buffer as soon as its staged records have been written. Call this only once. */
   release(): void {
     this.#release?.()
   }

@@ -53,8 +53,8 @@ const METERED_PARTITIONS = 256
 const WIDE_PARTITIONS_MIN = 16
 
 /**
- * A request waits at least this long for its log directories. Kafka applies the timeout only to replication, so clients
- * that do not wait for replicas may send 0.
+ * The minimum time that a request waits for its log directories. Clients without acks=all may send a timeout of 0,
+ * because Kafka applies the timeout only to replication.
  */
 const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
 
@@ -82,7 +82,7 @@ export interface ProduceHandlerOptions {
   readonly logger: Logger
   readonly work: WorkBudget
   readonly runJob: RunBatchJob
-  /** Returns the current leader, for producers that sent a request to another broker. */
+  /** Returns the partition's current leader, to redirect a producer that has reached the wrong broker. */
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
@@ -102,7 +102,7 @@ export class ProduceHandler {
   readonly #options: ProduceHandlerOptions
   readonly #request = new ProduceRequestReader()
   #results = new ProduceResults()
-  /** The partition of each result and the offset after its records. Null after an error. */
+  /** For each result: its partition (null after an error), and the end offset of the appended records. */
   #partitions: (Partition | null)[] = []
   #ends: number[] = []
   /** The positions of the request's topics to which the client may not write; null if there are none. */
@@ -217,7 +217,7 @@ export class ProduceHandler {
     }
   }
 
-  /** Waits for the producer state of the partitions of the transaction, and then asks its coordinator if necessary. */
+  /** Verifies the transaction. Waits for the producer state to load, then checks with the coordinator if needed. */
   async #verify(raw: RawRequest): Promise<void> {
     const verification = this.#verification!
     for (let cold = this.#skipped; cold !== null; cold = this.#skipped) {
@@ -237,7 +237,7 @@ export class ProduceHandler {
     return wait.until(this.#timeoutAt)
   }
 
-  /** Appends or skips the batches at `positions`. If `#need` is set, it applies to the first of these batches. */
+  /** Appends the batches at `positions`, skipping those whose log is not ready. First resolves a pending `#need`. */
   async #appendAll(raw: RawRequest, positions: readonly number[]): Promise<void> {
     const { work } = this.#options
     const allowInternal = isAdminClient(raw)
@@ -442,7 +442,7 @@ export class ProduceHandler {
     if (this.#denied?.has(position)) return true
     let name = topic?.name
     if (name === undefined) {
-      // An unknown id has no name to check. An unknown name can be long, so decode it only for its first partition.
+      // An unknown topic id cannot be authorized. Decode an unknown topic name only once, because it may be long.
       if (raw.apiVersion >= TOPIC_IDS_FROM || i !== request.topicFirst[position]) return false
       const at = request.topicAt[position]!
       name = raw.buffer.utf8Slice(at, at + request.topicBytes[position]!)
@@ -640,7 +640,7 @@ export class ProduceHandler {
   }
 }
 
-/** Errors whose results have no log start offset. */
+/** Error codes for which the response omits the log start offset. */
 const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,

@@ -32,7 +32,7 @@ export class ProduceRequestReader {
   readonly recordsAt: number[] = []
   readonly recordsBytes: number[] = []
 
-  /** Total size of the topic names, for the size of the response. */
+  /** The total size of the topic names, used to size the response buffer. */
   namesBytes = 0
 
   #buffer: Buffer = Buffer.alloc(0)
@@ -93,7 +93,7 @@ export class ProduceRequestReader {
     if (flexible) this.#skipTaggedFields()
   }
 
-  /** Length of a nullable string; -1 for null. */
+  /** Reads the length prefix of a nullable string. Returns -1 for null. */
   #length(flexible: boolean): number {
     const length = flexible ? this.#unsignedVarint() - 1 : this.#int16()
     if (length < -1 || length > 32_767) throw new ProtocolError(`a string of ${length} bytes`)
@@ -146,7 +146,7 @@ export class ProduceRequestReader {
     return (value | (last << 28)) >>> 0
   }
 
-  /** Skips unknown tagged fields. Their tags must increase, and their bytes must be complete. */
+  /** Skips tagged fields. Throws if the tags are not in ascending order or a field is truncated. */
   #skipTaggedFields(): void {
     if (this.#at < this.#end && this.#buffer[this.#at] === 0) {
       this.#at++

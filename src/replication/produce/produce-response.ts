@@ -20,7 +20,7 @@ const FLEXIBLE_FROM = 9
 const LEADER_FROM = 10
 const TOPIC_IDS_FROM = 13
 
-/** Maximum size of a partition, a topic and the rest of the response, without error details. */
+/** Maximum encoded sizes of a partition entry, a topic entry and the remaining fields, excluding error details. */
 const PARTITION_BYTES = 4 + 2 + 8 + APPEND_TIME_BYTES + 8 + 4 + 2 + 3 + CURRENT_LEADER_BYTES
 const TOPIC_BYTES = 16
 const FRAME_BYTES = 48
@@ -44,7 +44,7 @@ export class ProduceResults {
   /** Position of the error code in the response, so that it can be corrected. */
   readonly errorAt: number[] = []
 
-  /** Adds the next result, or replaces an earlier one. */
+  /** Sets the result at index `i`, which is either an existing index or the next free one. */
   set(i: number, errorCode: number, baseOffset: number, logAppendTimeMs: number, logStartOffset: number): void {
     if (i === this.count) this.count++
     this.errorCode[i] = errorCode
@@ -76,8 +76,8 @@ function detailBytesMax({ recordErrors, message }: ErrorDetails): number {
 }
 
 /**
- * Writes the response at `at`, with size and header, and returns its end. Copies the topics from the request in
- * `source`. Sets `results.errorAt`.
+ * Writes the response, including its size and header, at position `at`. Returns the end position. Copies the topic
+ * names or ids from the request bytes in `source`, and sets `results.errorAt`.
  */
 export function writeResponse(
   target: Buffer,
@@ -114,7 +114,7 @@ export function writeResponse(
   return at
 }
 
-/** Position after the last partition of a topic. */
+/** Returns the index just past the topic's last partition in the request's partition arrays. */
 function endOf(request: ProduceRequestReader, topic: number): number {
   return topic + 1 < request.topicCount ? request.topicFirst[topic + 1]! : request.partitionCount
 }
@@ -178,7 +178,7 @@ function writeDetails(target: Buffer, at: number, flexible: boolean, details: Er
   return writeText(target, at, details.message, flexible)
 }
 
-/** Changes a result in a written response to an error, because writing its records failed. */
+/** Patches an error code into an already encoded partition result, after its records failed to be written. */
 export function changeToError(target: Buffer, errorAt: number, version: number, code: number): void {
   writeInt16(target, errorAt, code)
   writeInt64(target, errorAt + 2, -1)

@@ -9,14 +9,14 @@ export interface SchemaCheckedBatch {
   readonly position: number
 }
 
-/** Runs costly work in a later round of the event loop that has time for it. */
+/** Defers expensive work to a later event loop iteration that has time to spare. */
 export type Later = <T>(work: () => T) => Promise<T>
 
 /** What Produce needs from the schema registry. */
 export interface SchemaCheck {
-  /** Returns true if the batch is known to be valid. After false, call `check`. May throw InvalidRecordError. */
+  /** Returns true if the batch is known to be valid, or false if `check` is needed. May throw InvalidRecordError. */
   acceptsAtOnce(batch: SchemaCheckedBatch): boolean
-  /** Checks the schema ids, reading records only in `later`. Rejects with InvalidRecordError or `cannotValidate`. */
+  /** Checks the schema ids, deferring record parsing to `later`. Rejects if an id is invalid or cannot be checked. */
   check(batch: SchemaCheckedBatch, later: Later): Promise<void>
 }
 
@@ -25,7 +25,7 @@ export function cannotValidate(reason: string): Error {
   return apiError('NOT_ENOUGH_REPLICAS', `Schema ids cannot be validated now. ${reason}`)
 }
 
-/** The check of a node whose registry is not open: it accepts nothing. */
+/** Creates the schema check for a node without a running registry. It rejects every batch. */
 export function withoutRegistry(isConfigured: boolean): SchemaCheck {
   return {
     acceptsAtOnce: () => false,

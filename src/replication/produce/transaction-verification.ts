@@ -15,7 +15,7 @@ export interface VerificationResult {
   /** An error for the producer, or NONE. */
   readonly code: ErrorCode
   readonly message: string | null
-  /** The token that proves the verification to the append; null if the batch is rejected. */
+  /** The token that the append requires as proof of verification; null if the batch is rejected. */
   readonly guard: VerificationGuard | null
 }
 
@@ -75,12 +75,12 @@ export class TransactionVerification {
     return this.#verdicts.get(position)
   }
 
-  /** Gives the batches of a partition an error without verifying them, because its producer state is not available. */
+  /** Fails a partition's batches without verification. Used when the producer state is not available. */
   reject(partition: Partition, code: ErrorCode): void {
     this.#unavailable.set(partition, code)
   }
 
-  /** The replicas on this broker whose producer state `begin` reads. */
+  /** Yields the local replicas that the batches are for. `begin` needs their producer state. */
   *replicas(): Generator<Partition, void, void> {
     for (const { topic, partition } of this.#batches) {
       const replica = topic.hosted[partition]
@@ -146,8 +146,8 @@ export class TransactionVerification {
   }
 
   /**
-   * Translates an error of the coordinator. Older clients do not retry after coordinator errors, so they get an error
-   * that they do retry.
+   * Translates a coordinator error for the producer. Older clients do not retry coordinator errors, so those are mapped
+   * to a retriable error.
    */
   #rejectedBy(error: ErrorCode): VerificationResult {
     const code = this.#apiVersion >= ABORTABLE_FROM ? error : errorForOldClients(error)
@@ -172,7 +172,7 @@ function rejected(code: ErrorCode, message: string | null = null): VerificationR
   return { code, message, guard: null }
 }
 
-/** The verifier of a broker without a transaction coordinator: there are no transactions. */
+/** The verifier for a broker without a transaction coordinator. It rejects all transactional batches. */
 export const NO_TRANSACTIONS: PartitionVerifier = {
   verify: (_transactionalId, _producer, partitions) =>
     Promise.resolve(partitions.map(() => ErrorCode.INVALID_TXN_STATE)),

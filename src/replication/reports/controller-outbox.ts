@@ -3,7 +3,7 @@ import { BackOff, type BackOffPolicy } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** The types that one kind of report uses. An item is about one partition, and `result` is the answer to one item. */
+/** The type parameters of a report. `item` describes one partition, and `result` is the controller's answer. */
 export interface ReportTypes {
   readonly item: { readonly topicId: string; readonly partition: number }
   readonly request: object
@@ -14,10 +14,10 @@ export interface ReportTypes {
 /** How one kind of report is batched, encoded and answered. */
 export interface ReportRules<T extends ReportTypes> {
   readonly apiName: string
-  /** The most items in one request. */
+  /** The maximum number of items in one request. */
   readonly itemsMax: number
   readonly backOff: BackOffPolicy
-  /** If set, a second item for a partition is settled at once with this result. Otherwise it replaces the first. */
+  /** The result that rejects a second item for the same partition. If unset, the new item replaces the old one. */
   readonly duplicateResult?: T['result']
   buildRequest(items: readonly T['item'][]): T['request']
   /** Indexes a response, and returns a function that finds the result for an item. */
@@ -53,7 +53,7 @@ export type OutboxEffect<T extends ReportTypes> =
 export class ControllerOutbox<T extends ReportTypes> implements Machine<OutboxEvent<T>, OutboxEffect<T>> {
   readonly #rules: ReportRules<T>
   readonly #backOff: BackOff
-  /** All open items by partition, including the items in flight. */
+  /** All unresolved items by partition, including those in flight. */
   readonly #items = new Map<string, T['item']>()
   /** The items of the request in flight; empty if there is no such request. */
   #sent: T['item'][] = []

@@ -75,8 +75,8 @@ export class DirectoryReporter {
   }
 
   /**
-   * Reports the directory of a replica. Calls `done` with true when the controller knows it, and with false if the
-   * controller refuses it for good or another report replaces it.
+   * Reports a replica's directory to the controller. Calls `done(true)` when the report is accepted. Calls
+   * `done(false)` if it is permanently rejected or replaced by a newer report.
    */
   report(assignment: DirectoryAssignment, done?: (isKnown: boolean) => void): void {
     if (done !== undefined) this.#callbacks.set(assignment, done)
@@ -92,7 +92,7 @@ export class DirectoryReporter {
     if (outcome.type === 'refused') {
       logger.error({ code: errorName(outcome.errorCode as ErrorCode) }, 'the controller refuses AssignReplicasToDirs')
     } else if (outcome.type === 'failed') {
-      // This error is normal: a replica can leave a missing directory only after a heartbeat of its leader.
+      // This error is expected: the controller awaits a leader heartbeat before it replaces a missing directory.
       if (outcome.result === ErrorCode.LEADER_NOT_AVAILABLE) return
       const code = outcome.result === undefined ? null : errorName(outcome.result as ErrorCode)
       logger.error({ ...outcome.item, code }, 'the controller rejected the directory of a replica; retrying')

@@ -185,7 +185,7 @@ export class IsrManager {
         break
       case 'waiting':
         this.failedUpdates++
-        // Normal after an election. The partition keeps its pending ISR until the metadata arrives.
+        // A rejection is normal after an election. The partition keeps its pending ISR until the metadata arrives.
         logger.debug(fields, 'the controller rejected the ISR change; waiting for metadata')
         onSettled(partition)
         break
@@ -196,7 +196,7 @@ export class IsrManager {
     }
   }
 
-  /** Sends a proposal again after a pause, which protects a controller that keeps failing. Kafka retries at once. */
+  /** Resends a proposal after a backoff, to avoid flooding a failing controller. Kafka retries immediately. */
   #retry({ partition, proposal, attempts }: Proposed): void {
     const { clock } = this.#parts
     const pauseMs = backOffMs(ISR_REPORT.backOff, attempts)

@@ -10,9 +10,9 @@ import type { Partition } from '../partition/partition.js'
 import { ignoreLogError } from '../replication-error.js'
 import type { TopicIndex } from '../topic-index.js'
 
-/** The most replicas in one heartbeat. Each takes at most 162 bytes. */
+/** The maximum number of replicas reported per heartbeat. Each takes at most 162 bytes. */
 const REPLICAS_MAX = 4000
-/** How many of the last leader epochs of a log are reported. Logs diverge only near their ends. */
+/** The number of recent leader epochs reported per log. A few suffice, because logs diverge only near the end. */
 const EPOCHS_MAX = 8
 
 export interface LogEndReporterParts {
@@ -34,7 +34,7 @@ export class LogEndReporter implements MetadataSubscriber {
   readonly #parts: LogEndReporterParts
   /** Replicas without a leader that were not reported since their last change. */
   readonly #fresh = new Set<Partition>()
-  /** Replicas without a leader that were already reported, the least recently reported first. */
+  /** Leaderless replicas whose log end was already reported, ordered from the oldest report to the newest. */
   readonly #repeated = new Set<Partition>()
   /** Logs whose epochs are being read from the disk. */
   readonly #loading = new Set<PartitionLog>()
@@ -53,7 +53,7 @@ export class LogEndReporter implements MetadataSubscriber {
     },
   }
 
-  /** Whether the controller may still trust a damaged replica. The broker must stay fenced meanwhile. */
+  /** True while the controller has not acknowledged the damaged replicas. The broker must stay fenced until then. */
   get hasDamage(): boolean {
     return this.#damaged !== null && this.#damaged.length > 0
   }
@@ -120,7 +120,7 @@ export class LogEndReporter implements MetadataSubscriber {
       if (this.#repeated.delete(partition)) this.#fresh.add(partition)
       if (this.#loading.size === 0) this.#parts.onNews()
     }
-    // A failed read takes the directory offline, which logs the error.
+    // Ignore a read error here. It takes the directory offline and is logged there.
     loading.then(onLoaded, () => this.#loading.delete(log))
     return false
   }

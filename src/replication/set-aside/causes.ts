@@ -8,7 +8,7 @@
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { Partition } from '../partition/partition.js'
 
-/** The reason to set aside the records that a follower truncates from `offset` on; null if they may be deleted. */
+/** Returns why the records that a follower truncates at `offset` must be set aside, or null to delete them. */
 export function truncationCause(
   partition: Partition,
   nodeId: number,
@@ -20,8 +20,8 @@ export function truncationCause(
   const leader = `leader ${partition.leaderId}`
   if (partition.isPassedOver) return loss(`${leader} lacks them after an unclean election`)
   if (Math.max(offset, logStartOffset) < partition.highWatermark) return loss(`${leader} lacks committed records`)
-  // A member of the ISR truncates only uncommitted records, because after an unclean election a follower truncates
-  // before it joins the ISR. It does not set them aside, since the syncs would delay producers.
+  // An ISR member does not set aside a truncated tail, because the extra syncs would delay producers. Such a tail is
+  // always uncommitted: after an unclean election, a follower truncates before it joins the ISR.
   const isInSync = partition.isr.includes(nodeId)
   const dropsAll = offset <= logStartOffset
   if (isInSync && !dropsAll) return null
@@ -30,8 +30,9 @@ export function truncationCause(
 }
 
 /**
- * The reason to set aside a follower's log that ends before the leader's log starts, or null. Normally the records have
- * expired or are in the object store. But after an unclean election, the leader may never have had them.
+ * Decides whether to set aside a follower's log when it ends before the leader's log starts. Returns the reason, or
+ * null. Normally the records have expired or are in the object store. But after an unclean election, the leader may
+ * never have had them.
  */
 export function restartCause(partition: Partition, timeMs: number): SetAsideCause | null {
   if (!partition.isPassedOver) return null

@@ -80,7 +80,7 @@ export class SetAsideKeeper {
     })
   }
 
-  /** Runs `work` and logs a disk error. The directory stays online, because its logs do not need set-aside files. */
+  /** Runs `work`, and only logs disk errors. The directory stays online, because set-aside files are not essential. */
   async #attempt(directory: LogDirectory, work: () => Promise<void>): Promise<void> {
     try {
       await work()

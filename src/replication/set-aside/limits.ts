@@ -16,16 +16,16 @@ interface Space {
 const MIB = 1024 * 1024
 const ENTRIES_MAX = 20_000
 /**
- * A disk is nearly full if its free space is below all of three limits: FREE_SHARE_MIN, FREE_BYTES_MIN, and the size of
- * the entries plus MARGIN_BYTES. The last limit protects small entries, whose deletion would hardly help.
+ * A disk is nearly full if its free space is below all three limits: FREE_SHARE_MIN, FREE_BYTES_MIN, and the total size
+ * of the set-aside entries plus MARGIN_BYTES. The third limit avoids deletions that would free very little space.
  */
 const FREE_SHARE_MIN = 0.05
 const FREE_BYTES_MIN = 5120 * MIB
 const MARGIN_BYTES = 256 * MIB
 
 /**
- * Chooses the entries of one directory to delete because a limit is exceeded, each with the reason. Precautions are
- * deleted before losses, and older entries before newer entries. Strays are never deleted.
+ * Selects the set-aside entries to delete when a directory exceeds a limit, and gives a reason for each. Entries of
+ * kind `precaution` go before `loss`, oldest first. Entries of kind `stray` are never deleted.
  */
 export function entriesToGiveUp(
   entries: readonly SetAsideEntry[],

@@ -26,7 +26,7 @@ import type { Lineage, RemoteSegment, TieredPartitionId } from './remote-segment
 import { keysOf, readIndexes, readManifest, storeOf } from './segment-objects.js'
 import type { Tier } from './tier.js'
 
-/** Limits concurrent lookups. Each holds a segment's indexes in memory, and a new broker starts one per replica. */
+/** The limit on concurrent lookups. Each holds a segment's indexes, and a new broker needs one per replica. */
 const CONCURRENT_MAX = 8
 const REPLAY_BYTES = 1024 * 1024
 
@@ -39,7 +39,7 @@ interface Replica {
   readonly index: number
 }
 
-/** Reads the state with which followers restart after their remote records. Closing the store aborts the reads. */
+/** Loads the epochs and producer state that let a follower skip remote records. Closing the store aborts it. */
 export class Beginnings {
   readonly #parts: BeginningParts
   readonly #limiter = new Limiter(CONCURRENT_MAX)

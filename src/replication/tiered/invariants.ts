@@ -50,13 +50,13 @@ export function expectExpired(
   }
 }
 
-/** Asserts that a segment is no longer listed as finished before its objects are deleted. */
+/** Asserts that a segment whose objects are about to be deleted has left the COPY_FINISHED state. */
 export function expectDeletionStarted(segments: PartitionSegments | undefined, { id, of }: RemoteSegment): void {
   if (segments?.byId(id)?.state !== SegmentState.COPY_FINISHED) return
   assert.fail(`live objects stay: segment ${id} in ${folderOf(of)} is not marked for deletion`)
 }
 
-/** Asserts that the keys belong to this partition, and that they are unlisted or their topic is deleted. */
+/** Asserts that the keys are orphans of this partition: either not in the metadata, or of a deleted topic. */
 export function expectOrphans(segments: PartitionSegments, keys: readonly string[], isTopicDeleted: boolean): void {
   const folder = folderOf(segments.of)
   for (const key of keys) {

@@ -13,13 +13,13 @@ export type SegmentState = (typeof SegmentState)[keyof typeof SegmentState]
 /** The metadata of one upload of a segment. It is immutable: a change of state creates a new object. */
 export interface RemoteSegment {
   readonly of: TieredPartitionId
-  /** A uuid in Kafka's text form. */
+  /** The segment's UUID as base64url text. */
   readonly id: string
   readonly startOffset: number
   /** The last offset of the segment, inclusive. */
   readonly endOffset: number
   readonly maxTimestampMs: number
-  /** Bytes of the batches. */
+  /** The total size of the segment's batches in bytes. */
   readonly size: number
   /** The leader epochs in the segment, ascending. The first entry starts no earlier than `startOffset`. */
   readonly epochs: readonly EpochEntry[]

@@ -2,7 +2,7 @@
  * A remote segment is three objects, in the layout of Aiven's plugin:
  *
  *   <topic>-<topic id>/<partition>/<start offset>-<segment id>.log            the segment file
- *                                                             .indexes        the files next to it, one after another
+ *                                                             .indexes        its index files, concatenated
  *                                                             .rsm-manifest   their sizes; it is uploaded last
  */
 import type { SegmentCopy, SegmentIndexes } from '#storage/log/tiering-types.js'
@@ -42,7 +42,7 @@ export function keysOf(segment: RemoteSegment): SegmentKeys {
   return { log: `${name}.log`, indexes: `${name}.indexes`, manifest: `${name}.rsm-manifest` }
 }
 
-/** The store with the prefix that the segment was uploaded with. */
+/** Returns a view of the store that uses the key prefix under which the segment was uploaded. */
 export function storeOf(store: ObjectStore, segment: RemoteSegment): ObjectStore {
   const { prefix } = decodeCustomPlace(segment)
   return prefix === null ? store : store.withPrefix(prefix)

@@ -9,12 +9,12 @@ import type { Partition } from '../partition/partition.js'
 import type { RemoteReader } from './reading/remote-reader.js'
 import type { Catalog } from './remote-segment.js'
 
-/** Counts since the start of the broker. */
+/** Tiered storage counters, accumulated since the broker started. */
 export interface TierCounts {
   copyRequests: number
   copyErrors: number
   copyBytes: number
-  /** Time that uploads have waited for the copy quota. */
+  /** The total time that uploads have spent waiting for the copy quota. */
   copyThrottleMs: number
   deleteRequests: number
   deleteErrors: number
@@ -54,8 +54,8 @@ export interface Tier {
   /** Adds to the counts of a topic and to the totals. */
   count(topic: string, name: keyof TierCounts, amount?: number): void
   /**
-   * Reads the leader epochs and producer state with which a follower restarts at or soon after `target`. Resolves with
-   * null if `isOver` became true. Rejects if the segment is not listed, or if the store fails.
+   * Reads the leader epochs and producer state that a follower needs to restart its log at or shortly after `target`.
+   * Resolves with null if `isOver` cancels the lookup. Rejects if the segment is unknown or the store fails.
    */
   findBeginning(partition: Partition, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null>
   /** The tiering state of a partition; null unless it is tiered and this broker leads it. */

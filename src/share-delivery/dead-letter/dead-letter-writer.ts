@@ -8,7 +8,7 @@ import type { DeadLetterRange, LetterOwner } from './dead-letters.js'
 import { buildLetters } from './letter-batch.js'
 import { type ReadSourceBatch, SourceReader } from './source-reader.js'
 
-/** The most batches that are built or sent at the same time. */
+/** The maximum number of batches being built or sent concurrently. */
 const WRITES_MAX = 8
 /** A lasting failure is logged about once a minute. */
 const FAILURES_PER_WARNING = 30
@@ -140,7 +140,7 @@ export class DeadLetterWriter {
 }
 
 function isFinal(error: unknown): boolean {
-  // Retry INVALID_REPLICATION_FACTOR too: creating the topic fails with it while brokers are down.
+  // Retry INVALID_REPLICATION_FACTOR too, because topic creation returns that error while brokers are down.
   return error instanceof ApiError && !isRetriable(error.code) && error.code !== ErrorCode.INVALID_REPLICATION_FACTOR
 }
 

@@ -27,7 +27,7 @@ export interface LetterBatchParts {
 export interface LetterBatch {
   readonly bytes: Buffer
   readonly count: number
-  /** Records that lack their key and value, because the original is gone or too large. */
+  /** The number of dead letters without a key and value, because the original record is gone or too large. */
   readonly uncopied: number
 }
 

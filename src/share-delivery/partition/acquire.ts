@@ -32,7 +32,7 @@ export interface LogBatch extends InclusiveRange {
   readonly isAborted: boolean
 }
 
-/** Whether the limit of record locks allows a fetch. Records in flight can always be delivered again. */
+/** Whether the record lock limit permits acquiring records. The limit never blocks redeliveries. */
 export function canAcquire(inFlight: InFlight, config: DeliveryConfig): boolean {
   return inFlight.size < config.recordLocksMax || inFlight.fetchOffset < inFlight.endOffset
 }
@@ -80,7 +80,7 @@ export function acquire(
   return without(acquired, aborted)
 }
 
-/** Takes back an acquisition that the member will not see. It does not count as a delivery. */
+/** Rolls back an acquisition that was never sent to the member, without counting a delivery attempt. */
 export function undoAcquire(inFlight: InFlight, memberId: string, acquired: readonly AcquiredRange[]): void {
   for (const range of acquired) {
     inFlight.update(range, run => run.memberId === memberId && run.deliveryCount === range.deliveryCount, takeBack)
@@ -133,7 +133,7 @@ class Acquisition {
   readonly #lockDeadline: Millis
   readonly #lastOffset: number
   readonly #acquired: AcquiredRange[] = []
-  /** Records that the member may still get. */
+  /** How many more records the member may acquire. */
   #left: number
   /** The index of the next log batch to look at. */
   #batchIndex = 0

@@ -18,7 +18,7 @@ export interface InclusiveRange {
   readonly lastOffset: number
 }
 
-/** Records that were first acquired together. They are delivered together again. */
+/** A group of records that were first acquired together, and that are also redelivered together. */
 export interface DeliveryBatch extends InclusiveRange {
   /** Whether the batch's records have ever had different states. Kafka's error messages depend on that. */
   isSplit: boolean
@@ -36,7 +36,7 @@ export interface RecordRun {
   deliveryCount: number
   /** The owner of the lock while the state is ACQUIRED. */
   memberId: string
-  /** When the lock expires, or a failed write is repeated. */
+  /** The time at which the lock expires or, after a failed state write, at which the write is retried. */
   deadline: Millis
   isRejected: boolean
 }
@@ -68,7 +68,7 @@ export class InFlight {
     this.endOffset = startOffset
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
       if (lastOffset < Math.max(firstOffset, this.endOffset)) continue
-      // Fill a gap with available records. Records in their first delivery have no stored state, and must not be lost.
+      // Treat gaps in the stored state as available records, because a record's first delivery is not persisted.
       this.extendTo(firstOffset)
       this.extendTo(lastOffset + 1)
       const run = this.runs.at(-1)!
@@ -142,7 +142,7 @@ export class InFlight {
     if (run.batch !== null) run.batch.isSplit = true
   }
 
-  /** Calls `change` for the parts of the selected runs that are inside `range`. */
+  /** Calls `change` on each run that `isSelected` accepts, restricted to the part inside `range`. */
   update(range: InclusiveRange, isSelected: (run: RecordRun) => boolean, change: (run: RecordRun) => void): void {
     const lastOffset = Math.min(range.lastOffset, this.endOffset - 1)
     for (let offset = Math.max(range.firstOffset, this.startOffset); offset <= lastOffset; ) {
@@ -171,7 +171,7 @@ export class InFlight {
     this.compact()
   }
 
-  /** Moves the start offset past complete records, and joins runs that no longer differ. */
+  /** Advances the start offset past acknowledged and archived records, and merges equivalent adjacent runs. */
   compact(): void {
     const { runs } = this
     let kept = 0

@@ -10,7 +10,7 @@ export function expectDeliverable({ firstOffset, lastOffset }: InclusiveRange, i
 
 /** Asserts that the start offset skips no other records when it moves past a finished range. */
 export function expectNothingSkipped(startOffset: number, { firstOffset }: InclusiveRange): void {
-  // Skip the check for offsets above 2^53, which the stored state may contain and which are not exact as numbers.
+  // Skip the check for offsets above 2^53. The stored state may contain them, but a number cannot hold them exactly.
   if (firstOffset <= startOffset || !Number.isSafeInteger(firstOffset)) return
   assert.fail(`no share record is skipped: the start offset would pass ${startOffset} to ${firstOffset - 1}`)
 }

@@ -90,7 +90,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   #isWriting = false
   #deadLetterWrites = 0
   #isUsed = true
-  /** Whether the start offset must be stored, because the next leader would otherwise choose a later one. */
+  /** Whether the start offset still has to be persisted. Otherwise the next leader could start at a later offset. */
   #mustStoreStart = false
   #bytes = 0
 
@@ -304,7 +304,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     const range = { firstOffset, lastOffset, deliveryCount, cause } as const
     void this.#host.deadLetters.write(this.key, range, this).then(isDone => {
       this.#deadLetterWrites--
-      // Without their dead letters, the records stay ARCHIVING. The next load of the share partition tries again.
+      // If the dead letters were not written, leave the records in ARCHIVING. The next load of the partition retries.
       if (!isDone) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       else if (this.isOpen) this.#store(archive(run, this.#host.clock.now()))
     })
@@ -362,7 +362,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     this.#host.locks.leave(this)
     this.#account(0)
     this.#host.onClosed(this)
-    // The partition may be iterating over its waiting fetches right now, so leave that list later.
+    // Defer the removal, because the partition may be iterating over its waiting fetches right now.
     this.#host.clock.soon(() => this.partition.waiting.removeFetch(this))
     for (const { done } of this.#queued.splice(0)) done?.({ errorCode, errorMessage: null })
     for (const waiter of [...this.waiters]) waiter.onChanged(this)

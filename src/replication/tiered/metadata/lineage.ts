@@ -1,6 +1,6 @@
 /*
- * Two logs that have the same epoch at an offset have the same records up to it. So a remote segment belongs to a
- * replica's history as far as their epochs agree. After an unclean election, that can be a part of it, or nothing:
+ * If two logs have the same leader epoch at an offset, they are identical up to that offset. So a replica shares a
+ * remote segment's records for as long as their epochs agree. After an unclean election, it may share few or none:
  *
  *   replica    epoch 0 .......... | epoch 2 ...............
  *   segment          [ epoch 0 ........... | epoch 1 .... ]

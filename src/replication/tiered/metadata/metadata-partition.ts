@@ -15,7 +15,7 @@ export interface MetadataPartitionEvents {
 /** The replayed state of one partition of `__remote_log_metadata`. It is rebuilt if that partition is truncated. */
 export class MetadataPartition {
   readonly partition: number
-  /** The next offset to read, and the epoch of the record before it. */
+  /** `offset` is the next offset to read. `lastEpoch` is the leader epoch of the last record read. */
   offset = 0
   lastEpoch = -1
   /** Whether the initial load has reached the end of the partition. */

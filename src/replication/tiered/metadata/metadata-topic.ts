@@ -26,7 +26,7 @@ export interface MetadataTopicParts {
   /** Reads and writes use separate connections, so that a write that waits for replication delays no read. */
   readonly reading: Pick<BrokerClients, 'call'>
   readonly writing: Pick<BrokerClients, 'call'>
-  /** `topic.num.partitions`. */
+  /** The configured partition count of the metadata topic (`topic.num.partitions`). */
   readonly partitionCount: number
   /** How long a failing write or `catchUp` is retried (`consume.wait.ms`). */
   readonly timeoutMs: Millis
@@ -142,7 +142,7 @@ export class MetadataTopic implements Catalog {
     await this.catchUp(of)
   }
 
-  /** Reads the new records of all partitions in the background, separately for each leader, in case a leader hangs. */
+  /** Fetches new metadata records in the background. Each leader is polled separately, in case one hangs. */
   poll(): void {
     const topic = this.#topic()
     if (topic === undefined) return

@@ -25,7 +25,7 @@ export interface SegmentRange {
 export class PartitionSegments {
   readonly of: TieredPartitionId
   readonly finished = new SegmentList()
-  /** Bytes of the finished segments. */
+  /** The total size of the fully uploaded segments, in bytes. */
   finishedBytes = 0
   /** The segments that are being copied or deleted, by id. */
   readonly unsettled = new Map<string, RemoteSegment>()
@@ -135,7 +135,10 @@ export class PartitionSegments {
     return best
   }
 
-  /** The last offset that segments cover without a gap from `fromOffset` on. Each must match `lineage` to its end. */
+  /**
+   * Returns the last offset of the contiguous remote range that starts at `fromOffset`. A segment counts only if it
+   * matches `lineage` all the way to the segment's end.
+   */
   coveredEnd(lineage: Lineage, fromOffset: number, toOffset = Infinity): number {
     let end = Math.max(fromOffset, lineage.logStartOffset) - 1
     while (end < toOffset) {
@@ -147,8 +150,8 @@ export class PartitionSegments {
   }
 
   /**
-   * The highest remote offset of a replica; -1 if nothing was copied. It decides which local segments may be deleted,
-   * so it stops at the first local record that the store does not have. Kafka does not check that.
+   * Returns the replica's highest uploaded offset, or -1 if there is none. Local segments up to this offset may be
+   * deleted. So, unlike in Kafka, the result never passes a local record that is missing from the store.
    */
   highestOffset(lineage: Lineage, localStartOffset: number): number {
     const { epochs, logEndOffset } = lineage
@@ -170,8 +173,8 @@ export class PartitionSegments {
   }
 
   /**
-   * Whether the metadata accounts for this offset: a listed segment holds it, or its segment was deleted. Otherwise the
-   * metadata topic has lost records, and an unlisted object may be the only copy of the offset.
+   * Whether the offset belongs to a listed segment or to one that is known to be deleted. If not, the metadata topic
+   * has lost records, and an unlisted object may hold the only copy of the offset.
    */
   accountsFor(offset: number): boolean {
     if (offset < this.#lowestStartOffset) return false

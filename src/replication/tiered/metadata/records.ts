@@ -23,7 +23,7 @@ export type SegmentRecord =
   | { readonly type: 'segment'; readonly segment: RemoteSegment }
   | { readonly type: 'update'; readonly segment: SegmentUpdate }
 
-/** Hashes a tiered partition. The hash modulo the partition count selects its partition of the metadata topic. */
+/** Hashes a tiered partition to choose its `__remote_log_metadata` partition (hash modulo partition count). */
 export function hashPartition({ topicId, partition }: TieredPartitionId): number {
   const id = Buffer.from(topicId, 'base64url')
   const halfAt = (at: number): number => id.readInt32BE(at) ^ id.readInt32BE(at + 4)

@@ -36,8 +36,8 @@ function leaderOf({ partitions }: TopicImage, partition: number): number {
 }
 
 /**
- * Lists the start or end offsets of partitions that have the same leader. A failed partition has an ApiError in its
- * place. A new leader refuses to list the end until it knows which records are committed.
+ * Lists the start or end offsets of partitions that share a leader. The result for a failed partition is an ApiError. A
+ * new leader refuses end offset lookups until it knows which records are committed.
  */
 export async function listOffsets(
   brokers: Brokers,

@@ -56,7 +56,7 @@ function isWithin(value: number, min: number, max: number): boolean {
   return value >= min && value <= max
 }
 
-/** Throws StoreFailure if the segment cannot have such a large index. Called before memory is allocated for it. */
+/** Throws StoreFailure if an index is implausibly large for its segment. Call this before allocating the index. */
 export function checkIndexSize(kind: IndexKind, bytes: number, segment: RemoteSegment, name: string): void {
   const { title, entryBytes } = FORMATS[kind]
   const bytesMax = Math.max(UNTRIMMED_BYTES, Math.ceil(segment.size / BATCH_BYTES_MIN) * entryBytes)

@@ -1,6 +1,4 @@
-/*
- * The `.rsm-manifest` of Aiven's plugin. The plugin refuses fields that it does not know, so nothing may be added.
- */
+/** The `.rsm-manifest` format of Aiven's plugin. Do not add fields: the plugin rejects unknown ones. */
 import type { SegmentIndexes } from '#storage/log/tiering-types.js'
 import { StoreFailure } from '../../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'
@@ -8,7 +6,7 @@ import { damaged } from './damage.js'
 
 /** The chunk size in new manifests. It only sets how much Aiven's plugin fetches and caches at a time. */
 const CHUNK_BYTES = 4 * 1024 * 1024
-/** The size limit of a manifest, which grows with the segment's epochs and compressed chunks. */
+/** The maximum size of a manifest. Manifests grow with the number of leader epochs and compressed chunks. */
 export const MANIFEST_BYTES_MAX = 4 * 1024 * 1024
 const INDEX_BYTES_MAX = 256 * 1024 * 1024
 const INT32_MAX = 2 ** 31 - 1
@@ -32,7 +30,7 @@ export interface SegmentManifest {
 }
 
 export interface Compression {
-  /** The size of each chunk but the last, before compression. */
+  /** The uncompressed size of every chunk except the last. */
   readonly chunkBytes: number
   /** The frame sizes: either an encoded list (see log-object.ts), or one common size and the size of the last frame. */
   readonly frameSizes: Buffer | readonly [each: number, last: number]

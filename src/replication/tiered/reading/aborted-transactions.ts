@@ -4,7 +4,7 @@ import { abortedBetween } from '../objects/indexes.js'
 import type { ReadTools } from './reader-parts.js'
 import type { SegmentSpans } from './segment-spans.js'
 
-/** Once this many aborted transactions are found, the search stops collecting ahead for later reads. */
+/** After finding this many aborted transactions, a search narrows to the range that the current read needs. */
 const AHEAD_MAX = 1000
 
 /** All aborted transactions with records in `[from, to)`, in the order of their markers. */
@@ -37,7 +37,7 @@ export async function collectAborted(
       const local = await lookUpIn(partition, () =>
         markersFrom < partition.log.localStartOffset ? null : partition.log.abortedTransactions(markersFrom, to),
       )
-      // Null means that local retention has just deleted the segment. Continue with its remote copy then.
+      // Null means that local retention has just deleted the segment, so the loop continues with its remote copy.
       if (local !== null) return { from, to, transactions: transactions.concat(local) }
     }
     const { segment, endOffset } = spans.find(next) ?? (await spans.require(next))

@@ -5,7 +5,7 @@ import type { ChunkLease } from './chunk-lease.js'
 import type { HeldBytes } from './held-bytes.js'
 import type { IndexedSegment, SegmentFiles } from './segment-files.js'
 
-/** Where a batch begins. */
+/** The position of a batch within a remote segment. */
 export interface BatchPlace {
   readonly segmentId: string
   readonly position: number
@@ -40,7 +40,7 @@ export class BatchCursor {
     return this.position === this.of.log.size
   }
 
-  /** Moves to the batch with `offset`, or to an earlier batch. A `known` position saves reading the index. */
+  /** Seeks to a batch at or before `offset`. Uses the `known` position if possible, otherwise the offset index. */
   async approach(files: SegmentFiles, offset: number, known: BatchPlace | null): Promise<void> {
     const { segment } = this.of
     if (known?.segmentId === segment.id) this.position = known.position

@@ -47,7 +47,7 @@ export interface Loan {
   release(): void
 }
 
-/** Clients may read their responses slowly, so only this share of the cache is lent to them. */
+/** The fraction of the cache that responses may reference directly. It is small because clients may read slowly. */
 const LENT_SHARE = 1 / 8
 /** When idle chunks exceed this share of the cache, new chunks reuse their buffers, to avoid garbage collections. */
 const IDLE_SHARE = 1 / 4
@@ -69,9 +69,9 @@ export interface ChunkCacheParts {
 }
 
 /**
- * Parts of remote segments in memory. Readers pin the chunks that they have yet to use, and nothing evicts those. So
- * too many readers wait for memory in turn instead of evicting each other's chunks. Chunks without pins stay for other
- * readers until their memory is needed.
+ * Caches chunks of remote segments in memory. Readers pin the chunks that they still need, and pinned chunks are never
+ * evicted. When memory runs out, readers queue for it instead of evicting each other's chunks. Unpinned chunks stay
+ * cached until their memory is needed.
  *
  * `pinnedBytes <= bytes <= bytesMax`, unless a single read is larger than the whole cache.
  */
@@ -169,7 +169,7 @@ export class ChunkCache {
     for (const chunk of chunks) if (chunk.state === 'reading') this.#parts.slots.promote(chunk)
   }
 
-  /** Unpins chunks and cancels reads that are no longer needed. A read that has started continues, for the cache. */
+  /** Unpins chunks and cancels their queued reads. A read that has already started finishes and is cached. */
   unpin(chunks: Iterable<CachedChunk>): void {
     for (const chunk of chunks) {
       if (--chunk.pins > 0) continue
@@ -179,7 +179,7 @@ export class ChunkCache {
     this.admit()
   }
 
-  /** Gives memory to the waiting readers, in their order. */
+  /** Grants memory to the waiting readers in arrival order. */
   admit(): void {
     if (this.#isAdmitting) return
     this.#isAdmitting = true
@@ -190,7 +190,7 @@ export class ChunkCache {
     this.#isAdmitting = false
   }
 
-  /** Evicts the idle chunks that exceed the limit, and those that were last used before `usedSince`. */
+  /** Evicts idle chunks until the cache is within its limit. Also evicts chunks unused since `usedSince`. */
   trim(usedSince: Millis): void {
     for (const chunk of this.#idle) {
       if (this.#bytes <= this.bytesMax && chunk.unpinnedAt >= usedSince) return

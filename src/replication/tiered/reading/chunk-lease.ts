@@ -14,7 +14,7 @@ export class ChunkLease {
   readonly #pinned = new Set<CachedChunk>()
   #waiter: ChunkWaiter | null = null
   #isClosed = false
-  /** Rejects the `hold` in progress. */
+  /** A callback that rejects the pending `hold` call. */
   #interrupt: (() => void) | null = null
 
   constructor(cache: ChunkCache, counts: ReadCounts) {

@@ -1,6 +1,6 @@
 import { HEADER_BYTES_MAX } from '#storage/segment/any-batch.js'
 
-/** The bytes `[start, end)` of a segment are at the beginning of `buffer`. */
+/** A buffer that starts with the bytes `[start, end)` of a segment. */
 export interface BufferedRange {
   readonly start: number
   readonly end: number

@@ -89,7 +89,7 @@ export class IndexCache {
     }
   }
 
-  /** Evicts entries until the cache fits its limit, and all entries that were last used before `usedSince`. */
+  /** Evicts entries until the cache is within its limit. Also evicts entries unused since `usedSince`. */
   trim(usedSince: Millis): void {
     for (const [key, { bytes, usedAt }] of this.#kept) {
       if (this.#bytes <= this.#parts.bytesMax() && usedAt >= usedSince) return

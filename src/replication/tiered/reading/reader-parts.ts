@@ -18,17 +18,17 @@ export interface RemoteReaderParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly pool: BufferPool
-  /** The memory of requests and responses. The caches use at most a quarter of it. */
+  /** The broker's memory budget for requests and responses. The remote caches use at most a quarter of it. */
   readonly budget: ReaderMemory
   readonly runJob: RunBatchJob
 }
 
-/** Counts since the start of the broker. */
+/** Counters for remote reads, accumulated since the broker started. */
 export class ReadCounts {
   /** Reads of records that found all their bytes in memory, and those that had to wait for the store. */
   chunkHits = 0
   chunkMisses = 0
-  /** Lookups of manifests and indexes that were served from the cache, and lookups that needed the store. */
+  /** Cache hits and misses for manifests and indexes. */
   indexHits = 0
   indexMisses = 0
   /** The bytes of records that were read from the store, after decompression. */

@@ -28,7 +28,7 @@ export interface RemoteRequest {
 /** The state of a sequential reader, which each load passes on to the load of the following records. */
 export interface ReadAheadState {
   readonly place: BatchPlace | null
-  /** How far the reader needs to read ahead. */
+  /** The number of bytes to prefetch for this reader. */
   readonly aheadBytes: number
   /** The aborted transactions of the rest of a segment, and the leader epoch in which they were collected. */
   readonly aborted: (AbortedRange & { readonly leaderEpoch: number }) | null
@@ -54,7 +54,7 @@ export class RemoteLoad implements BatchPrefix {
   readonly waiters = new Set<LoadWaiter>()
   /** A dormant load has not started to read. It only remembers where a reader is expected to continue. */
   state: 'dormant' | 'running' | 'done' = 'dormant'
-  /** When a fetch first asked for the load; null while it only reads ahead. */
+  /** The time of the first fetch for this load; null for a prefetch that no fetch has requested yet. */
   askedAt: Millis | null = null
   /** The read limit of the latest fetch for this load. Read-ahead may go up to this offset. */
   askedBoundOffset: number

@@ -24,7 +24,7 @@ const WINDOW_FACTOR = 1.5
 
 /** A load that no fetch has asked for is dropped after this time. */
 const UNWANTED_MS: Millis = 30_000
-/** While memory is short, a load that no fetch has asked for is already dropped after this time. */
+/** The shorter expiry time for unrequested loads, used under memory pressure. */
 const UNTAKEN_MS: Millis = 1000
 /** The pause before a failed load is repeated. It is needed because clients retry at once. */
 const RETRY_MS: Millis = 250
@@ -41,13 +41,13 @@ export interface RemoteLoadsParts {
 }
 
 /**
- * The loads of all remote fetches. When a reader takes the records of a load, the load of the following records takes
- * its place and inherits what was read ahead:
+ * Manages the background reads ("loads") of all remote fetches. When a fetch consumes a load, a new load starts for
+ * the following records and inherits the prefetched chunks:
  *
  *   fetch 100 -> load 100 -> taken -> load 180 runs    fetch 180 -> taken at once -> load 260 runs    ...
  *
- * The readers share the memory for reading ahead equally. If a share is too small for a load, the next load is dormant
- * until it is asked for, so nothing is read that might be evicted before it is used.
+ * Read-ahead memory is divided equally among the readers. If a reader's share is too small for a load, its next load
+ * starts only when a fetch asks for it. This avoids reading data that might be evicted before it is used.
  */
 export class RemoteLoads {
   readonly #parts: RemoteLoadsParts
@@ -166,8 +166,8 @@ export class RemoteLoads {
     const affordable = (this.#shareBytes * 3) / 4
     const wanted = Math.min(ahead.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
-    // Prefer few large requests: at least the size of a load, if the window holds two of them. Round down to a power of
-    // two, which is the size of a pooled buffer.
+    // Prefer a few large store requests. Each covers at least one whole load if the read-ahead window fits two loads.
+    // Round down to a power of two to match the sizes of pooled buffers.
     const perCall = Math.max(READ_BYTES_MIN, (2 * bytes) / calls, Math.min(request.bytesMax, bytes / 2))
     return { bytes, readBytes: Math.min(READ_BYTES_MAX, 2 ** Math.floor(Math.log2(perCall))) }
   }

@@ -114,9 +114,9 @@ export class RemoteReader {
   }
 
   /**
-   * Returns the running or finished load for a request, and starts it if `mayStart` is true. Returns null if there is
-   * no load, the fetch quota is exceeded, or too many reads wait. If the load has failed, throws its error, which
-   * clients retry. `log.loadHistory()` must have run.
+   * Returns the running or finished load for a request. Starts a new load if needed and `mayStart` is true. Returns
+   * null if there is no load, the fetch quota is exceeded, or too many reads are queued. Throws a retriable error if
+   * the load has failed. Call `log.loadHistory()` first.
    */
   load(request: RemoteRequest, mayStart = true): RemoteLoad | null {
     if (this.#isThrottled()) return null
@@ -171,8 +171,9 @@ export class RemoteReader {
   }
 
   /**
-   * Finds the first remote record with at least `timestamp`. With `isLargest`, finds the record with the largest such
-   * timestamp. The search fails `timeoutMs` after `startedAt`; 0 means `remote.list.offsets.request.timeout.ms`.
+   * Finds the first remote record whose timestamp is at least `timestamp`. With `isLargest`, finds the one with the
+   * largest timestamp instead. Times out `timeoutMs` after `startedAt`. A timeout of 0 selects
+   * `remote.list.offsets.request.timeout.ms`.
    */
   search(
     partition: Partition,

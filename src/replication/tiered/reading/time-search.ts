@@ -28,7 +28,7 @@ export class TimeSearch {
     this.#lease = lease
   }
 
-  /** The first record with at least this timestamp. */
+  /** Finds the first record whose timestamp is at least `timestamp`. */
   async firstFrom(timestamp: number): Promise<TimestampOffset | null> {
     for await (const stretch of this.#stretches(timestamp)) {
       const found = await this.#firstIn(stretch, timestamp)
@@ -37,7 +37,7 @@ export class TimeSearch {
     return null
   }
 
-  /** The first record with the largest timestamp, if that is at least `timestampMin`. */
+  /** Finds the first record with the largest timestamp. Returns null if that timestamp is below `timestampMin`. */
   async largest(timestampMin: number): Promise<TimestampOffset | null> {
     const candidates: Stretch[] = []
     for await (const stretch of this.#stretches(timestampMin)) candidates.push(stretch)

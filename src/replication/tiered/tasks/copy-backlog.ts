@@ -1,7 +1,7 @@
 import type { ClosedSegment, LogTiering } from '#storage/log/tiering-types.js'
 import type { Millis } from '../../../runtime/ports.js'
 
-/** The closed segments of a partition that are not copied yet, and since when they have been due. */
+/** Tracks a partition's closed segments that are not uploaded yet, and how long they have been waiting. */
 export class CopyBacklog {
   segments = 0
   bytes = 0

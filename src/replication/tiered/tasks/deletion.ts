@@ -5,7 +5,7 @@ import { type RemoteSegment, SegmentState } from '../remote-segment.js'
 import { deleteSegment } from '../segment-objects.js'
 import type { TieringContext } from './task-context.js'
 
-/** The most segments that are deleted as one group, with shared writes to the metadata topic. */
+/** The maximum number of segments in a deletion batch. A batch shares its writes to the metadata topic. */
 export const DELETED_TOGETHER_MAX = 32
 
 export function buildStateUpdate(

@@ -8,7 +8,7 @@ export interface RemoteRetention {
   /** `retention.ms` and `retention.bytes`, which cover local and remote records together; -1 for no limit. */
   readonly retentionMs: number
   readonly retentionBytes: number
-  /** Bytes of the local segments that are not copied. */
+  /** The total size of the local segments that have not been uploaded. */
   readonly onlyLocalBytes: number
   readonly highWatermark: number
   readonly nowMs: number
@@ -99,7 +99,7 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
   return [...segments.finished].filter(segment => !used.has(segment) && isSettled(segment) && mayGo(segment))
 }
 
-/** Whether the segment has records above the log start offset that are not in the replica's log. */
+/** Whether the segment diverges from the replica's log anywhere above the log start offset. */
 export function isOfOtherHistory(segment: RemoteSegment, lineage: Lineage): boolean {
   return findSharedEnd(segment, lineage, Math.max(segment.startOffset, lineage.logStartOffset)) < segment.endOffset
 }

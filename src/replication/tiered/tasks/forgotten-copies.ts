@@ -1,13 +1,13 @@
 /**
- * A forgotten copy is a complete segment in the store that the metadata neither lists as finished nor has deleted. It
- * is left when `__remote_log_metadata` loses records, and may then be the only copy of its own records.
+ * A forgotten copy is a fully uploaded segment that the metadata marks neither as finished nor as deleted. This happens
+ * when `__remote_log_metadata` loses entries. Such a segment may hold the only copy of its records.
  */
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { PartitionSegments } from '../metadata/partition-segments.js'
 import { SegmentState } from '../remote-segment.js'
 import { folderOf, isManifest, parseKey } from '../segment-objects.js'
 
-/** Searches the store for a forgotten copy that may hold unexpired offsets in [from, to). Returns its key, or null. */
+/** Returns the key of a stored segment that the metadata has lost and that may hold live offsets in [from, to). */
 export async function findForgottenCopy(
   store: ObjectStore,
   segments: PartitionSegments,

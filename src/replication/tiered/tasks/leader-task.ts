@@ -19,7 +19,7 @@ import type { TieringContext } from './task-context.js'
 
 /** While uploads and deletions both fail, only every tenth run uploads, because each attempt leaves a record behind. */
 const RUNS_PER_ATTEMPT = 10
-/** A segment that has waited this long for its upload is reported in the log. */
+/** A warning is logged when a segment has waited this long to be uploaded. */
 const LATE_MS: Millis = 600_000
 
 /**
@@ -44,7 +44,7 @@ export class LeaderTask {
   #deleting: readonly RemoteSegment[] = []
   #copyFailure: string | null = null
   #deleteFailure: string | null = null
-  /** Why remote records are kept although they cannot be read. An operator has to decide about them. */
+  /** The reason why unreadable remote records are being kept until an operator intervenes, or null. */
   #holdReason: string | null = null
 
   constructor(context: TieringContext, partition: Partition) {
@@ -121,13 +121,13 @@ export class LeaderTask {
       const { message } = error as Error
       const { name } = this.#partition
       if (error instanceof AssertionError) this.#context.logger.error({ err: error }, `cannot ${what} of ${name}`)
-      // Keep the reason out of the text: it contains an object key, and repeated warnings are suppressed by their text.
+      // Log the reason as a field. It contains an object key, which would defeat deduplication by message text.
       if (this.isCurrent) this.#context.warnings.warn({ reason: message }, `cannot ${what} of ${name}`)
       return message
     }
   }
 
-  /** Runs synchronous code that may need files of the log. Rejects if this task is over. */
+  /** Runs `work` on the log without blocking the event loop on disk reads. Rejects if this task has stopped. */
   #withLog<T>(work: () => T): Promise<T> {
     return this.#log.readWithoutBlocking(() => {
       if (!this.isCurrent) this.stop()
@@ -305,8 +305,8 @@ export class LeaderTask {
 
   /**
    * Advances the log start offset past records that are neither local nor in a listed segment. Usually an earlier
-   * leader has deleted them. But the metadata topic may also have lost their entries, so the store is searched first:
-   * once the start offset has moved, all segments below it get deleted.
+   * leader has deleted those records, but the metadata topic may instead have lost their segments. So the store is
+   * searched first, because advancing the start offset deletes all segments below it.
    */
   async #skipMissingRecords(): Promise<void> {
     const { store, logger, warnings } = this.#context
@@ -344,7 +344,7 @@ export class LeaderTask {
     if (segments === undefined) return []
     if (!this.#log.isTiered) return this.#untiered(segments)
     const lineage = lineageOf(this.#log)
-    // A new leader waits for `safeAgeMs` too, because another unclean election may soon restore the previous log.
+    // Keep unused segments for the first `safeAgeMs` as leader: another unclean election may restore the previous log.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
     const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
     const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length

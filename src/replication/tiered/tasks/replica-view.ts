@@ -25,8 +25,8 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TieringContext,
 }
 
 /**
- * Restores the leader epochs of remote records from the segment metadata, because new followers ask for them. They are
- * missing after a damaged `leader-epoch-checkpoint` was rebuilt from the local batches. May throw ColdRead.
+ * Restores the leader epochs of remote records from the segment metadata, because new followers need them. These epochs
+ * get lost when a damaged `leader-epoch-checkpoint` is rebuilt from the local batches. May throw ColdRead.
  */
 export function restoreLostEpochs({ metadata }: TieringContext, partition: Partition): void {
   const { log } = partition

@@ -11,7 +11,7 @@ import { folderOf, isManifest, keysOf, parseKey } from '../segment-objects.js'
 import { DELETED_TOGETHER_MAX, deleteSegments } from './deletion.js'
 import type { TieringContext } from './task-context.js'
 
-/** The folder of a deleted partition is checked for at least this long, because an outdated leader may still upload. */
+/** A deleted partition's folder is rechecked for at least this long, because a stale leader may still upload. */
 const DELETED_WATCH_MS_MIN: Millis = 600_000
 /** A broker remembers the ids of this many deleted topics. */
 const DELETED_IDS_MAX = 10_000
@@ -32,12 +32,12 @@ interface DeletionSchedule {
 }
 
 /**
- * Removes the objects of deleted topics, objects that the metadata does not list, and unfinished uploads. Each
- * partition is swept by the broker that leads its part of the metadata topic, so the work survives any crash. It also
- * reports listed segments that the store lacks, which nobody would notice until they are read.
+ * Removes garbage from the object store: objects of deleted topics, objects missing from the metadata, and unfinished
+ * uploads. Also reports segments that are in the metadata but missing from the store. A partition is swept by the
+ * leader of its `__remote_log_metadata` partition, so the work survives any crash.
  *
- * A segment is listed before its upload begins. So the metadata names every folder that this cluster has written to,
- * and the sweep looks into no other: clusters and backups may share a bucket, even a prefix.
+ * The sweep visits only folders that the metadata mentions, so clusters and backups can share a bucket or even a
+ * prefix. No folder is missed, because a segment is added to the metadata before its upload begins.
  */
 export class Sweep {
   readonly #context: TieringContext
@@ -100,8 +100,8 @@ export class Sweep {
   }
 
   /**
-   * Whether the objects of an unknown topic must be kept for now; if so, logs a warning. The topic may have been
-   * deleted while this broker was down. But the cluster may also have gone back to older metadata, or the segments may
+   * Returns true, and logs a warning, if an unknown topic's objects must be kept for now. The topic may have been
+   * deleted while this broker was down. But the cluster metadata may also have been rolled back, or the segments may
    * belong to another cluster. So the operator gets `safeAgeMs` to save the objects, or unlimited time if the sweep is
    * off.
    */

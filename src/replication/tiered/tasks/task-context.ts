@@ -23,7 +23,7 @@ export interface TieringContext {
   readonly deleters: Limiter
   /** `remote.log.manager.task.interval.ms`. */
   readonly intervalMs: Millis
-  /** `remote.log.sweep.min.age.ms`. */
+  /** The minimum age at which unused remote objects may be deleted (`remote.log.sweep.min.age.ms`). */
   readonly safeAgeMs: Millis
   /**
    * Waits until this broker has all metadata that the controller has committed, or rejects. Call this before a

@@ -23,7 +23,7 @@ import { idOf, noteRemoteOffset } from './replica-view.js'
 import { Sweep } from './sweep.js'
 import type { TieringContext } from './task-context.js'
 
-/** The longest interval between polls of the metadata topic, from which followers learn of uploaded segments. */
+/** The maximum interval between polls of the metadata topic. Followers learn of uploaded segments by polling. */
 const POLL_MS_MAX: Millis = 5000
 /** The pause between attempts while the metadata topic is missing or not loaded. */
 const LOAD_MS: Millis = 250
@@ -43,7 +43,7 @@ export interface TieredStorageParts {
   readonly logger: Logger
 }
 
-/** The background work of tiered storage on a broker: it decides when the tasks of each replica run. */
+/** Schedules the background tasks of tiered storage for all replicas on this broker. */
 export class TieredStorage implements MetadataSubscriber {
   readonly name = 'tiered storage'
   readonly catalog: MetadataTopic
