@@ -53,7 +53,7 @@ import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering/tiering-switch.js'
 
 const CONTROLLED_SHUTDOWN_MS_MAX = 5000
-/** Timeout of AllocateProducerIds, ms. */
+/** The timeout of an AllocateProducerIds request. */
 const PRODUCER_IDS_MS_MAX = 5000
 
 export interface BrokerRoleParts {
@@ -74,7 +74,7 @@ export interface BrokerRoleParts {
   readonly lifecycleChannel: ControllerChannel
   /** The channel to the controller for AlterPartition, AssignReplicasToDirs and ElectLeaders. */
   readonly replicationChannel: ControllerChannel
-  /** The channel to the controller for all other requests. */
+  /** The general-purpose channel to the controller, for everything except lifecycle and replication requests. */
   readonly controllerChannel: ControllerChannel
   readonly forwarder: Forwarder
   readonly authorizer: Authorizer | null
@@ -260,8 +260,8 @@ export class BrokerRole {
 
   /** Writes the remaining records and checkpoints. */
   closeReplicas(): Promise<void> {
-    // If a log is damaged, store no broker epoch. The next process cannot detect the damage, so it must register as
-    // after an unclean shutdown.
+    // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
+    // detect the damage itself.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
   }
 
@@ -377,7 +377,7 @@ export class BrokerRole {
 
   #makeStalls(): StallLink {
     const { config, directories, watches, quorum } = this.#parts
-    // Create the link even if stall detection is off: replicas that an earlier process handed over must still return.
+    // This is needed even with stall detection off, to bring back replicas that an earlier process gave up in a stall.
     const isOff = config.get('log.dir.stall.timeout.ms') === 0
     const servingStates = new ServingStates({
       ...directories,

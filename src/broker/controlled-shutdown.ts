@@ -4,7 +4,7 @@ import type { Clock, Millis } from '../runtime/ports.js'
 
 /** How long a stopping broker waits for an active controller. This is long enough for an election. */
 const NO_CONTROLLER_MS_MAX = 1000
-/** A stopping broker waits only this long if most controllers are down, ms. That covers a quick restart. */
+/** How long a stopping broker waits if most controllers are down. This is long enough for a quick restart. */
 const NO_QUORUM_MS_MAX = 250
 /** How long a stopping controller waits for other brokers to finish their shutdown. */
 const OTHER_BROKERS_MS_MAX = 2000
@@ -16,7 +16,7 @@ export interface ControlledShutdownParts {
   readonly clock: Clock
   readonly image: () => MetadataImage
   readonly hasController: () => boolean
-  /** Whether the processes of most voters have ended, so that no controller can complete the shutdown. */
+  /** Whether most voters are down, so that no controller can complete the shutdown. */
   readonly isQuorumGone: () => boolean
 }
 

@@ -12,8 +12,9 @@ import type { BrokerPorts } from './ports.js'
 /** A node of the cluster: a broker, a controller, or both in one. */
 export interface Broker {
   /**
-   * Opens the log directories, formatting new ones, joins the quorum, recovers the logs and serves clients. Rejects if
-   * that fails, with the file or option and the remedy in the message, and if the node is stopped before it is ready.
+   * Starts the node: opens the log directories (formatting new ones), joins the quorum, recovers the logs and begins to
+   * serve clients. On failure, rejects with a message that names the file or option and the remedy. Also rejects if the
+   * node is stopped before it is ready.
    */
   start(): Promise<void>
   /**
@@ -32,7 +33,7 @@ export interface Broker {
    * active controller instead. Rejects with PeerError if the broker is unavailable. Call this only after `start`.
    */
   call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
-  /** Waits until this node has all committed metadata, or for `request.timeout.ms`. Only after `start`. */
+  /** Waits up to `request.timeout.ms` for this node to have all committed metadata. Call it only after `start`. */
   catchUp(): Promise<void>
   /** Resolves with the error if the node cannot continue. The node does not stop by itself. */
   readonly failed: Promise<Error>
@@ -119,7 +120,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
   return broker
 }
 
-/** The line that a node logs when it serves clients: its addresses, its data and how long the start took. */
+/** Builds a node's "ready" log line, with its addresses, log directories and startup time. */
 export function readyLine({ listeners, logDirs }: Broker, tookMs: Millis): string {
   const forClients = listeners.filter(({ kind }) => kind === 'broker')
   const shown = forClients.length > 0 ? forClients : listeners

@@ -12,8 +12,8 @@ import type { Logger } from '../runtime/ports.js'
 import { listenersProblem } from './network/listener-changes.js'
 
 /**
- * The current options: the static ones, overridden by the dynamic ones in the metadata. It receives metadata before the
- * subscribers that use these options.
+ * Maintains the current configuration: the static options, overridden by the dynamic ones in the metadata. This
+ * subscriber runs before those that read the options.
  */
 export class DynamicConfig implements MetadataSubscriber {
   readonly name = 'dynamic options'

@@ -1,8 +1,8 @@
 import type { Logger } from '../runtime/logger.js'
 
 /**
- * Lowers info lines to level debug while the node starts and stops. The command writes one info line for the start and
- * one for the stop. An election or a registration is worth an info line only on a node that is already running.
+ * Logs info messages at debug level during startup and shutdown, where the CLI already prints one summary line each.
+ * Elections and registrations are thus logged at info level only on a running node.
  */
 export class NodeLogger implements Logger {
   readonly #logger: Logger

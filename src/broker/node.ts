@@ -155,7 +155,7 @@ export class Node {
     })
     this.#quorum.setSnapshotSource(() => captureSnapshot(this.#publisher))
     this.#quorum.start()
-    // The quorum needs the controller listeners before the broker is ready.
+    // Accept connections on the controller listeners now, because the quorum needs them before the broker is ready.
     this.#server.updateLimits({ ...buildLimits(this.#config, this.#overrides), closedTo: 'broker' })
     await this.#broker?.start()
     await zstd

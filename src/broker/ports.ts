@@ -10,7 +10,7 @@ import type { RequestTap } from '../server/dispatcher.js'
 /** The broker's access to the outside world: time, randomness, network, disk and memory limits. */
 export interface BrokerPorts {
   readonly clock: Clock
-  /** The time of groups, transactions and produced records, which tests can advance. By default `clock`. */
+  /** The clock for groups, transactions and record timestamps. Tests can advance it. Defaults to `clock`. */
   readonly dataClock?: Clock
   readonly random: Random
   readonly network: Network
@@ -23,7 +23,7 @@ export interface BrokerPorts {
   /** Worker threads that compress and decompress large batches. If omitted, the event loop does the work. */
   readonly batchThreads?: BatchThreads
   readonly logger: Logger
-  /** Sees and changes the requests of clients. Only nodes with test controls have one. */
+  /** A hook that can inspect and modify client requests. Only nodes with test controls have one. */
   readonly tap?: RequestTap
   /** Called for group rebalances, so that the test controls can trace them. */
   readonly onRebalance?: RebalanceListener
@@ -37,7 +37,7 @@ export interface BrokerPorts {
   readonly loggers: BrokerLoggers
   /** The name of this machine. Listeners without a host advertise it. */
   readonly hostname: string
-  /** Memory for all requests and responses in flight, bytes. */
+  /** The memory limit for all requests and responses in flight. */
   readonly flightBytesMax: number
   /** The largest request size that fits into memory. It caps `socket.request.max.bytes`. */
   readonly requestBytesMax: number

@@ -7,7 +7,7 @@ import type { PushedMetrics } from '../telemetry/pushed-metrics.js'
 import type { TelemetryClient } from '../telemetry/subscriptions.js'
 import type { BrokerPorts } from './ports.js'
 
-/** Loads client telemetry at its first request. */
+/** Loads the client telemetry module lazily, on the first telemetry request. */
 export class Telemetry {
   /**
    * Whether the node exports metrics. The metrics collector also sets this, because the Docker image exports metrics
@@ -30,7 +30,7 @@ export class Telemetry {
   }
 
   async push(request: PushTelemetryRequest, client: TelemetryClient): Promise<void> {
-    // Copy at most one byte more than the limit, which is enough to refuse the push.
+    // Copy at most `bytesMax + 1` bytes. The extra byte is enough to detect and reject an oversized push.
     const metrics = Buffer.from(request.metrics.subarray(0, this.#parts.bytesMax + 1))
     return (await this.#load()).push({ ...request, metrics }, client)
   }

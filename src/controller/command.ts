@@ -13,7 +13,7 @@ export interface ControllerIdentity {
   readonly clusterId: string
   /** Feature levels that this node's software supports, including kraft.version. */
   readonly supportedFeatures: readonly SupportedFeature[]
-  /** Whether a log directory of this node ignores the case of names. The controller assumes the same of the brokers. */
+  /** Whether a log directory of this node is case-insensitive. The controller assumes that brokers are alike. */
   readonly ignoresCase?: boolean
 }
 
@@ -42,8 +42,8 @@ export interface CommandResult<Response> {
 }
 
 /**
- * One operation of the controller. It returns records and changes nothing itself, except sessions and reports. It
- * throws ApiError to refuse the whole request.
+ * One controller operation. It returns metadata records instead of changing state, and may modify only broker sessions
+ * and replica reports directly. It throws ApiError to reject the whole request.
  */
 export type Command<Response> = (context: ControllerContext) => CommandResult<Response>
 

@@ -31,7 +31,7 @@ export interface PublishedState {
   copyAt(offset: number): Promise<MetadataState>
 }
 
-/** Follows the state of the active controller, with the records that are not committed yet. */
+/** Observes the active controller's metadata, including uncommitted records. */
 export interface ControllerWatcher {
   /** Called after each replay, and with a null `delta` on activation. It must not throw or run a command. */
   replayed(image: MetadataImage, config: BrokerConfig, delta: MetadataDelta | null): void
@@ -59,9 +59,9 @@ export interface RunOptions {
 /** The interface through which handlers and the broker's lifecycle run commands on the active controller. */
 export interface ControllerRequests {
   /**
-   * Runs a command and resolves when its records, and those that it read, are committed. Rejects with the ApiError of
-   * the command; with NOT_CONTROLLER if this node is not the active controller or loses that role; or with
-   * REQUEST_TIMED_OUT. After the last two the change may still take effect.
+   * Runs a command, and resolves once both its records and the state that it read are committed. Rejects with the
+   * command's ApiError, with NOT_CONTROLLER if this node is not or no longer the active controller, or with
+   * REQUEST_TIMED_OUT. After NOT_CONTROLLER or a timeout, the change may still take effect.
    */
   run<Response>(command: Command<Response>, options?: RunOptions): Promise<Response>
 }
@@ -77,7 +77,7 @@ interface Request extends Parkable {
   publishing: PublishedWait | null
 }
 
-/** The most records in one append. */
+/** The maximum number of records in one append. */
 const APPEND_RECORDS_MAX = 10_000
 
 /**
@@ -95,7 +95,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   /** The epoch in which this node leads; -1 if it does not lead. */
   #epoch = -1
   #controller: Controller | null = null
-  /** Requests that arrived while loading. */
+  /** Requests that arrived while the controller was loading its state. */
   #waiting: Request[] = []
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
@@ -129,8 +129,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   }
 
   /**
-   * Extends the broker sessions by the time that requests waited for a commit, as on a stalled disk. A broker cannot
-   * send its next heartbeat while the previous one waits, so that time must not count as silence.
+   * Extends the broker sessions by the time that requests waited for a commit, for example on a stalled disk. A broker
+   * cannot send its next heartbeat while the previous one is pending, so that time must not count against its session.
    */
   #extendSessions(): void {
     const now = this.#parts.clock.now()
@@ -234,7 +234,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       this.#settle(request, () => request.reject(refusal(error)))
       if (!(error instanceof ApiError || error instanceof RecordBatchTooLargeError)) {
         if (!(error instanceof NotLeaderError)) logger.error({ err: error }, 'a controller command failed')
-        // Some appended records may not have been replayed, so resign and start from the log.
+        // Resign if some appended records were not replayed, so that the state is rebuilt from the log.
         if (this.#controller === controller && controller.state.offset !== this.#appendedOffset) this.#resign(error)
       }
       return
@@ -281,7 +281,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
 
   #arm(): void {
     const deadline = this.#controller?.deadline ?? Number.POSITIVE_INFINITY
-    // Keep a timer that is set for an earlier time. When it fires, it sets the next timer.
+    // Keep the existing timer if it fires no later than `deadline`. It re-arms itself when it fires.
     if (deadline >= this.#timerAt) return
     this.#timer?.cancel()
     this.#timerAt = deadline
@@ -322,7 +322,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     respond()
   }
 
-  /** Drops the controller, and gives up the leadership of the quorum if the state may differ from the log. */
+  /** Drops the controller after an error. Also resigns as quorum leader, unless already deposed or closed. */
   #resign(error: unknown): void {
     const epoch = this.#epoch
     this.#drop()

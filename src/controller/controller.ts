@@ -103,8 +103,8 @@ export class Controller {
   }
 
   /**
-   * Extends broker sessions after this process stalled for `ms` (it was paused or busy). Heartbeats of that time are
-   * still unread, so the brokers' silence means nothing. Returns false if the stall was too short to matter.
+   * Extends broker sessions after this process was paused or busy for `ms`. Heartbeats sent meanwhile are still unread,
+   * so the sessions must not expire. Returns false if the stall was too short to matter.
    */
   stalled(ms: Millis, now: Millis): boolean {
     const sessionTimeoutMs = this.#config.get('broker.session.timeout.ms')

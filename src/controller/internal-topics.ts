@@ -14,7 +14,7 @@ export const SHARE_TOPIC = '__share_group_state'
 /** Topics that brokers create for themselves. Clients cannot write to them. */
 export const INTERNAL_TOPICS: readonly string[] = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 
-/** The request for an internal topic, from the options of the broker that needs it. */
+/** Builds the CreateTopics entry for an internal topic from the requesting broker's configuration. */
 export function internalTopic(name: string, config: BrokerConfig): NewTopic {
   switch (name) {
     case GROUP_TOPIC:
@@ -65,8 +65,9 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
 }
 
 /**
- * Chooses the replication of `__share_group_state`. By default it has no more replicas than `__consumer_offsets`. Small
- * clusters often configure only that topic, and Kafka's default of three would break their share groups.
+ * Chooses the replication factor and minimum ISR of `__share_group_state`. By default the factor is capped at that of
+ * `__consumer_offsets`. Small clusters often configure only the latter, and Kafka's default of 3 would break their
+ * share groups.
  */
 function shareTopicReplicas(config: BrokerConfig): { replicationFactor: number; minIsr: number } {
   const own = config.get('share.coordinator.state.topic.replication.factor')
@@ -82,8 +83,8 @@ function shareTopicReplicas(config: BrokerConfig): { replicationFactor: number; 
 }
 
 /**
- * An auto-created topic that is not internal. The partition count and the replication factor come from this broker's
- * options if they are set, otherwise from those of the controller.
+ * Defines an auto-created user topic. The partition count and replication factor come from this broker's configuration
+ * if set there, and otherwise from the controller's.
  */
 function userTopic(name: string, config: BrokerConfig): NewTopic {
   return {
@@ -101,7 +102,7 @@ function entries(configs: Readonly<Record<string, string | number>>): NewTopic['
   return Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }))
 }
 
-/** The client for which topics are created. It needs the permission, and its quota applies. */
+/** The client on whose behalf topics are created. Its permissions and quota apply. */
 export type TopicClient = Pick<RequestContext, 'session' | 'clientId' | 'correlationId'>
 
 export interface TopicMakerParts {
@@ -116,7 +117,7 @@ export interface TopicMakerParts {
   readonly timeoutMs: Millis
 }
 
-/** Creates missing topics for coordinators, and for clients that ask for one. */
+/** Creates missing topics on demand: internal topics for coordinators, and auto-created topics for clients. */
 export class TopicMaker {
   readonly #parts: TopicMakerParts
   /** Topics that are being created, so that concurrent callers share one request. */
@@ -140,14 +141,14 @@ export class TopicMaker {
     return this.#make([topic], null).get(topic.name)!
   }
 
-  /** Creates topics with the permissions of a client. Each promise settles like that of `ensureInternalTopic`. */
+  /** Creates topics with a client's permissions. Each promise resolves when this node's image has that topic. */
   createFor(topics: readonly NewTopic[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
     return this.#make(topics, client)
   }
 
   /**
-   * Creates the topics that a client asked about (`auto.create.topics.enable`) with one request. Each promise settles
-   * like that of `ensureInternalTopic`.
+   * Creates the unknown topics that a client asked for (`auto.create.topics.enable`), in a single request. Each promise
+   * resolves when this node's image has that topic, or rejects with ApiError.
    */
   autoCreate(names: readonly string[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
     const config = this.#parts.config()

@@ -1,10 +1,10 @@
 /** The maximum topic name length. It leaves room for the partition number in a folder name. */
 const NAME_LENGTH_MAX = 249
 
-/** Messages contain at most this much of a name: a request may contain a long name for many partitions. */
+/** The maximum topic name length in error messages, since a response may repeat a name for many partitions. */
 const SHOWN_LENGTH_MAX = 300
 
-/** A requested name as error messages show it. */
+/** Truncates a topic name for use in error messages. */
 export function shownTopicName(name: string): string {
   return name.length <= SHOWN_LENGTH_MAX ? name : `${name.slice(0, SHOWN_LENGTH_MAX)}...`
 }

@@ -7,7 +7,7 @@ import type {
   TopicImage,
 } from './image.js'
 
-/** The changes of one published step. Collections without changes are empty. */
+/** The changes between two published images. Collections without changes are empty. */
 export interface MetadataDelta {
   /** A snapshot replaced the image. The delta contains all differences from the previous image. */
   readonly fromSnapshot: boolean

@@ -25,7 +25,7 @@ export function isOnlineDirectory(id: string, registered: readonly string[]): bo
   return registered.length === 0 || registered.includes(id)
 }
 
-/** Sorts ids as Kafka does: by their two halves as signed numbers, not by their bytes or their text. */
+/** Sorts uuids in Kafka's order, which compares the two 64-bit halves as signed numbers. */
 export function sortedUuids(uuids: readonly string[]): string[] {
   return uuids.toSorted(compareUuids)
 }

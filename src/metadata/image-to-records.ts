@@ -67,7 +67,7 @@ function featureRecords({ features }: MetadataImage): MetadataRecord[] {
   }))
 }
 
-/** The complete registration of a broker in the format of a metadata.version. */
+/** Builds a broker's RegisterBrokerRecord in the format of the given metadata.version. */
 export function brokerRecord(broker: BrokerRegistration, metadataVersion: number): MetadataRecord {
   const hasDirectories = metadataAllows(metadataVersion, 'directoryAssignment')
   const hasCordoned = metadataAllows(metadataVersion, 'cordonedDirectories')
@@ -161,7 +161,7 @@ function clientQuotaRecords({ clientQuotas }: MetadataImage): MetadataRecord[] {
 function producerIdsRecords({ producerIds }: MetadataImage): MetadataRecord[] {
   const { nextProducerId } = producerIds
   if (nextProducerId <= 0) return []
-  // The broker that got the last block is not stored.
+  // Use -1 for the broker, because the image does not store which broker got the last block.
   return [{ type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }]
 }
 

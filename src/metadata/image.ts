@@ -136,7 +136,7 @@ export const ResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METR
 export interface ConfigResource {
   /** One of ResourceType. */
   readonly type: number
-  /** An empty name with type BROKER is the default of all brokers. */
+  /** The resource name. With type BROKER, an empty name means the default for all brokers. */
   readonly name: string
 }
 

@@ -38,7 +38,6 @@ export interface CommittedBatch {
   readonly epoch: number
   /** When the leader appended the batch, in milliseconds since 1970. */
   readonly appendTimestamp: number
-  /** Size in the log. */
   readonly sizeInBytes: number
   readonly records: readonly MetadataRecord[]
 }
@@ -66,8 +65,8 @@ export interface MetadataLogListener {
   /** Called once, when the listener has received all records that the leader had committed. */
   onCaughtUp?(): void
   /**
-   * The leader changed. A new leader is told only after all earlier records were delivered to `onCommitted`. Records
-   * that it appended in an earlier epoch and that were not delivered are lost.
+   * Called when the leader changes. On the new leader, this happens only after `onCommitted` has delivered all earlier
+   * records. Any undelivered records that the node appended in an earlier epoch are lost.
    */
   onLeaderChange(leader: LeaderAndEpoch): void
 }
@@ -87,10 +86,11 @@ export interface MetadataLog {
   /** The offset of the next record. */
   readonly endOffset: number
   /**
-   * Appends records atomically, in one batch. Their offsets are final immediately. At the end of this turn of the event
-   * loop, all appended records are written and synced together. `onCommitted` delivers them when they are committed;
-   * one batch may contain several appends. Throws NotLeaderError if this node does not lead in `epoch`, and
-   * RecordBatchTooLargeError above 8 MiB. Nothing is appended then.
+   * Appends records atomically and assigns their final offsets at once. All appends of one event loop turn are written
+   * and synced together, and may share a batch. `onCommitted` delivers the records after the commit.
+   *
+   * Throws NotLeaderError if this node does not lead in `epoch`, or RecordBatchTooLargeError above 8 MiB. In both cases
+   * nothing is appended.
    */
   append(epoch: number, records: readonly MetadataRecord[]): AppendedRange
   /**
@@ -102,7 +102,7 @@ export interface MetadataLog {
   resign(epoch: number): void
   /** Adds a listener. It first receives the current state: snapshot, committed batches, leader. */
   register(listener: MetadataLogListener): void
-  /** The records from formatting, which the first active controller appends to an empty log. */
+  /** Returns the bootstrap records written at format time. The first controller appends them to the empty log. */
   bootstrapRecords(): MetadataRecord[]
   /** Sets the source for periodic snapshots. */
   setSnapshotSource(source: SnapshotSource): void

@@ -49,9 +49,9 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
   #isHeld: boolean
 
   /**
-   * `onFault` is called once if replay or a subscriber fails; the node must stop. With `waitsToCatchUp`, nothing is
-   * published until the node has received everything that was committed, and all these records form the first step.
-   * Otherwise subscribers would act on an outdated state from the node's own disk.
+   * `onFault` is called once if replay or a subscriber fails; the node must then stop. With `waitsToCatchUp`, nothing
+   * is published until the node has received all committed records, which then form a single delta. This keeps
+   * subscribers from acting on outdated metadata from the local disk.
    */
   constructor(onFault: (error: Error) => void, options: { readonly waitsToCatchUp?: boolean } = {}) {
     this.#onFault = onFault
@@ -114,7 +114,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     this.#wake()
   }
 
-  /** Merges the waiting batches into the last waiting snapshot, so that they form one step. */
+  /** Merges the queued batches into the last queued snapshot, so that they are published as one delta. */
   #mergeIntoSnapshot(): void {
     const at = this.#waiting.findLastIndex(step => 'state' in step)
     const last = this.#waiting[at]
@@ -146,12 +146,11 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     return { reached, cancel }
   }
 
-  /** Number of waiting callers. */
   get waiterCount(): number {
     return this.#waiters.size
   }
 
-  /** A separate copy of the image for the controller, once it contains the record at `offset`. */
+  /** Waits until the image contains the record at `offset`, then returns a private copy for the controller. */
   async copyAt(offset: number): Promise<MetadataState> {
     await this.waitFor(offset)
     return this.#state.copy()
@@ -199,7 +198,7 @@ export class MetadataPublisher implements MetadataLogListener, PublishedMetadata
     this.#busy = false
   }
 
-  /** Replays one waiting snapshot, or else all waiting batches up to the next snapshot. */
+  /** Replays the head of the queue: either one snapshot, or all batches up to the next snapshot. */
   #replayNext(): MetadataDelta {
     const steps = this.#waiting
     const first = steps[0]!

@@ -11,7 +11,7 @@ import { Writer } from '#protocol/writer.js'
 import { type MetadataRecord, metadataRecordSchema, metadataRecordSchemaOf } from './record.js'
 
 const FRAME_VERSION = 1
-/** Initial buffer size. Most records are smaller, and thousands can be in memory at once. */
+/** The initial size of the encoding buffer. It is small because thousands of records can be in memory at once. */
 const INITIAL_BYTES = 128
 
 /** Encodes a record. Throws RangeError if the version does not exist. */

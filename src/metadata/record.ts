@@ -10,9 +10,9 @@ export type MetadataRecordType = Extract<keyof typeof schemas, `${string}Record`
 /** A decoded metadata record. The controller creates them, and images replay them. */
 export type MetadataRecord = {
   [T in MetadataRecordType]: {
-    /** The name of its schema in protocol/internal/metadata-records.ts. */
+    /** The record's schema name in protocol/internal/metadata-records.ts. */
     readonly type: T
-    /** The version of its format in the log. */
+    /** The schema version with which the record is encoded in the log. */
     readonly version: number
     readonly value: MetadataRecordValues[T]
   }

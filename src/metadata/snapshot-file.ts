@@ -191,7 +191,7 @@ export interface OpenedSnapshot extends SnapshotContent {
   readonly sizeInBytes: number
   /** The voters and kraft.version in the snapshot. */
   readonly changes: readonly QuorumChange[]
-  /** The records by batch. Each call reads the file again. Throws ProtocolError for an unknown record. */
+  /** Reads the records from the file, batch by batch, without caching. An unknown record throws ProtocolError. */
   readonly batches: () => Iterable<readonly MetadataRecord[]>
 }
 
@@ -296,7 +296,7 @@ export function decodeMetadataRecords(buffer: Buffer, position: number): Metadat
   return records
 }
 
-/** The control records of the batch at `position`, without unknown versions. */
+/** Decodes the control records in the batch at `position`, skipping those with an unknown version. */
 export function decodeControlRecords(
   buffer: Buffer,
   position: number,

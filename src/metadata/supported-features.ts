@@ -13,9 +13,9 @@ export interface FeatureSupport {
   readonly name: string
   /** The lowest supported level, as ApiVersions and this node's registrations report it. */
   readonly min: number
-  /** The highest supported level. The node refuses to start above it, because it might misread records. */
+  /** The highest supported level. A node refuses to start with a higher level, as it might misread records. */
   readonly max: number
-  /** The levels that Kafka's formatting finalizes, by metadata.version in ascending order. */
+  /** The levels that `kafka-storage format` sets by default, in ascending order of metadata.version. */
   readonly defaults: readonly { readonly metadataVersion: number; readonly level: number }[]
   /** Dependencies on other features: this feature's `level` requires `feature` at `minLevel` or higher. */
   readonly needs: readonly { readonly level: number; readonly feature: string; readonly minLevel: number }[]
@@ -92,7 +92,7 @@ export function featureSupport(name: string): FeatureSupport | undefined {
   return byName.get(name)
 }
 
-/** The level that formatting finalizes by default. */
+/** Returns the feature level that newly formatted storage gets by default for this metadata.version. */
 export function defaultLevel(feature: FeatureSupport, metadataVersion: number): number {
   return feature.defaults.findLast(entry => entry.metadataVersion <= metadataVersion)?.level ?? 0
 }
@@ -117,7 +117,7 @@ export function expectKnownFeatures(levels: Iterable<readonly [name: string, lev
   }
 }
 
-/** The ranges that this node registers, as broker and as controller. */
+/** The supported feature ranges that this node sends in its broker and controller registrations. */
 export function registeredFeatures(): SupportedFeature[] {
   return supportedFeatures.map(({ name, min, max }) => ({ name, minSupportedVersion: min, maxSupportedVersion: max }))
 }

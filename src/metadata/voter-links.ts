@@ -32,7 +32,7 @@ export interface LinkReport {
   readonly refused: readonly RefusedAddress[]
 }
 
-/** 'own' asks a voter for its links. 'all' asks the leader, which asks the other voters. */
+/** The scope of a connectivity report: one voter's 'own' links, or 'all' links as collected by the leader. */
 export type LinkScope = (typeof SCOPES)[number]
 
 const TAG = 30_020
@@ -59,7 +59,7 @@ export function askForLinks(scope: LinkScope): Tagged {
   return SCOPE_TAG.write(scope)
 }
 
-/** Reads which links a request asks for; null if it asks for no report. */
+/** Reads the scope of the voter connectivity report that a request asks for; null if it asks for none. */
 export function readLinkScope(request: Tagged): LinkScope | null {
   return SCOPE_TAG.read(request)
 }

@@ -188,7 +188,7 @@ export class QuorumHistory {
     return this.votersAt(Infinity) ?? this.#staticVoters
   }
 
-  /** Offset of the current voters: null if they are static, -1 if they are from the snapshot 0-0. */
+  /** The log offset of the current voter set. Null for static voters; -1 if it is from the bootstrap snapshot. */
   get votersOffset(): number | null {
     return this.#changes.findLast(change => change.voters !== undefined)?.offset ?? null
   }

@@ -36,15 +36,15 @@ export interface ConnectedBrokersParts {
   readonly clock: Clock
   readonly clientId: string
   readonly connectTimeoutMs: Millis
-  /** The connection is closed if a response takes longer. */
+  /** How long to wait for a response before closing the connection. */
   readonly requestTimeoutMs: Millis
   /** `connections.max.idle.ms`; Infinity for never. */
   readonly idleMs: Millis
-  /** Calls to one broker that may be in progress at the same time. Further ones are rejected. */
+  /** The maximum number of concurrent requests to one broker. Further requests are rejected. */
   readonly callsMax: number
 }
 
-/** Idle connections close after this fraction of the idle timeout, before the peer could close one mid-request. */
+/** Close idle connections after this fraction of the idle timeout, so the peer cannot close one mid-request. */
 const IDLE_SHARE = 0.9
 
 /**
@@ -170,9 +170,9 @@ function isSame(a: Place, b: Place | null): boolean {
 /** The connection to a broker, which may still be opening. */
 class Link {
   readonly place: Place
-  /** Rejects if the connection cannot be opened, or if the link is closed first. */
+  /** The connected peer. The promise rejects if connecting fails or the link is closed first. */
   readonly peer: Promise<VersionedPeer>
-  /** Null while the connection is opening. */
+  /** The connected peer; null while the connection is opening. */
   connected: VersionedPeer | null = null
   calls = 0
   usedAt: Millis

@@ -8,24 +8,23 @@ import { UnsupportedVersionError, VersionedPeer } from './versioned-peer.js'
 /** Sends requests of a broker or controller to the active controller. */
 export interface ControllerChannel {
   /**
-   * Sends a request and resolves with the response, which may contain errors. Retries until `deadline` (a time of
-   * `Clock.now()`) while no controller is known, the connection fails, or the response is NOT_CONTROLLER.
+   * Sends a request and resolves with the response, which may contain errors. Retries until `deadline` (in
+   * `Clock.now()` time) while no controller is known, the connection fails, or the response is NOT_CONTROLLER.
    *
    * Rejects with ApiError: REQUEST_TIMED_OUT at the deadline or if too many calls wait, UNSUPPORTED_VERSION if the
    * controller does not serve the API, BROKER_NOT_AVAILABLE if this node stops. Also rejects if the request is invalid.
    *
-   * If the connection fails before the response arrives, the request is sent again, although the first one may have
-   * taken effect. CreateTopics can then return TOPIC_ALREADY_EXISTS for a topic that it created. Kafka does the same
-   * with all requests to its controller. The second request usually changes nothing: most requests describe the result
-   * (a number of partitions) or add what is missing, and a second block of producer ids only leaves a gap. But it can
-   * undo a change that someone else made between the two.
+   * As in Kafka, a request is resent if the connection fails before the response arrives, even though it may have taken
+   * effect. CreateTopics can then return TOPIC_ALREADY_EXISTS for a topic that it created. A retry is usually harmless:
+   * most requests are idempotent, and a second producer id block only leaves a gap. But a retry can undo a change that
+   * someone else made between the two attempts.
    */
   call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>, deadline: Millis): Promise<Decoded<R>>
 }
 
 /** Where the active controller is. */
 export type ControllerPlace =
-  /** In this process. */
+  /** The active controller runs in this process. */
   | { readonly kind: 'local' }
   | { readonly kind: 'remote'; readonly nodeId: number; readonly host: string; readonly port: number }
 
@@ -43,9 +42,9 @@ export interface QuorumControllerChannelParts {
   readonly logger: Logger
   readonly clientId: string
   readonly connectTimeoutMs: Millis
-  /** The connection is closed if a response takes longer. */
+  /** How long to wait for a response before closing the connection. */
   readonly requestTimeoutMs: Millis
-  /** Calls that may be in progress at the same time. */
+  /** The maximum number of concurrent requests. */
   readonly callsMax: number
 }
 
@@ -68,7 +67,7 @@ export class QuorumControllerChannel implements ControllerChannel {
   #link: Link | null = null
   /** Connections to former controllers, which will be closed soon. */
   readonly #retired = new Map<Link, Timer>()
-  /** Wakes calls that wait for a controller or for the next attempt. */
+  /** The wake-up callbacks of calls that are waiting for a controller or for a retry. */
   readonly #pausing = new Set<() => void>()
   #calls = 0
   #closed = false
@@ -95,10 +94,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     }
   }
 
-  /**
-   * The active controller has changed. Requests are sent to the new one. The old connection stays open for a moment,
-   * because responses may be on their way.
-   */
+  /** Switches requests to the new active controller. The old connection stays open briefly for pending responses. */
   controllerChanged(): void {
     const link = this.#link
     const place = this.#parts.find()
@@ -179,7 +175,7 @@ export class QuorumControllerChannel implements ControllerChannel {
         link = this.#linkTo(place)
         peer = await link.peer
       }
-      // The caller already got REQUEST_TIMED_OUT, so the request must not take effect now.
+      // Do not send the request after the deadline, because the caller has already got REQUEST_TIMED_OUT.
       if (this.#parts.clock.now() >= deadline) throw new TimeIsUp()
       return await peer.send(api, 0, request)
     } catch (error) {

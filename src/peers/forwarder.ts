@@ -32,7 +32,7 @@ export interface ForwarderParts {
   readonly requestTimeoutMs: Millis
 }
 
-/** Requests that change nothing, so this node need not catch up. */
+/** The read-only APIs. After forwarding one of them, this node need not wait for new metadata. */
 const READ_ONLY_KEYS: ReadonlySet<number> = new Set([DescribeQuorum.key, ListPartitionReassignments.key])
 /** The retry interval while the quorum leader does not yet know its high watermark. */
 const ASK_AGAIN_MS: Millis = 20
@@ -55,9 +55,9 @@ export class Forwarder {
   }
 
   /**
-   * Forwards a request and resolves with the controller's response, in the version of the request. Before that, it
-   * waits until this node's image includes the change, so that the client sees it with its next request. Rejects with
-   * ApiError: REQUEST_TIMED_OUT if there is no response by `deadline`. The change may still take effect then.
+   * Forwards a request and resolves with the controller's response in the same API version. Resolves only after this
+   * node's image includes the change, so that the client's next request sees it. Rejects with REQUEST_TIMED_OUT if
+   * there is no response by `deadline`; the change may still take effect.
    */
   async forward<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
@@ -90,7 +90,7 @@ export class Forwarder {
     }
   }
 
-  /** Like `catchUp`, but rejects if this node does not have the current committed metadata by the deadline. */
+  /** Waits until this node has all committed metadata. Rejects if the deadline passes first. */
   async confirm(deadline: Millis): Promise<void> {
     const { clock, waitFor } = this.#parts
     const wait = waitFor((await this.#committedEnd(deadline)) - 1)

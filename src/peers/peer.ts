@@ -17,7 +17,7 @@ export interface PeerOptions {
   readonly port: number
   readonly clientId: string
   readonly connectTimeoutMs: Millis
-  /** How long a response may take, ms. Then the connection is closed. */
+  /** How long to wait for a response before closing the connection. */
   readonly requestTimeoutMs: Millis
 }
 
@@ -42,7 +42,7 @@ export class Peer {
   #correlationId = 0
   #timer: Timer | null = null
   #closed: Error | null = null
-  /** The received part of a frame, beginning with its size. */
+  /** The bytes of an incomplete frame received so far, including its size prefix. */
   #partial: Buffer | null = null
   #partialBytes = 0
 

@@ -1,7 +1,7 @@
 import { type Address, describeAddress } from '../metadata/voters.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 
-/** An outage is logged only after this time, because a restart or an election interrupts a peer for a moment. */
+/** How long an outage must last to be logged. Brief ones are normal during a restart or an election. */
 const WARN_AFTER_MS: Millis = 5000
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
@@ -11,13 +11,13 @@ const ADDRESSES_MAX = 1000
 /** The maximum length of a logged failure cause, which may quote text from the peer. */
 const CAUSE_LENGTH_MAX = 300
 
-/** A network whose users report whether their peers respond. */
+/** A network with an optional tracker to which connections report peer failures and responses. */
 export interface PeerNetwork extends Network {
   readonly reachability?: Reachability
 }
 
 interface Outage {
-  /** When the first attempt that failed began; null if the peer has responded since. */
+  /** The start time of the first failed attempt; null if the peer has responded since. */
   since: Millis | null
   failedAt: Millis
   warnedAt: Millis

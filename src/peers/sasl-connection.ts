@@ -26,9 +26,9 @@ interface HeldWrite {
 }
 
 /**
- * An outgoing connection that logs in with SASL, and again before its session expires (KIP-368). For a renewal, it
- * holds new requests until earlier ones are answered and the login is complete. Each `write` must be exactly one
- * request that has a response.
+ * An outgoing connection that logs in with SASL and re-authenticates before its session expires (KIP-368). To
+ * re-authenticate, it holds new requests until earlier ones are answered and the login is complete. Each `write` must
+ * contain exactly one request, and that request must expect a response.
  */
 export class SaslConnection implements Connection {
   readonly remoteAddress: string
@@ -198,7 +198,7 @@ export class SaslConnection implements Connection {
 
   #onClose(error: Error | null): void {
     this.#isClosed = true
-    // Abort the login only if it awaits a response. If a refusal has just arrived, its message is the better error.
+    // Abort the login only if it awaits a response. Otherwise a refusal that just arrived gives a better error.
     if (this.#onLoginResponse !== null) this.#abortLogin?.(error ?? new Error(CLOSED))
     for (const { done } of this.#held.splice(0)) done?.()
     this.#handler?.onClose(this.#failure ?? error)

@@ -13,7 +13,7 @@ export function frameBuffer(size: number): Buffer {
   return at < 0 ? Buffer.allocUnsafe(size) : Buffer.from(spares.splice(at, 1)[0]!, 0, size)
 }
 
-/** Returns a response's buffer to the pool, given any slice of it. The response must not be used afterwards. */
+/** Returns the buffer behind any slice of a response to the pool. The response must not be used afterwards. */
 export function recycleFrame({ buffer }: Uint8Array): void {
   if (buffer.byteLength < FRAME_BYTES_MIN || spares.includes(buffer)) return
   let bytes = 0

@@ -104,7 +104,7 @@ export class VersionedPeer {
   }
 }
 
-/** The error codes for a peer that is down: nothing listens, or its host name is gone, as with a stopped container. */
+/** The error codes that mean a peer is down. ENOTFOUND counts because a stopped container loses its DNS name. */
 const NOT_LISTENING: readonly unknown[] = ['ECONNREFUSED', 'ENOTFOUND']
 
 /** Whether a connection failed because nothing listens at the address. Looks through the causes of the error. */

@@ -59,12 +59,12 @@ export interface RaftDriverOptions {
 }
 
 /**
- * Runs the raft machine on a real log. It performs the machine's effects in order, returns their results to it, and
- * delivers committed records to the listeners. One fdatasync covers everything appended during the previous one.
+ * Runs the raft machine on a real log. The driver performs the machine's effects in order, feeds the results back, and
+ * delivers committed records to the listeners. Each fdatasync covers everything appended during the previous sync.
  *
- * Unless the I/O mode is inline, writes wait in the queue of the directory. The machine goes on at once, and the outbox
- * holds back its messages until the vote, truncation or snapshot before them is on disk. Listeners need not wait: they
- * get only committed records, and hear that this node leads only after it has committed a record of its epoch.
+ * Unless the I/O mode is inline, writes go through the directory's queue. The machine continues at once, and the outbox
+ * holds back each message until any earlier vote, truncation or snapshot is on disk. Listeners need no such delay: they
+ * get only committed records, and learn that this node leads only after it has committed a record in its epoch.
  */
 export class RaftDriver implements MetadataLog {
   readonly guard: HistoryGuard
@@ -167,7 +167,7 @@ export class RaftDriver implements MetadataLog {
     return { leaderId, epoch, address: address && this.#addresses.routes.resolve(leaderId, address) }
   }
 
-  /** The last leader that responded to a fetch, and the time by `Clock.now()`; null if none has. */
+  /** The last leader that answered a fetch, and the `Clock.now()` time of that response; null if none has. */
   get lastHeardLeader(): { readonly nodeId: number; readonly at: Millis } | null {
     return this.#lastHeardLeader
   }
@@ -277,7 +277,7 @@ export class RaftDriver implements MetadataLog {
     return this.#addresses.report(scope).then(async report => ({ ...(await describe()), ...writeLinkReport(report) }))
   }
 
-  /** Converts a time of the machine to milliseconds since 1970. */
+  /** Converts a `Clock.now()` time to milliseconds since 1970. */
   wallTimeOf(time: Millis): number {
     const { clock } = this.#options
     return Math.round(clock.wallTime() - (clock.now() - time))
@@ -294,7 +294,7 @@ export class RaftDriver implements MetadataLog {
       await new Promise<void>(resolve => {
         this.#onShutdown = resolve
         this.#post({ type: 'shutdown' })
-        // The disk failed in the meantime and the driver has stopped.
+        // Do not wait if the driver has stopped meanwhile because of a disk failure.
         if (this.#state !== 'running') resolve()
       })
       await snapshotEnded
@@ -359,7 +359,7 @@ export class RaftDriver implements MetadataLog {
 
   // The machine
 
-  /** Passes an event to the machine, or queues it during a step. Null only flushes the buffered appends. */
+  /** Passes an event to the machine, or queues it if the machine is busy. A null event just flushes appends. */
   #post(event: RaftEvent | null): void {
     if (this.#state === 'closed' || this.#state === 'faulty') return
     if (event !== null) this.#queue.push(event)

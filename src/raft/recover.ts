@@ -18,7 +18,7 @@ const READ_BYTES = 1024 * 1024
 
 export interface Recovered {
   readonly snapshots: SnapshotStore
-  /** The newest snapshot, checked; null if there is none besides the one from formatting. */
+  /** The newest snapshot, already verified; null if there is none besides the bootstrap snapshot. */
   readonly newest: OpenedSnapshot | null
   readonly start: RaftStart
   readonly history: LogHistory
@@ -92,7 +92,7 @@ function checkBootstrap(snapshots: SnapshotStore, log: RaftLog): void {
   }
 }
 
-/** Whether the snapshot contains records that the log does not have. Only snapshots from a leader do. */
+/** Whether the snapshot is ahead of the log. This can happen only with a snapshot fetched from a leader. */
 function isBeyond(snapshot: OpenedSnapshot, log: RaftLog): boolean {
   const { epoch, endOffset } = snapshot.id
   const isInPlace = log.logStartOffset === log.logEndOffset && log.logEndOffset === endOffset
@@ -131,7 +131,7 @@ function scanLog(log: RaftLog, newest: OpenedSnapshot | null): { changes: Quorum
 export function* storedRecords(log: RaftLog, snapshots: SnapshotStore): Iterable<MetadataRecord> {
   const { latest } = snapshots
   let next = log.logStartOffset
-  // Skip the snapshot at offset 0. Its bootstrap records count only once they are in the log.
+  // Skip the bootstrap snapshot at offset 0. Its records take effect only after they are appended to the log.
   if (latest !== null && latest.endOffset > 0) {
     for (const records of snapshots.open(latest).batches()) yield* records
     next = latest.endOffset

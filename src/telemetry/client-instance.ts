@@ -8,7 +8,7 @@ import type { ClientSubscription } from './subscriptions.js'
 const TOLERANCE_MS: Millis = 1
 const LIFETIME_MS_MIN: Millis = 60_000
 
-/** Decides whether the requests of one client instance come at the right time and fit its subscription. */
+/** Validates one client instance's requests against its subscription and push interval. */
 export class ClientInstance {
   readonly subscription: ClientSubscription
   #askedAt: Millis = -Infinity
@@ -23,7 +23,7 @@ export class ClientInstance {
     this.subscription = subscription
   }
 
-  /** A client that is silent for this long is forgotten. */
+  /** How long a client's state is kept after its last request. */
   get lifetimeMs(): Millis {
     return Math.max(LIFETIME_MS_MIN, 3 * this.subscription.intervalMs)
   }

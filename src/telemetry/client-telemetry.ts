@@ -111,7 +111,10 @@ export class ClientTelemetry {
     }
   }
 
-  /** Finds a client's state. It is reset on expiry, on a subscription change and when its first connection closes. */
+  /**
+   * Gets or creates a client's state. The state is discarded when it expires, when the subscriptions change, or when
+   * the connection that created it closes.
+   */
   async #ensureInstance(id: string, client: TelemetryClient): Promise<ClientInstance> {
     const subscriptions = await this.#currentSubscriptions()
     const now = this.#parts.clock.now()

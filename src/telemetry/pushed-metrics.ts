@@ -16,7 +16,7 @@ export interface Push {
   readonly clientId: string
   /** The subscribed prefixes of metric names. Metrics without such a prefix are ignored. */
   readonly prefixes: readonly string[]
-  /** MetricsData, not compressed. */
+  /** The uncompressed OpenTelemetry MetricsData message. */
   readonly bytes: Buffer
   readonly expiresAt: Millis
 }
@@ -32,7 +32,7 @@ interface PushingClient {
   readonly clientId: string
   /** The latest value of each series. Keys are JSON strings of the name and labels, to save memory. */
   readonly values: ReadonlyMap<string, number>
-  /** The series that add up deltas. They stay when a push does not mention them. */
+  /** The series that accumulate deltas. They are kept even if a push omits them. */
   readonly summed: ReadonlySet<string>
   readonly bytes: number
   readonly expiresAt: Millis
@@ -123,7 +123,7 @@ function wantedPoints({ bytes, prefixes }: Push): { points: ReadonlyMap<string, 
   return { points, refused }
 }
 
-/** Builds the key of a point's series from its name and labels. Null if they are too many or too long. */
+/** Builds a series key from a point's name and labels. Null if they exceed the length or label count limits. */
 function buildSeriesId({ name, isCounter, resource, attributes }: Point): string | null {
   if (name.length > TEXT_LENGTH_MAX || resource.length + attributes.length > ATTRIBUTES_MAX) return null
   const labels = new Map<string, string>()

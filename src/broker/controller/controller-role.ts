@@ -19,7 +19,7 @@ import type { BalancerParts } from './start-balancer.js'
 
 /** The maximum number of commands that wait for the controller. Further ones are refused. */
 const CONTROLLER_REQUESTS_MAX = 10_000
-/** Timeout of one attempt to register, ms. */
+/** The timeout of one controller registration attempt. */
 const REGISTRATION_MS_MAX = 5000
 
 export interface ControllerRoleParts {
@@ -85,7 +85,7 @@ export class ControllerRole {
       : null
   }
 
-  /** Creates the subscriber that keeps this controller registered. `channel` does not exist yet in the constructor. */
+  /** Creates the subscriber that keeps this controller registered. Call this once `channel` exists. */
   registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
     const { config, ports, identity, incarnationId, quorum } = this.#parts
     const { clock, logger } = ports

@@ -15,11 +15,11 @@ export interface DeadBrokersParts {
    * broker is fenced.
    */
   readonly fence: (brokerId: number, brokerEpoch: number, silentSince?: Millis) => Promise<boolean>
-  /** The broker in this process, which needs no check; -1 for none. */
+  /** The id of the broker in this process, which is never probed; -1 if there is none. */
   readonly localId: number
 }
 
-/** The pauses before each probe of a broker, ms. A dying process may close its listener after its connections. */
+/** The delays before successive probes of a broker. A dying process may keep listening for a moment. */
 const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
 /** The interval between probes of brokers that have no heartbeat connection. */
 const SWEEP_MS: Millis = 1000
@@ -112,7 +112,7 @@ export class DeadBrokers implements HeartbeatWatch {
     this.#sweepTimer = clock.at(clock.now() + SWEEP_MS, () => this.#sweep())
   }
 
-  /** The broker, if it is unfenced and has no heartbeat connection. */
+  /** Returns the broker's registration if it is unfenced but has no heartbeat connection; otherwise null. */
   #suspect(brokerId: number): BrokerRegistration | null {
     const broker = this.#parts.image().cluster.broker(brokerId)
     const isSuspect = broker !== undefined && !broker.fenced && !this.#contacts.has(brokerId)

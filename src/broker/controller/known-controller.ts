@@ -1,14 +1,14 @@
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
-/** A request for the controller id waits this long for an election, ms. */
+/** How long a lookup of the active controller waits for an election. */
 const WAIT_MS_MAX: Millis = 10_000
 const CHECK_INTERVAL_MS: Millis = 20
 
 /**
- * Resolves with the id of the active controller, and waits for it during an election. Returns -1 only if the election
- * takes too long or the connection closes: after -1, Kafka's admin client does not ask again until its metadata
- * expires, and its calls time out.
+ * Resolves with the active controller's id, waiting for an election if necessary. Returns -1 only if the election takes
+ * too long or the connection closes. Waiting matters because Kafka's admin client caches a -1 until its metadata
+ * expires, and its calls time out meanwhile.
  */
 export async function knownController(
   clock: Clock,

@@ -17,8 +17,8 @@ import type { LocalRequests } from '../../peers/controller-channel.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /**
- * Requests of a broker to a controller in the same process. Registration, heartbeats and producer id blocks are direct
- * calls, which wait until this node has published the change. Other requests take the same path as from the network.
+ * Handles a broker's requests to the controller in the same process. Registration, heartbeats and producer id
+ * allocation are direct calls that wait until the change is published. Other requests use the normal handlers.
  */
 export class LocalController implements LocalRequests {
   readonly #controller: ControllerRequests
@@ -48,7 +48,7 @@ export class LocalController implements LocalRequests {
       return response as Decoded<R>
     } catch (error) {
       hasTimedOut = error instanceof ApiError && error.code === ErrorCode.REQUEST_TIMED_OUT
-      // The controller refused the request. Return the error code, as a response from the network has it.
+      // Convert the controller's refusal into an error response, as a remote controller would send.
       if (error instanceof ApiError && error.code !== ErrorCode.NOT_CONTROLLER) {
         return { errorCode: error.code, throttleTimeMs: 0 } as unknown as Decoded<R>
       }

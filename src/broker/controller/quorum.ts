@@ -12,9 +12,9 @@ import type { NodeDirectories } from '../directories/directories.js'
 import type { BrokerPorts } from '../ports.js'
 
 const LINGER = 'controller.quorum.append.linger.ms'
-/** How long a leader delays a fetch of the metadata log that has no new records, ms. A constant in Kafka, too. */
+/** How long the leader holds a metadata fetch while there are no new records. Kafka also hardcodes this. */
 const FETCH_WAIT_MS_MAX = 500
-/** How much of the metadata log may wait in memory for a stalled disk. That is four batches of the largest size. */
+/** The limit on metadata log bytes buffered for a stalled disk. It fits four maximum-size batches. */
 const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
 
 /**
@@ -102,7 +102,7 @@ function buildRaftConfig(
     fetchTimeoutMs: config.get('controller.quorum.fetch.timeout.ms'),
     requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
     retryBackoffMs: config.get('controller.quorum.retry.backoff.ms'),
-    // The response must arrive before the follower's fetch timeout.
+    // Cap the wait, so that the response arrives before the follower's fetch timeout.
     fetchWaitMsMax: Math.min(FETCH_WAIT_MS_MAX, config.get('controller.quorum.fetch.timeout.ms') / 2),
     fetchBytesMax: config.get('controller.quorum.fetch.max.bytes'),
     fetchSnapshotBytesMax: config.get('controller.quorum.fetch.snapshot.max.bytes'),

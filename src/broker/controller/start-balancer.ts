@@ -27,7 +27,7 @@ export interface BalancerParts {
   readonly broker: { readonly network: Network; readonly local: LocalRequests } | null
 }
 
-/** Starts automatic balancing for the active controller that has this state and these options. */
+/** Starts automatic balancing on the active controller. */
 export function startBalancer(parts: BalancerParts, image: MetadataImage, config: BrokerConfig): BalancerDriver {
   const { clock, logger } = parts.ports
   const { nodeId } = config.node

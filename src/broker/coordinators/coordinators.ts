@@ -20,7 +20,7 @@ import { createShardLog } from './partition-shard-log.js'
 
 /** The maximum number of waiting requests of one coordinator partition. */
 const TICKETS_MAX = 100_000
-/** The internal topics by the key types of FindCoordinator. */
+/** The coordinator topics, indexed by FindCoordinator key type. */
 const TOPICS_BY_KEY_TYPE = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 const MINUTE_MS = 60_000
 
@@ -101,7 +101,7 @@ export interface LedCoordinator {
   resign(partition: number): void
 }
 
-/** Tells each coordinator which partitions of its topic this broker leads, and the groups which topics were deleted. */
+/** Notifies the coordinators of leadership changes, and notifies the group coordinator of deleted topics. */
 export class CoordinatorLeadership implements MetadataSubscriber {
   readonly name = 'coordinators'
   readonly #coordinators: ReadonlyMap<string, LedCoordinator>

@@ -8,7 +8,7 @@ import type { OwnRequests } from '../network/own-requests.js'
 const LATEST = -1
 const CONSUMER = -1
 
-/** Asks the leaders of partitions for their high watermarks, for the lag of share groups. */
+/** Fetches high watermarks from the partition leaders, to compute share group lag. */
 export async function fetchEndOffsets(
   partitions: Assignment,
   image: MetadataImage,
@@ -21,7 +21,7 @@ export async function fetchEndOffsets(
     ends.set(topicId, new Map())
     for (const index of indexes) {
       const leader = topic?.partitions[index]?.leader ?? NO_LEADER
-      // The response of the leader replaces this error.
+      // Start with an error as the default. The leader's response overwrites it.
       const errorCode = leader === NO_LEADER ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NETWORK_EXCEPTION
       ends.get(topicId)!.set(index, { errorCode, offset: -1 })
       if (leader === NO_LEADER) continue

@@ -8,8 +8,8 @@ import type { Partition } from '../../replication/partition/partition.js'
 import { errorCodeOf } from '../../replication/replication-error.js'
 
 /**
- * The bytes that a coordinator shard may append while the write queue of its directory is full. Producers fill that
- * queue on any slow disk, which must not make heartbeats and offset commits fail.
+ * How many bytes a coordinator shard may append while its directory's write queue is full. This allowance keeps
+ * heartbeats and offset commits working when producers saturate a slow disk.
  */
 const EXCESS_BYTES_MAX = 256 * 1024
 

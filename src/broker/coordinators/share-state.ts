@@ -188,7 +188,7 @@ export class ShareDelivery {
 
   readonly leader = (): ShareLeader => (this.#leader ??= new ShareLeader(this.#options()))
 
-  /** See ShareLeader.hasStartOffset. */
+  /** Whether the share partition is loaded on this broker, so that its start offset is fixed. */
   hasStartOffset(key: ShareKey): boolean {
     return this.#leader?.hasStartOffset(key) ?? false
   }

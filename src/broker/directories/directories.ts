@@ -22,11 +22,12 @@ export interface NodeDirectories {
 }
 
 /**
- * Formats the directories of a new node, then opens them all. Throws LogError or FormatError with the file and the
- * remedy in the message, and leaves no directory locked.
+ * Opens all log directories, formatting them first on a new node. On failure, unlocks all directories and throws a
+ * LogError or FormatError that names the file and the remedy.
  *
- * A directory that cannot be read or written is offline, as in Kafka, unless it has the metadata log or is the last one
- * of a broker. A directory of another process, node or cluster ends the start, because then log.dirs is wrong.
+ * As in Kafka, an unreadable or unwritable directory is only marked offline, unless it holds the metadata log or is the
+ * broker's last directory. A directory that belongs to another process, node or cluster fails the startup, because then
+ * log.dirs is wrong.
  */
 export function openDirectories(
   config: BrokerConfig,
@@ -66,7 +67,7 @@ export function openDirectories(
   }
   const of = (path: string) => opened.find(directory => directory.path === path)!
   try {
-    // The metadata directory comes first, so that a node that cannot start formats no other one.
+    // Open the metadata directory first, so that no other directory gets formatted if the node cannot start.
     for (const path of new Set([node.metadataLogDir, ...paths])) opened.push(open(path))
     for (const note of takeFallbackNotes()) logger.debug({}, note)
     expectUsableIds(paths.map(of))
@@ -119,7 +120,7 @@ function formatIfNew(config: BrokerConfig, ports: BrokerPorts, paths: readonly s
     const { clusterId } = properties
     if (clusterId === null) throw noClusterId(path)
     if (path === metadataLogDir) return clusterId
-    // Do not format the metadata directory of a node that has data: with empty metadata it would drop its partitions.
+    // Do not format the metadata directory if the node has data. With empty metadata, it would drop its partitions.
     throw unformatted(metadataLogDir, clusterId)
   }
   expectNeverRan(ports.disk, paths)
@@ -210,7 +211,7 @@ function expectUsableIds(directories: readonly LogDirectory[]): void {
   }
 }
 
-/** The `directory.id` of each directory, except of those that could not be opened. */
+/** Returns each directory's `directory.id`, skipping directories that could not be opened. */
 export function directoryIds(directories: readonly LogDirectory[]): string[] {
   return directories.flatMap(({ metaProperties }) => metaProperties?.directoryId ?? [])
 }

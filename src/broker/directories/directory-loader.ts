@@ -6,7 +6,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { named } from '../../runtime/text.js'
 import type { DynamicConfig } from '../dynamic-config.js'
 
-/** Loading yields to the event loop after this time, ms. */
+/** How long loading may run before it yields to the event loop. */
 const SLICE_MS: Millis = 20
 
 /**

@@ -20,8 +20,8 @@ export class AddressOverrides {
   }
 
   /**
-   * Resolves the hosts of the option if it has changed. Throws if a host cannot be resolved. The limits of the other
-   * hosts then apply anyway, and the next call repeats the lookups.
+   * Resolves the override hosts if the option has changed. Throws if a host cannot be resolved. In that case the other
+   * hosts' limits still apply, and the next call retries the lookups.
    */
   async update(config: BrokerConfig): Promise<void> {
     const text = config.get(OPTION)
@@ -32,7 +32,7 @@ export class AddressOverrides {
     const results = await Promise.allSettled(
       entries.map(async ([host, count]) => [await this.#network.addressOf(host), Number(count)] as const),
     )
-    // The option may have changed again meanwhile.
+    // Discard the results if the option has changed again during the lookups.
     if (this.#text !== text) return
     this.#byAddress = new Map(results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : [])))
     const errors = results.flatMap(result => (result.status === 'rejected' ? [result.reason as Error] : []))

@@ -4,8 +4,8 @@ import { type Endpoint, readEndpoints, readMap } from '../../config/listeners.js
 const PROTOCOL_MAP = 'listener.security.protocol.map'
 
 /**
- * Returns an error message if the dynamic options of `next` would change the node's listeners; otherwise null. An open
- * listener keeps its address and protocol, so an accepted change could make a plaintext listener look secure.
+ * Returns an error message if the dynamic options in `next` would change the node's listeners; otherwise null. Such
+ * changes are rejected because an open listener keeps its address and protocol: a plaintext listener could look secure.
  */
 export function listenersProblem(next: BrokerConfig): string | null {
   const { listeners, securityProtocols } = next.node
@@ -21,7 +21,7 @@ export function listenersProblem(next: BrokerConfig): string | null {
   return 'Ottla opens its listeners only at start. Change listeners in the static configuration, and restart the node'
 }
 
-/** Returns an error message if an option's listener prefix has capitals, which no listener would match; else null. */
+/** Returns an error message if an option's listener prefix is not lowercase and so cannot match; else null. */
 export function prefixProblem(names: readonly string[]): string | null {
   const name = names.find(name => /^listener\.name\.[^.]*[A-Z]/.test(name))
   return name === undefined ? null : `${name} would have no effect. Write the name of the listener in lower case`

@@ -55,7 +55,10 @@ export class OwnChannel implements Channel, Responses, Response {
     return this
   }
 
-  /** Resolves `frame` with a copy of the response. It copies after the turn, as a failed write may alter the bytes. */
+  /**
+   * Resolves `frame` with a copy of the response. The copy is deferred until the current turn ends, because a failed
+   * log write may still change the response bytes.
+   */
   send(chunks: readonly Uint8Array[], release?: () => void): void {
     this.#resolve(
       Promise.resolve().then(() => {

@@ -13,7 +13,7 @@ import type { AddressOverrides } from './address-overrides.js'
 import type { NodeIdentity } from './identity.js'
 import type { NodeSecurity } from './security.js'
 
-/** Limits the requests in progress per connection, and the memory that they may keep. */
+/** Per-connection limits on the number and total memory of requests in flight. */
 const IN_FLIGHT_REQUESTS_MAX = 1000
 const IN_FLIGHT_BYTES_MAX = 128 * 1024 * 1024
 /** A connection starts no further request while its unsent responses exceed this size. */

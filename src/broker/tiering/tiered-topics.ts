@@ -16,7 +16,7 @@ import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { readStoredImage } from '../../metadata/stored-image.js'
 import type { Logger } from '../../runtime/ports.js'
 
-/** A message names no more topics than this. */
+/** The maximum number of topics listed in an error message. */
 const NAMED_MAX = 10
 /** Matches folders that only tiered storage creates: Kafka's index cache and the remote metadata topic. */
 const TIERING_FOLDER = /^(remote-log-index-cache|__remote_log_metadata-\d+)$/

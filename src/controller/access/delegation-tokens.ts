@@ -13,7 +13,7 @@ import type { Millis } from '../../runtime/ports.js'
 import { isTokenExpired, tokenHmac, tokenSecretOf } from '../../security/delegation-token.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'
 
-/** Limits on the number of tokens and on the total length of a token's principals, as any user may create tokens. */
+/** Any user may create tokens, so both the token count and the total principal length per token are limited. */
 export const TOKENS_MAX = 50_000
 const PRINCIPALS_LENGTH_MAX = 4096
 /** The maximum number of expired tokens to remove in one pass. */

@@ -13,7 +13,7 @@ import { type AclFilter, findCandidates, matchingAcls } from '../../metadata/acl
 import type { MetadataRecord } from '../../metadata/record.js'
 import { type Command, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
 
-/** Limits on how many ACLs the filters of one request may examine, and how many the response may list. */
+/** Per-request limits on the number of ACLs examined by the filters and listed in the response. */
 const EXAMINED_MAX = 20_000_000
 const LISTED_MAX = 100_000
 

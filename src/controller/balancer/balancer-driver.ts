@@ -18,7 +18,7 @@ import { readBalanceSettings } from './settings.js'
 const SLICE_MS: Millis = 1
 /** The pause between planning slices. It avoids delaying heartbeats, which take several event loop turns. */
 const REST_MS: Millis = 2
-/** The most concurrent DescribeLogDirs requests for all replicas. Decoding many at once would block the event loop. */
+/** The concurrency limit for full DescribeLogDirs listings. Decoding many at once would block the event loop. */
 const LARGE_REQUESTS_MAX = 2
 
 export interface BalancerDriverParts {
@@ -109,7 +109,7 @@ export class BalancerDriver {
 
   #arm(): void {
     const deadline = this.#balancer?.deadline ?? Number.POSITIVE_INFINITY
-    // Keep a timer that is set for an earlier time. When it fires, it sets the next timer.
+    // Keep the existing timer if it fires no later than `deadline`. It re-arms itself when it fires.
     if (deadline >= this.#timerAt) return
     this.#timer?.cancel()
     this.#timerAt = deadline

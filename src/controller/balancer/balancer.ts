@@ -29,10 +29,10 @@ export type BalancerEvent =
 
 /** The pause between balancing rounds while moves are planned or running. */
 const POLL_MS: Millis = 1000
-/** The most planned moves that one round considers. This bounds the duration of a round and the records it writes. */
+/** The maximum number of planned moves per round. It bounds a round's duration and record count. */
 const CANDIDATES_MAX = 100
 
-/** The moves of a plan that have not started. */
+/** The planned moves that have not started yet. */
 interface Queue extends BalanceTask {
   moves: readonly Move[]
   readonly plannedAt: Millis
@@ -65,7 +65,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   #queue: Queue | null = null
   /** Counts the events that invalidate a plan, so that planning can detect a change while it ran. */
   #invalidations = 0
-  /** The earliest time of the next plan, for each reason to move replicas. */
+  /** The earliest time at which to plan again, by move reason. */
   readonly #retryAt = new Map<MoveReason, Millis>()
   /** When an administrator or a tool was last seen to move replicas. */
   #othersAt: Millis = Number.NEGATIVE_INFINITY
@@ -266,7 +266,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
 
   get #wait(): Wait | null {
     const { quietMs, waitMsMax } = this.#settings
-    // Wait while a command has claimed the cluster, but not for ever: a killed command leaves its claim behind.
+    // Wait while a CLI command has claimed the cluster. The wait is limited, as a killed command leaves its claim set.
     if (this.#claim !== null && this.#now - Math.max(this.#claimAt, this.#othersAt) < waitMsMax) {
       return { cause: 'administrator', text: 'a command is moving replicas' }
     }
@@ -298,7 +298,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (plan.moves.length > 0) this.#queue = { ...task, moves: plan.moves, plannedAt: this.#now }
     else if (this.runningMoves > 0) return true
     else if (reason === 'fill') {
-      // Do not mark the new nodes as filled while a node is silent, because it may have replicas to give them.
+      // Do not mark the new nodes as filled while any node is unresponsive, as it may have replicas to give them.
       if (silent.length > 0) return true
       for (const id of task.nodes) this.#settled?.add(id)
     }
@@ -344,7 +344,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     return true
   }
 
-  /** Asks the nodes that get copies for their free space, and for the directories of the running moves. */
+  /** Sends DescribeLogDirs to the target nodes, to get their free space and the moving replicas' directories. */
   #describeTargets(candidates: readonly Move[]): Round<Described> {
     const running = this.#running.all
     const targets = unique([...running, ...candidates].flatMap(copiesOf).map(({ node }) => node))

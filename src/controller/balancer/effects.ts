@@ -10,7 +10,7 @@ export type BalancerRequest =
   | { readonly type: 'compute'; readonly work: Steps<unknown> }
   /** Sends DescribeLogDirs to nodes. */
   | { readonly type: 'describe'; readonly nodes: readonly number[]; readonly topics: DescribeLogDirsRequest['topics'] }
-  /** Runs a command. The result is its response when it is committed, or null if the controller refused it. */
+  /** Runs a controller command. The result is the committed command's response, or null if it was refused. */
   | { readonly type: 'write'; readonly command: Command<unknown> }
 
 /** Sends AlterReplicaLogDirs. The next DescribeLogDirs shows whether that has worked. */

@@ -38,7 +38,7 @@ function toDirectoryLayout(report: DirectoryReport, isClosed: boolean): Director
   return { path, isOnline: errorCode === ErrorCode.NONE, isCordoned: isClosed || report.isCordoned === true, space }
 }
 
-/** Whether a file system would be used above `percent` with `moreBytes`. False if its size is not known. */
+/** Whether disk usage would exceed `percent` after adding `moreBytes`. False if the disk size is unknown. */
 export function isAbove({ space }: Pick<DirectoryLayout, 'space'>, percent: number, moreBytes = 0): boolean {
   return space !== null && space.totalBytes - space.freeBytes + moreBytes > (space.totalBytes * percent) / 100
 }

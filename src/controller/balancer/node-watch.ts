@@ -5,7 +5,7 @@ import { isActiveBroker } from '../cluster-view.js'
 import type { ReplicaSummary } from './replica-summary.js'
 import type { BalanceSettings } from './settings.js'
 
-/** A reason for which the balancer starts no moves at present. */
+/** The reason why the balancer is currently not starting moves. */
 export interface Wait {
   readonly cause: 'restart' | 'outage' | 'administrator'
   readonly text: string
@@ -31,7 +31,7 @@ export class NodeWatch {
     for (const id of cluster.brokers.keys()) this.update(id, now)
   }
 
-  /** Notes a changed registration. Returns false if the node was down and still is, as when it fails to start. */
+  /** Updates a node's up/down state after a registration change. Returns false if the node remains down. */
   update(id: number, now: Millis): boolean {
     const isUp = isActiveBroker(this.#cluster, id)
     const before = this.#states.get(id)

@@ -8,12 +8,15 @@ import { partitionKey } from './state.js'
 export interface ReplicaSummary {
   /** The number of replicas on each node. Nodes without replicas are omitted. */
   readonly replicas: ReadonlyMap<number, number>
-  /** The nodes that have a replica. Ignores out-of-sync replicas that are being removed, or added by the balancer. */
+  /**
+   * The nodes that hold a replica. A replica that is being removed, or that the balancer is adding, counts only if it
+   * is in sync.
+   */
   readonly holders: ReadonlySet<number>
   /** The nodes with a replica that is not in sync. */
   readonly lagging: ReadonlySet<number>
   readonly hasOthersMoves: boolean
-  /** The topics that have throttles of automatic balancing. */
+  /** The topics on which the balancer has set replication throttles. */
   readonly throttled: readonly string[]
 }
 

@@ -189,7 +189,7 @@ export class RunningMoves {
         progress.failure ??= `node ${node} does not move it to ${directory}`
       }
       const isWanted = progress.failure === null
-      // Request the planned directory to start a copy, or the current directory to cancel one.
+      // To start a copy, move the replica to the planned directory. To cancel a copy, move it to its current one.
       if (isWanted === (future === undefined)) {
         redirects.push({ type: 'redirect', node, topic, partition, path: isWanted ? directory : current })
       }

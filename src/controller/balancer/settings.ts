@@ -9,13 +9,13 @@ export interface BalanceSettings {
   readonly bytesPerSecond: number
   readonly parallelMoves: number
   readonly checkIntervalMs: Millis
-  /** No move starts for this long after a node has come or gone, or after someone else has moved a replica. */
+  /** How long the balancer pauses after a node goes up or down, or after someone else moves a replica. */
   readonly quietMs: Millis
   /** How long to wait before planning again if no move of the last plan has completed. */
   readonly retryMs: Millis
   /** The maximum wait for a node to return or catch up, or for a command to release its claim on the cluster. */
   readonly waitMsMax: Millis
-  /** After a move, a partition is not moved again to relieve a full disk for this long. */
+  /** The cooldown after a partition's move, during which it is not moved again to relieve a full disk. */
   readonly restMs: Millis
   /** How long the files of a removed replica stay on its disk. */
   readonly deleteDelayMs: Millis

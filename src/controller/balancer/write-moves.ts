@@ -17,7 +17,7 @@ import { buildNodeLayouts, buildPartitionLayout, isAbove, type LayoutInput, minI
 import type { BalanceSettings } from './settings.js'
 import { type MoveReason, type OwnMove, STATE_OPTION, stateText, storedStateText } from './state.js'
 
-/** No further move starts once the stored state has this size, because an option value has at most 32,767 bytes. */
+/** No more moves start once the stored state reaches this size. An option value is limited to 32,767 bytes. */
 const STATE_BYTES_MAX = 24_000
 /** Two directories of equal size may share a file system if their free space differs by at most this fraction. */
 const FREE_SPACE_TOLERANCE = 0.001

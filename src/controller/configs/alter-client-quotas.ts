@@ -37,8 +37,8 @@ const ADDRESS_QUOTAS: ReadonlyMap<string, WholeRange | null> = new Map([
 export const QUOTA_ENTITY_TYPES: readonly string[] = ['user', 'client-id', 'ip']
 
 /**
- * Sets and removes quotas. Each entity succeeds or fails alone. An entity that is named twice gets an error, although
- * its first entry takes effect, as in Kafka. `unknownHosts`: names of `ip` entities that have no address.
+ * Sets and removes quotas. Each entity succeeds or fails independently. As in Kafka, a duplicate entity gets an error,
+ * although its first entry takes effect. `unknownHosts` lists the `ip` entity names that could not be resolved.
  */
 export function alterClientQuotas(
   request: AlterClientQuotasRequest,
@@ -82,7 +82,7 @@ export function inKeyOrder(keys: readonly string[]): string[] {
   return [...inHashOrder(keys)].sort((a, b) => slotOf(a) - slotOf(b))
 }
 
-/** Normalizes the parts of an entity. Kafka keeps them in a hash table, so the last one of each type counts. */
+/** Normalizes a quota entity. If an entity type is repeated, the last entry wins, as in Kafka. */
 function normalEntity(parts: Entity): Entity {
   const names = new Map(parts.map(part => [part.entityType, part.entityName]))
   return inKeyOrder([...names.keys()]).map(entityType => ({ entityType, entityName: names.get(entityType) ?? null }))

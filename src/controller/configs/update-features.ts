@@ -56,7 +56,7 @@ export function updateFeatures(request: UpdateFeaturesRequest): Command<Features
   }
 }
 
-/** The error for an unsupported level as a whole sentence; null if the level is allowed. */
+/** Validates a feature update. Returns the full error message, or null if the update is allowed. */
 function updateProblem(
   context: ControllerContext,
   name: string,

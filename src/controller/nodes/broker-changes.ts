@@ -78,7 +78,7 @@ export function unfenceBroker(context: ControllerContext, brokerId: number, brok
   ]
 }
 
-/** Starts controlled shutdown: the broker joins no ISR any more, and other brokers become leaders. */
+/** Starts a controlled shutdown: moves the broker's leaderships away and bars it from joining any ISR. */
 export function enterControlledShutdown(
   context: ControllerContext,
   brokerId: number,
@@ -92,8 +92,8 @@ export function enterControlledShutdown(
 }
 
 /**
- * Removes a restarted broker from its ISRs. It also leaves the ELR of each partition in which it may lack committed
- * records: all partitions if `hasAllWrites` is false, otherwise only those whose directory is gone.
+ * Removes a restarted broker from its ISRs, and from the ELR of each partition in which it may lack committed records.
+ * If `hasAllWrites` is true, only partitions whose directory is gone may lack records. Otherwise all of them may.
  */
 export function brokerStopped(
   context: ControllerContext,
@@ -110,7 +110,10 @@ export function brokerStopped(
   return leaderAndIsrChanges(context, { removed: brokerId, mayLackRecords, mayEmptyIsr }, concerns)
 }
 
-/** Builds the records that unregister a broker. It stays in ELRs, because a return counts as an unclean shutdown. */
+/**
+ * Builds the records that unregister a broker. The broker can safely stay in ELRs: if it registers again, it is treated
+ * as having shut down uncleanly.
+ */
 export function unregisterRecords(context: ControllerContext, brokerId: number, brokerEpoch: number): MetadataRecord[] {
   return [
     ...leaderAndIsrChanges(context, { removed: brokerId }, inIsr(brokerId)),

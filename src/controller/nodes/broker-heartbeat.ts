@@ -31,8 +31,8 @@ export type BrokerState = 'FENCED' | 'UNFENCED' | 'CONTROLLED_SHUTDOWN' | 'SHUTD
 
 /**
  * Renews a broker's session, and moves the broker to its requested state if possible. The session ends as soon as the
- * broker may stop, so its next process can register at once; Kafka waits for the session timeout. `isThisProcess` means
- * that the broker runs in the controller's process.
+ * controlled shutdown completes, so a restarted broker can register at once. Kafka waits for the session timeout
+ * instead. `isThisProcess` means that the broker runs in the controller's process.
  */
 export function processHeartbeat(
   request: BrokerHeartbeatRequest,

@@ -6,7 +6,7 @@ export interface BrokerSession {
   readonly id: number
   /** The epoch of the registration that the session belongs to. */
   readonly epoch: number
-  /** Time of the last heartbeat; Infinity for a broker in this process, which cannot fail alone. */
+  /** The time of the last heartbeat. Infinity for a broker in this process, whose session never expires. */
   lastContact: Millis
   /** The highest metadata offset that the broker has reported. */
   metadataOffset: number
@@ -73,7 +73,7 @@ export class BrokerSessions {
     return session !== undefined && session.lastContact + timeoutMs > now
   }
 
-  /** Unfenced brokers whose session has expired, the longest silent first. */
+  /** Returns the unfenced brokers whose session has expired, oldest heartbeat first. */
   expired(image: MetadataImage, now: Millis, timeoutMs: Millis): readonly number[] {
     const late: BrokerSession[] = []
     for (const session of this.#sessions.values()) {

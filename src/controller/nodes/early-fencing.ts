@@ -23,9 +23,9 @@ export function brokerLooksDead(brokerId: number, brokerEpoch: number, silentSin
 }
 
 /**
- * Backdates the session of the previous quorum leader's broker to `since`, the time of its last contact, unless it has
- * sent a heartbeat to this controller. Otherwise a new controller would give it a full session, and a frozen leader
- * would be fenced later than any other broker.
+ * Backdates a broker's last contact to `since`, unless it has already sent a heartbeat to this controller. This is used
+ * for the broker on the previous quorum leader. Otherwise the new controller would grant it a full session, so a frozen
+ * leader would be fenced later than any other frozen broker.
  */
 export function brokerSilentSince(brokerId: number, since: Millis): Command<void> {
   return ({ sessions }) => {

@@ -8,13 +8,12 @@ import type { Command, ControllerContext } from '../command.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
 
 /**
- * Registers a broker as fenced; a heartbeat unfences it. A new process of a known broker first leaves the ISRs of the
- * old process. It gets a new epoch: the offset of this command's first record. The same process may register again to
- * change its data; it keeps its epoch and state. The session starts with the first heartbeat; until then another
- * process can take the id.
+ * Registers a broker as fenced; a heartbeat unfences it. A restarted broker is first removed from its ISRs, and its new
+ * epoch is the offset of this command's first record. If the same process registers again to update its data, it keeps
+ * its epoch and state. The session starts with the first heartbeat. Until then, another process can take the id.
  *
- * `isThisProcess`: the broker runs in the controller's process. Then no other process can have its id, a session that
- * is still valid belongs to a dead process, and the new session never expires.
+ * `isThisProcess` means that the broker runs in the controller's process. No other process can then have its id, so any
+ * unexpired session belongs to a dead process. The new session never expires.
  */
 export function registerBroker(
   request: BrokerRegistrationRequest,
@@ -26,7 +25,8 @@ export function registerBroker(
     check(context, request, isThisProcess)
     const existing = image.cluster.broker(brokerId)
     const isSameProcess = existing?.incarnationId === incarnationId
-    // The previous process counts as killed only without a clean shutdown marker. An old marker means a restored disk.
+    // The previous process counts as killed only if there is no clean shutdown marker at all. A marker with an outdated
+    // epoch means that the disk was restored from a copy.
     const isKilled = isSameProcess
       ? wasKilled(existing)
       : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)
@@ -77,7 +77,7 @@ function check(context: ControllerContext, request: BrokerRegistrationRequest, i
       `Expected cluster ID ${identity.clusterId}, but got cluster ID ${request.clusterId}`,
     )
   }
-  // Negative ids mean "no broker" wherever a broker is named.
+  // Reject negative ids, because the protocol uses them to mean "no broker".
   if (request.brokerId < 0) throw new ApiError(ErrorCode.INVALID_REQUEST, `Invalid broker ID ${request.brokerId}`)
   const existing = image.cluster.broker(request.brokerId)
   if (
@@ -134,7 +134,7 @@ function checkFeatures({ image }: ControllerContext, { features }: BrokerRegistr
   }
 }
 
-/** Removes a broker for good: from all partitions and from the cluster. */
+/** Unregisters a broker and removes it from all ISRs. */
 export function unregisterBroker(brokerId: number): Command<void> {
   return context => {
     const existing = context.image.cluster.broker(brokerId)

@@ -34,7 +34,7 @@ export function registerController(request: ControllerRegistrationRequest): Comm
   }
 }
 
-/** Unregisters a controller for good. */
+/** Removes a controller's registration. */
 export function unregisterController(controllerId: number): Command<void> {
   return ({ image, identity }) => {
     if (controllerId === identity.nodeId) {

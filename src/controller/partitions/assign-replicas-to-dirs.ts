@@ -83,9 +83,9 @@ class Assigner {
   }
 
   /**
-   * Returns an error if the metadata must keep the id of a replica's lost directory for now. The broker has re-created
-   * the replica empty, so the old id is the only evidence that another disk may hold committed records. The id may
-   * change once the partition has a live leader, that is, a leader that has replayed the broker's new registration.
+   * Refuses a directory assignment while the metadata must keep the id of the replica's lost directory. The broker has
+   * re-created the replica empty, so the old id is the only evidence that another disk may hold committed records. The
+   * id may change once the partition's leader has proved to be alive by replaying the broker's new registration.
    */
   #keepOldDirectory(topicId: string, partitionId: number, directoryId: string): ErrorCode {
     const { image, sessions, reports, now } = this.#context

@@ -172,7 +172,7 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
   if (leader === partition.leader) return
   if (directory !== undefined) draft.directories = new Map(draft.directories).set(leader, directory)
   if (leader !== NO_LEADER && !draft.isr.includes(leader)) {
-    // If the new leader can commit records alone, the other replicas fall behind, so clear the ELR.
+    // Clear the ELR if the new leader can commit alone, because ELR members would then miss committed records.
     const commitsAlone = input.minIsr <= 1 && !draft.elr.includes(leader)
     draft.isr = [leader]
     draft.elr = commitsAlone ? [] : draft.elr.filter(replica => replica !== leader)

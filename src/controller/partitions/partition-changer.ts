@@ -70,7 +70,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
 export interface SequentialChanges {
   /** The partition after all changes so far. */
   partition(topic: TopicImage, partitionId: number): PartitionImage | undefined
-  /** The record of the next change of an existing partition; null if nothing changes. */
+  /** Builds the record for an existing partition's next change; null if nothing changes. */
   readonly change: PartitionChanger
 }
 

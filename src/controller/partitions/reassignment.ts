@@ -115,7 +115,7 @@ function cancel(
     const message = 'Invalid replica assignment: addingReplicas contains all replicas.'
     throw new ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
   }
-  // None of the old replicas is in sync, so going back loses records.
+  // None of the old replicas is in sync, so cancelling the reassignment would lose records.
   if (!allowsUncleanElection(context, topic.name)) {
     throw new ApiError(
       ErrorCode.INVALID_REPLICA_ASSIGNMENT,
@@ -156,7 +156,7 @@ function reassign(
   return change(topic, partitionId, { target, election: 'online' })
 }
 
-/** The ongoing reassignments of the requested topics, or of all. */
+/** Lists the ongoing reassignments, either for the requested topics or for all topics. */
 export function listPartitionReassignments(
   image: MetadataImage,
   request: ListPartitionReassignmentsRequest,

@@ -11,7 +11,7 @@ export interface ReplicaReport {
   readonly log: LogEnd | null
 }
 
-/** The reports on one partition, in one epoch without a leader. */
+/** The replica reports for one leaderless partition in one leader epoch. */
 export interface PartitionReports {
   readonly topicId: string
   readonly partitionId: number
@@ -32,7 +32,7 @@ export class ReplicaReports {
     this.#image = image
   }
 
-  /** The reports of the current leader epoch. */
+  /** Returns a partition's replica reports for its current leader epoch. */
   get(topicId: string, partitionId: number): PartitionReports | undefined {
     const reports = this.#partitions.get(`${topicId}:${partitionId}`)
     return reports !== undefined && this.#isCurrent(reports) ? reports : undefined

@@ -130,7 +130,7 @@ export class UncleanRecovery implements LogBasedElection {
     return this.#isActive(replica) && hasOnlineReplica(this.#context.image.cluster, this.#partition, replica)
   }
 
-  /** Whether a running broker has the replica in a working directory, although the metadata names another one. */
+  /** Whether a running broker holds the replica in an online directory other than the one in the metadata. */
   #isRecreated(replica: number): boolean {
     const report = this.#findReport(replica)
     if (report === undefined || !this.#isActive(replica)) return false
@@ -142,7 +142,7 @@ export class UncleanRecovery implements LogBasedElection {
     return reportsLogEnds(this.#context.image.cluster.broker(replica))
   }
 
-  /** Returns the report of the broker's current process. An earlier process may have had another disk. */
+  /** Returns a broker's report only if its current process sent it, as a restart may have changed the disk. */
   #findReport(replica: number): ReplicaReport | undefined {
     const report = this.#reports?.byBroker.get(replica)
     return report?.brokerEpoch === this.#context.image.cluster.broker(replica)?.epoch ? report : undefined

@@ -161,7 +161,7 @@ function checkName({ image }: ControllerContext, name: string, cases: TopicCases
   if (problem !== null) throw new ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem)
 }
 
-/** Partitions with the replicas that the user chose. */
+/** Builds a new topic's partitions from a manual replica assignment. */
 function assigned({ image: { cluster } }: ControllerContext, topic: RequestTopic): readonly PartitionImage[] {
   if (topic.replicationFactor !== -1) {
     const message = 'A manual partition assignment was specified, but replication factor was not set to -1.'
@@ -198,7 +198,7 @@ export function allInactive(partition: number): string {
   )
 }
 
-/** Partitions whose replicas the controller chooses. */
+/** Builds a new topic's partitions with automatic replica placement. */
 function placed({ image, config, random }: ControllerContext, topic: RequestTopic): readonly PartitionImage[] {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
     const message = 'Replication factor must be larger than 0, or -1 to use the default value.'

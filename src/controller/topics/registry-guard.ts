@@ -14,7 +14,7 @@ export function expectNoRegistry({ cluster }: MetadataImage, topic: string, rule
   throw new ApiError(ErrorCode.POLICY_VIOLATION, message)
 }
 
-/** Refuses a second partition for the topic of a registry, which needs all its records in one order. */
+/** Rejects a second partition for a schema registry's topic, because its records must be totally ordered. */
 export function checkRegistryPartitions(image: MetadataImage, topic: string, count: number): void {
   if (count > 1) expectNoRegistry(image, topic, 'must have one partition')
 }

@@ -4,9 +4,9 @@ import { LeaderRecovery } from '../../metadata/state/partition-state.js'
 import { defaultDirectory, isActiveBroker, isCordoned } from '../cluster-view.js'
 
 /**
- * Checks the replicas that a user chose for a partition. `replicationFactor` is that of the previous partitions, or
- * null for the first partition. The brokers in `holders` have a replica already, and may keep it if they are cordoned.
- * (Kafka refuses that, so none of the other replicas of such a partition can move.)
+ * Validates a partition's manual replica assignment. `replicationFactor` is the replica count of the preceding
+ * partitions, or null for the first. The brokers in `holders` already have a replica, and may keep it even if cordoned.
+ * Kafka refuses that, which blocks moving the partition's other replicas.
  */
 export function checkManualAssignment(
   cluster: ClusterImage,
@@ -37,7 +37,7 @@ export function checkManualAssignment(
   }
 }
 
-/** A new partition. The active replicas form the ISR and the first of them leads; there must be one. */
+/** Builds a new partition. Its active replicas form the ISR, and the first leads. At least one must be active. */
 export function newPartition(cluster: ClusterImage, replicas: readonly number[]): PartitionImage {
   const isr = activeReplicas(cluster, replicas)
   return {

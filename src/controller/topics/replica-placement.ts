@@ -34,7 +34,7 @@ export class ReplicaPlacer {
   #firstRack = 0
   #placed = 0
 
-  /** Uses brokers that accept replicas: registered, not shutting down, with a directory that is not cordoned. */
+  /** Places replicas only on registered brokers that are not shutting down and have an uncordoned directory. */
   constructor(cluster: ClusterImage, random: Random) {
     this.#random = random
     const byRack = new Map<string | null, { unfenced: number[]; fenced: number[] }>()

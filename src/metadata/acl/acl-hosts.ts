@@ -2,7 +2,7 @@
 
 /** A CIDR range: all addresses whose first `length` bits equal those of `bits`. */
 export interface AddressRange {
-  /** 32 or 128 binary digits. */
+  /** The address as a string of binary digits: 32 for IPv4, 128 for IPv6. */
   readonly bits: string
   readonly length: number
 }
@@ -47,7 +47,7 @@ export function addressBits(text: string): string | null {
   return bits?.startsWith(MAPPED_IPV4) ? bits.slice(MAPPED_IPV4.length) : bits
 }
 
-/** An address as Java writes it. The host of an ACL must have exactly this form: '0:0:0:0:0:0:0:1', not '::1'. */
+/** Formats an address as Java does, such as '0:0:0:0:0:0:0:1' for '::1'. ACL hosts must use exactly this form. */
 export function hostText(bits: string): string {
   const numbers = (part: RegExp) => bits.match(part)!.map(digits => Number.parseInt(digits, 2))
   if (bits.length === IPV4_BITS) return numbers(/.{8}/g).join('.')

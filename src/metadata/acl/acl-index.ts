@@ -16,11 +16,11 @@ interface Patterns {
 }
 
 /**
- * Finds ACLs with hash lookups, so that neither a check nor a change takes longer with more of them:
+ * Finds ACLs with hash lookups, so that checks and updates do not slow down as the number of ACLs grows:
  *
  *   resource type, pattern type -> name -> subject -> one ACL per operation and permission type
  *
- * Prefixes of a name and ranges around an address are looked up once for each length that is in use.
+ * Prefixed patterns and CIDR ranges take one lookup for each distinct prefix length among the ACLs.
  */
 export class AclIndex {
   readonly #patterns = new Map<number, Patterns>()
@@ -69,7 +69,7 @@ export class AclIndex {
     this.#changeNumber++
   }
 
-  /** The subjects whose ACLs apply to a client. Valid until the next change. */
+  /** Returns the principal/host keys whose ACLs apply to a client. The result is valid until the ACLs change. */
   subjectsOf(principal: string, address: string): string[] {
     const bits = addressBits(address)
     const hosts = [WILDCARD]
@@ -126,7 +126,7 @@ export function subjectOf(principal: string, host: string): string {
   return subjectKey(principal, typeof range === 'string' ? '/' : rangeKey(range))
 }
 
-/** Joins a principal and a host. The key starts with the host's length, because no separator would be safe. */
+/** Joins a principal and a host into a key. It uses a length prefix, as both may contain any separator. */
 function subjectKey(principal: string, host: string): string {
   return `${host.length} ${host}${principal}`
 }

@@ -69,7 +69,7 @@ function parse(argument: string): { readonly mechanism: ScramMechanism; readonly
   const fields = new Map<string, string>()
   for (const part of text.slice(1, -1).split(',')) {
     const at = part.indexOf('=')
-    // The error does not quote the part, because it may be the rest of a password that contains a comma.
+    // Do not quote the invalid text in the error, because it may be the rest of a password that contains a comma.
     if (at < 0) throw new FormatError('No equals sign found in a SCRAM component. Values cannot contain commas.')
     fields.set(part.slice(0, at), part.slice(at + 1).replace(/^"(.*)"$/s, '$1'))
   }

@@ -25,9 +25,9 @@ export function minIsrDefaultRecord(minInsyncReplicas: number): MetadataRecord {
 }
 
 /**
- * The first records of the metadata log: those from formatting, in a metadata transaction if metadata.version supports
- * them, so that nobody sees only a part. With eligible leader replicas, the static `min.insync.replicas` becomes a
- * dynamic default of the cluster, because the ELR depends on it.
+ * Builds the first records of the metadata log from the bootstrap records. If metadata.version allows, they are wrapped
+ * in a transaction so that they appear atomically. With the ELR feature, the static `min.insync.replicas` also becomes
+ * a dynamic cluster default, which the ELR requires.
  */
 export function activationRecords(bootstrap: readonly MetadataRecord[], minInsyncReplicas: number): MetadataRecord[] {
   let metadataVersion = METADATA_VERSION_MIN
@@ -53,8 +53,8 @@ function defaultBootstrapRecords(): MetadataRecord[] {
 }
 
 /**
- * Reads the records from formatting: from the snapshot 0-0 (Kafka 4.4 and Ottla) or from `bootstrap.checkpoint` in the
- * log directory (older versions). `partitionDirectory` is the folder of the metadata log. Throws SnapshotDamagedError.
+ * Reads the bootstrap records from snapshot 0-0 (Kafka 4.4 and Ottla), or from `bootstrap.checkpoint` in the log
+ * directory (older versions). `partitionDirectory` is the metadata log's folder. Throws SnapshotDamagedError.
  */
 export function readBootstrapRecords(disk: Disk, partitionDirectory: string): MetadataRecord[] {
   const id = { endOffset: 0, epoch: 0 }

@@ -190,7 +190,7 @@ function releaseLevel({ releaseVersion, features }: StorageFormatOptions): numbe
   )
 }
 
-/** The levels of all features, with metadata.version: those requested, otherwise the defaults. */
+/** Returns the level of every feature, including metadata.version: the requested level, or else the default. */
 function featureLevels(options: StorageFormatOptions, metadataVersion: number): Map<string, number> {
   const levels = new Map<string, number>([[METADATA_VERSION, metadataVersion]])
   const others = supportedFeatures.filter(feature => feature.name !== METADATA_VERSION)

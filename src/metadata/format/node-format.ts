@@ -49,7 +49,7 @@ export function expectNeverRan(disk: Disk, directories: readonly string[]): void
   }
 }
 
-/** The name of a folder with a log; undefined if there is none. */
+/** Returns the name of any folder in `directory` that contains a log; undefined if there is none. */
 function logIn(disk: Disk, directory: string): string | undefined {
   const isLog = (folder: string): boolean =>
     parseFolderName(folder) !== null && disk.list(`${directory}/${folder}`).some(({ name }) => name.endsWith(logSuffix))

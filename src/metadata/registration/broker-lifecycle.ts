@@ -143,7 +143,7 @@ export class BrokerLifecycle {
     if (this.#isReplaced()) this.#sendSoon()
   }
 
-  /** Whether another process has registered since, so that this one must register again. */
+  /** Returns whether another process has taken over this broker id, and if so goes back to registering. */
   #isReplaced(): boolean {
     if ((this.#state !== 'fenced' && this.#state !== 'running') || this.#otherEpoch < this.#epoch) return false
     const fields = { brokerEpoch: this.#epoch, otherEpoch: this.#otherEpoch }
@@ -172,8 +172,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Controlled shutdown. Resolves with true when the controller has moved the leaders away (or cannot), and with false
-   * after the timeout.
+   * Performs a controlled shutdown. Resolves with true once the controller has moved all leaderships that it can, or
+   * with false after the timeout.
    */
   stop(timeoutMs: Millis): Promise<boolean> {
     if (this.#state === 'stopped') return Promise.resolve(true)
@@ -319,7 +319,7 @@ export class BrokerLifecycle {
     const reason = error instanceof ApiError ? errorName(error.code) : String(error)
     const what = this.#state === 'registering' ? 'registration' : 'heartbeat'
     const detail = error instanceof Error ? error.message : undefined
-    // A timeout may only mean that there is no controller yet. Other errors are rejections.
+    // Do not treat a timeout as a refusal, because there may just be no controller yet.
     const isRefusal = what === 'heartbeat' && !(error instanceof ApiError && error.code === ErrorCode.REQUEST_TIMED_OUT)
     // Log each reason once, because retries are frequent.
     const level = this.#lastFailure === reason ? 'debug' : isRefusal ? 'warn' : 'info'

@@ -30,8 +30,9 @@ const UNREGISTERED_CHECK_MS: Millis = 1000
 const DUPLICATE_ID_PAUSE_MS: Millis = 10_000
 
 /**
- * Registers this controller whenever the metadata lacks its current process. A controller that was unregistered and is
- * not a voter stays unregistered. In Kafka it would register again, and block feature upgrades after its stop.
+ * Registers this controller whenever the metadata has no registration for its current process. A non-voter that was
+ * explicitly unregistered stays unregistered. Kafka would register it again, and the stale registration would block
+ * feature upgrades after the node has stopped.
  */
 export class ControllerRegistrar implements MetadataSubscriber {
   readonly name = 'controller registrar'
@@ -55,7 +56,6 @@ export class ControllerRegistrar implements MetadataSubscriber {
     if (delta.fromSnapshot || delta.controllers.size > 0 || delta.features.has(METADATA_VERSION)) this.#check()
   }
 
-  /** The active controller changed. */
   controllerChanged(): void {
     this.#backOff.reset()
     this.#check()

@@ -11,7 +11,7 @@ import type { ClusterImage, SupportedFeature } from '../image.js'
 
 const PREFIX = 'ottla.registry.topic:'
 
-/** Returns the feature with which a broker registers the topic of its schema registry, if it has one. */
+/** Encodes the broker's schema registry topic as a registration feature. Empty if it runs no registry. */
 export function registryFeatures(config: BrokerConfig): SupportedFeature[] {
   if (!config.get('registry.listener')) return []
   return [{ name: PREFIX + config.get('registry.topic'), minSupportedVersion: 0, maxSupportedVersion: 0 }]

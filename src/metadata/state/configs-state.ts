@@ -7,7 +7,7 @@ const resourceTypes: readonly number[] = Object.values(ResourceType)
 /** Dynamic configurations, built by replaying records. A changed map replaces the old one. */
 export class ConfigsState implements ConfigsImage {
   readonly #byType = new Map<number, Map<string, ReadonlyMap<string, string>>>()
-  /** Resources changed in this step, by type and name, with their new maps. */
+  /** The resources changed since the last `takeChanges`, with their new configs, keyed by type and name. */
   #touched = new Map<string, { readonly resource: ConfigResource; readonly config: Map<string, string> }>()
 
   of(type: number, name: string): ReadonlyMap<string, string> {

@@ -56,8 +56,8 @@ export class MetadataState implements MetadataImage {
   }
 
   /**
-   * Replays one record, or keeps it until the end of an open transaction. Throws if the record contradicts the current
-   * state, because then this node would differ from the others.
+   * Replays one record, or buffers it until the open transaction ends. Throws if the record contradicts the current
+   * state, because this node would otherwise diverge from the others.
    */
   replay(record: MetadataRecord): void {
     const transaction = this.#transaction
@@ -180,7 +180,7 @@ const replayers: {
   AbortTransactionRecord: ignore,
 }
 
-/** Copies the bytes of a record: they are views of a buffer that does not outlive the transaction. */
+/** Copies a record's byte fields, because the read buffer behind them may be reused before the transaction ends. */
 function withOwnBytes(record: MetadataRecord): MetadataRecord {
   if (record.type !== 'UserScramCredentialRecord') return record
   const { salt, storedKey, serverKey } = record.value

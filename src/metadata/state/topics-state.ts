@@ -8,7 +8,7 @@ interface OwnedTopic extends TopicImage {
   readonly partitions: PartitionImage[]
 }
 
-/** A topic that has changed in this step. It can be modified until the step ends. */
+/** A topic that has changed since the last `takeChanges`. It stays mutable until the next such call. */
 interface Touched {
   readonly before: TopicImage | null
   readonly topic: OwnedTopic
@@ -17,8 +17,8 @@ interface Touched {
 }
 
 /**
- * Topics and partitions, built by replaying records. A step consists of the records between two calls of `takeChanges`.
- * The first change of a topic in a step copies its list of partitions; later changes modify the copy.
+ * Topics and partitions, built by replaying records. Partition lists are copy-on-write: a topic's first change after
+ * `takeChanges` copies its list, and later changes modify the copy.
  */
 export class TopicsState implements TopicsImage {
   readonly #byName = new Map<string, TopicImage>()

@@ -23,7 +23,7 @@ export const ADDRESS_REFUSED = ErrorCode.NETWORK_EXCEPTION
 
 /** The shortest time between two warnings about one address. */
 const REPEAT_MS: Millis = 60_000
-/** The result of a check is kept for this many fetch timeouts. A voter repeats its request after two. */
+/** How many fetch timeouts an address check's result is cached. A voter retries after two fetch timeouts. */
 const KEPT_FETCH_TIMEOUTS = 3
 
 export interface CheckParts extends RouteParts {
@@ -75,7 +75,7 @@ export class AddressChecks {
     await pauseUntil(clock, clock.now() + config.fetchTimeoutMs / 4, check.running)
     const result = this.#currentResult(check)
     if (result?.problem === null || !raft.isLeaderOf(call.epoch)) return ask(call)
-    // With static voters, accept the update with the old address. The kraft.version upgrade needs its directory id.
+    // With static voters, apply the update but keep the old address, as a kraft.version upgrade needs the directory id.
     if (raft.kraftVersion === 0) await ask({ ...call, endpoints: endpointsOf(voters(), call.voter.id) })
     const error = result === null ? ErrorCode.REQUEST_TIMED_OUT : ADDRESS_REFUSED
     const hint = { epoch: call.epoch, leaderId: config.nodeId, leaderEndpoints: config.localEndpoints }
@@ -95,13 +95,13 @@ export class AddressChecks {
       return
     }
     this.#ownUpdateAt = clock.now() + 2 * config.fetchTimeoutMs
-    // The request is rejected only when the node stops.
+    // Ignore a rejected promise, which only means that the node is stopping.
     const error = (await this.update(call).catch(() => null))?.response.error
     if (error === ErrorCode.NONE) this.#ownUpdateEpoch = epoch
     else if (error !== ADDRESS_REFUSED) this.#ownUpdateAt = clock.now() + config.fetchTimeoutMs / 8
   }
 
-  /** Logs on a follower that the leader has refused its address. */
+  /** Warns that the leader has refused this follower's address. */
   noteRefusal(leaderId: number): void {
     const { nodeId, localEndpoints, listenerName } = this.#parts.config
     const address = addressOn(localEndpoints, listenerName)
@@ -118,8 +118,8 @@ export class AddressChecks {
 
   async #run({ voter }: UpdateVoterCall, check: Check): Promise<void> {
     const { config, clock, survey, probe } = this.#parts
-    // Let the followers test the leader's address. The leader probes itself only if no follower reports, because that
-    // probe would pass for "localhost" and may fail behind a NAT.
+    // Let the followers test the leader's address. A self-probe is only the fallback if no follower reports, because it
+    // would pass for "localhost" and may fail behind a NAT.
     const links = voter.id === config.nodeId ? await survey.run('all') : []
     const reports = links.filter(({ to, address }) => to === voter.id && address === describeAddress(check.address))
     const { problem } = reports.find(link => link.problem === null) ?? reports[0] ?? (await probe(voter, check.address))

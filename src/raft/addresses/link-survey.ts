@@ -41,7 +41,7 @@ export class LinkSurvey {
     return (await Promise.all(surveys)).flat()
   }
 
-  /** Probes a voter at `named`, then at its other addresses. Returns why `named` failed, and a working address. */
+  /** Probes a voter at `named`, then at its other addresses. Returns any error at `named` and a working address. */
   async #reach(voter: ReplicaKey, named: Address): Promise<{ problem: string | null; found: Address | null }> {
     const { config, clock, routes, probe } = this.#parts
     // Use only part of the request timeout for probing, because the leader is waiting for this node's report.

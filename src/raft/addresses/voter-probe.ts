@@ -1,9 +1,10 @@
 /**
- * Finds out whether a certain node answers at an address.
+ * Checks whether the expected voter responds at an address.
  *
- * The probe is a pre-vote, which Kafka understands too. It names the cluster, the node and its directory, and any other
- * receiver rejects it. A receiver compares the node only if the epoch is not below its own, and adopts a higher epoch.
- * So the probe first asks in epoch 0, and then in the epoch that the receiver has named. That changes nothing there.
+ * The probe is a pre-vote request, which Kafka understands too. It carries the cluster, node and directory ids, so any
+ * other receiver rejects it. The probe must use exactly the receiver's epoch: with a lower epoch the receiver skips the
+ * identity check, and a higher one would be adopted. So the probe first uses epoch 0 to learn the receiver's epoch,
+ * then asks again with that epoch. Neither request changes the receiver's state.
  */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { ReplicaKey } from '../../metadata/voters.js'
@@ -12,7 +13,7 @@ import { failureOf } from '../network/channel.js'
 
 /** The maximum number of requests per probe. Retries are needed if an election raises the epoch meanwhile. */
 const ATTEMPTS_MAX = 4
-/** A problem is cut to this length, because it may quote text from the peer. */
+/** The maximum length of a probe's error message, which may quote text from the peer. */
 const PROBLEM_LENGTH_MAX = 200
 
 export interface ProbeResult {

@@ -26,7 +26,7 @@ export interface RouteParts {
 
 interface Route {
   detour: Address | null
-  /** Whether the node has answered at the named address since the last search began. */
+  /** Whether the node has answered at its voter set or leader-supplied address since the last search began. */
   isDirect: boolean
   /** The earliest time of the next search for the voter's address; Infinity during a search. */
   searchAt: Millis

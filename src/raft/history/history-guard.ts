@@ -99,8 +99,8 @@ export class HistoryGuard {
   }
 
   /**
-   * Periodically sends this node's history to the bootstrap servers if it is the sole voter after `recover-quorum`. A
-   * sole voter calls nobody otherwise, so a second quorum among those servers would go unnoticed.
+   * If this node is the sole voter after `recover-quorum`, periodically sends its history to the bootstrap servers. A
+   * sole voter sends no other requests, so it would otherwise not notice a second quorum among those servers.
    */
   announceRecovery(): void {
     const { own, raft, config, clock } = this.#options
@@ -122,7 +122,7 @@ export class HistoryGuard {
     return peer === null || this.#compareHistory(peer) === null
   }
 
-  /** Whether the sender has different records under one of our epoch numbers, so that its fetch must not count. */
+  /** Whether the sender's log has different records for one of our epochs. If so, its fetch must not count. */
   hasReusedEpoch(request: Tagged): boolean {
     return findReusedEpoch(this.#own.history.spans, HISTORY_TAG.read(request)?.spans ?? []) !== undefined
   }
@@ -245,7 +245,7 @@ export class HistoryGuard {
 
   // Helpers for both inbound and outbound calls
 
-  /** This node's history, shortened as it is sent to peers, so that both sides compare the same spans. */
+  /** This node's history in the shortened form that peers receive, so that both sides compare the same spans. */
   get #own(): { readonly history: NodeHistory; readonly fields: Tagged } {
     const { current } = this.#options.own
     if (this.#told?.of !== current) {

@@ -23,7 +23,7 @@ export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: Snapsh
  * agree with the log, because Kafka or an earlier version may have changed the folder without updating them.
  */
 export class HistoryReader {
-  /** Whether `add` also needs the batches before the snapshot, because the saved spans do not reach it. */
+  /** Whether `add` also needs the batches that the snapshot covers, because the saved history ends too early. */
   readonly needsWholeLog: boolean
   readonly #saved: SavedHistory
   readonly #committed: EpochEndOffset | null
@@ -42,7 +42,7 @@ export class HistoryReader {
     this.needsWholeLog = (this.#saved.spans.at(-1)?.endOffset ?? 0) < endOffset
   }
 
-  /** Takes the next batch of the log. */
+  /** Adds the log's next batch to the history. */
   add(buffer: Buffer, position: number): void {
     const span = spanOfBatch(buffer, position)
     const isCovered =

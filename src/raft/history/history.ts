@@ -20,7 +20,7 @@ export interface EpochSpan {
   readonly epoch: number
   readonly startOffset: number
   readonly endOffset: number
-  /** The timestamp at `startOffset`, ms since 1970. */
+  /** The timestamp of the batch at `startOffset`, in ms since 1970. */
   readonly timeMs: number
   /** Whether `startOffset` is the first offset of the epoch. If so, `timeMs` identifies the epoch. */
   readonly isFromStart: boolean

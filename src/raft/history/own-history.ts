@@ -19,7 +19,7 @@ import {
 import { CommittedFile, writeHistoryFile } from './history-files.js'
 import { spanOfSnapshot } from './history-reader.js'
 
-/** The history of a running node. It follows each change of the log, and keeps its two files up to date. */
+/** Tracks this node's log history as the log changes, and saves it in `quorum-history` and `quorum-committed`. */
 export class OwnHistory {
   readonly #disk: Disk
   readonly #folder: string

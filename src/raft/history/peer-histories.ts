@@ -17,7 +17,7 @@ interface PeerComparison {
 /** Remembers the result of the last history comparison with each peer. */
 export class PeerHistories {
   readonly #comparisons = new Map<number, PeerComparison>()
-  /** How long a result stays valid. Later, the peer may have another disk. */
+  /** How long a comparison result stays valid. It expires because the peer's disk may be replaced. */
   readonly #validMs: Millis
 
   constructor(validMs: Millis) {
@@ -35,7 +35,7 @@ export class PeerHistories {
     return comparison !== undefined && now - comparison.at < this.#validMs ? comparison : null
   }
 
-  /** Whether the peer has committed records beyond `end`. A log that ends there must not win an election. */
+  /** Whether the peer has committed records beyond `end`. If so, a candidate whose log ends there must not win. */
   isAhead(nodeId: number, end: EpochEndOffset, now: Millis): boolean {
     const comparison = this.recent(nodeId, now)
     return comparison?.committed != null && !comparison.isForeign && compareSnapshots(comparison.committed, end) > 0

@@ -80,7 +80,7 @@ export class CommitFeed {
     for (const { listener } of this.#readings) listener.onCaughtUp?.()
   }
 
-  /** Keeps a batch that this node appended until it is committed and delivered. */
+  /** Caches a locally appended batch until it is committed and delivered. */
   remember(appended: CommittedBatch): void {
     this.#own.set(appended.baseOffset, appended)
   }
@@ -154,7 +154,7 @@ export class CommitFeed {
     const resume = (deliver: () => void): void =>
       this.#events.onLoaded(() => {
         this.#isLoading = false
-        // Committed records never change, but a snapshot may have replaced them during the read.
+        // Skip the delivery if a snapshot replaced these records during the read.
         if (offset >= this.#log.logStartOffset) deliver()
         this.advance(this.#highWatermark)
       })
@@ -210,7 +210,7 @@ export class CommitFeed {
     for (const reading of this.#readings) {
       const known = reading.leader
       if (known !== null && known.leaderId === leader.leaderId && known.epoch === leader.epoch) continue
-      // Report a missing leader only to listeners that knew one.
+      // Report the loss of the leader only to listeners that currently know a leader.
       if (leader.leaderId === -1 && (known === null || known.leaderId === -1)) continue
       if (threshold !== null && reading.next <= threshold) {
         isToldToAll = false

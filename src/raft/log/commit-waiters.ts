@@ -16,12 +16,12 @@ export class CommitWaiters {
     })
   }
 
-  /** Resolves the callers that wait for offsets up to `offset`, which all listeners have received. */
+  /** Resolves the waiters for offsets up to `offset`. All listeners must already have received those records. */
   committed(offset: number): void {
     for (const waiter of this.#take(waiter => waiter.offset <= offset)) waiter.resolve()
   }
 
-  /** Rejects the callers of epochs in which this node no longer leads. Their records may still be committed. */
+  /** Rejects the waiters whose epoch this node no longer leads. Their records may still get committed. */
   lost(isLost: (epoch: number) => boolean, errorOf: (epoch: number) => Error): void {
     for (const waiter of this.#take(waiter => isLost(waiter.epoch))) waiter.reject(errorOf(waiter.epoch))
   }

@@ -6,7 +6,7 @@ import type { RaftLog } from './raft-log.js'
 export interface DiskLimits {
   /** The disk counts as stalled while a write or sync has been pending for longer than this. */
   readonly stallMs: Millis
-  /** A node takes no more records or snapshot parts from the leader while this many bytes wait for their write. */
+  /** The node stops fetching records and snapshots from the leader while this many bytes are unwritten. */
   readonly unwrittenBytesMax: number
 }
 
@@ -47,7 +47,7 @@ export class DiskWatch {
     work.then(end, end)
   }
 
-  /** Counts bytes that were appended to a file of the metadata log until they are written. */
+  /** Adds appended bytes to the unwritten byte count. They are subtracted once the write completes. */
   noteAppend(bytes: number): void {
     if (this.#log.isWritten) return
     this.#unwrittenBytes += bytes

@@ -1,7 +1,7 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { OutboundCall } from './raft-calls.js'
 
-/** A request without a response so far. */
+/** A request in flight. */
 export interface CallUnderWay {
   readonly correlationId: number
   readonly nodeId: number
@@ -11,8 +11,8 @@ export interface CallUnderWay {
 }
 
 /**
- * Allows one request per node at a time, and none during the retry backoff after a failure. A change of role forgets
- * all requests, because their responses no longer matter.
+ * Allows one request per node at a time, and none during the retry backoff after a failure. A role change discards all
+ * pending requests, because their responses no longer matter.
  */
 export class QuorumConnections {
   readonly #requestTimeoutMs: Millis

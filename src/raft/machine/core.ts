@@ -119,8 +119,8 @@ export class RaftCore {
   }
 
   /**
-   * Whether this node may become leader. Voters may. So may a node that was removed by a record that is not known to be
-   * committed: its log may be needed to commit that record (Ongaro's thesis, 4.2.2).
+   * Whether this node may become leader. Every voter may. A removed voter also may until its removal is known to be
+   * committed, because its log may be needed to commit the removal (Ongaro's thesis, 4.2.2).
    */
   get mayLead(): boolean {
     if (this.isVoter) return true
@@ -215,7 +215,7 @@ export class RaftCore {
     return this.#now + Math.max(0, turn) * TURN_MS + (turn > 0 ? this.random(TURN_MS) : 0)
   }
 
-  /** Sends a request unless the receiver has one in flight or is in backoff. Returns whether it was sent. */
+  /** Sends a request, unless the node has a request pending or is in backoff. Returns whether it was sent. */
   call(nodeId: number, address: Address | null, call: OutboundCall): boolean {
     if (address === null || this.connections.readyAt(nodeId) > this.#now) return false
     const correlationId = this.connections.begin(nodeId, call, this.#now)
@@ -260,7 +260,7 @@ export class RaftCore {
     this.positions.requestSync()
   }
 
-  /** The replica that this node voted for in this epoch. Null if it has not voted, or has won the epoch itself. */
+  /** The replica that this node voted for in this epoch. Null if it has not voted, or has won the election. */
   get #voted(): ReplicaKey | null {
     const role = this.#role
     if (role.name === 'candidate') return this.local
@@ -330,7 +330,7 @@ export class RaftCore {
   loseProspective(role: ProspectiveRole): void {
     if (role.leaderId !== -1 && role.leaderId !== this.config.nodeId && role.leaderEndpoints.length > 0) {
       const follower = this.#followerRole(role.leaderId, role.leaderEndpoints, role.voted)
-      // The voters that refused had not heard of the resignation yet, so try again soon.
+      // Retry soon, because the voters that refused had not yet heard of the leader's resignation.
       if (role.leaderHasResigned) follower.fetchDeadline = this.#soon()
       this.#enter({ ...follower, leaderHasResigned: role.leaderHasResigned }, this.#epoch)
     } else {
@@ -471,8 +471,8 @@ export class RaftCore {
   }
 
   /**
-   * Learns epoch and leader from a message. Returns false, and changes nothing, if the message contradicts a known
-   * leader: then a peer violates the protocol.
+   * Updates the epoch and leader from a message. If the message contradicts the known leader, which is a protocol
+   * violation, returns false and changes nothing.
    */
   learn(epoch: number, leaderId: number, endpoints: readonly RaftEndpoint[], from: string): boolean {
     if (epoch < this.#epoch) return true

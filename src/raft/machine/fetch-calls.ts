@@ -119,7 +119,7 @@ export function serveParked(core: RaftCore): void {
   }
 }
 
-/** Raises the high watermark if a majority has more records. */
+/** Advances the leader's high watermark to the offset that a majority of voters has reached. */
 export function advanceLeader(core: RaftCore, leader: LeaderRole): void {
   if (leader.progress.advance()) core.positions.raiseHighWatermark(leader.progress.highWatermark)
 }
@@ -149,7 +149,7 @@ export function handleFetchSnapshot(core: RaftCore, call: FetchSnapshotCall): Fe
 
 // Follower
 
-/** The next request to the leader: a fetch, or a part of a snapshot. */
+/** Builds the follower's next request to the leader: Fetch or FetchSnapshot. */
 export function nextFetch(
   core: RaftCore,
   follower: FollowerRole | null,
@@ -196,8 +196,8 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
     }
     follower.snapshot = { id, position: 0, size: -1 }
   } else {
-    // A voter with a stalled disk appends only committed records. If commits depend on this voter, its log then stops
-    // growing, so its syncs catch up and it can acknowledge records again.
+    // A voter with a stalled disk appends only committed records. If commits depend on this voter, its log therefore
+    // stops growing. That lets its syncs catch up, so that it can acknowledge records again.
     const isCommitted = (batch: FetchedBatch): boolean => batch.lastOffset < response.highWatermark
     const batches = call.replica.id < 0 ? response.batches.filter(isCommitted) : response.batches
     if (!appendFetched(core, follower, { ...response, batches })) return false

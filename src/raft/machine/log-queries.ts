@@ -11,7 +11,6 @@ export interface ElectionState {
   readonly voted: ReplicaKey | null
 }
 
-/** An epoch and its end offset. */
 export interface EpochEndOffset {
   readonly epoch: number
   readonly endOffset: number

@@ -7,7 +7,7 @@ import { nextFetch, serveParked } from './fetch-calls.js'
 import type { FollowerRole, LeaderRole, ResignedRole } from './roles.js'
 import { ownVoterCall, settleChange } from './voter-calls.js'
 
-/** Limits the role changes in one step. One change can cause another, but never this many. */
+/** A loop guard for chained role changes within one step. A correct machine never reaches it. */
 const ROLE_CHANGES_MAX = 20
 
 /** Does everything that is due, and returns the next deadline. */
@@ -125,8 +125,8 @@ function pollResigned(core: RaftCore, role: ResignedRole): Millis {
 }
 
 /**
- * Requests votes only when the log is synced. Voters grant the same candidate their vote again after its restart, so it
- * must not lose records in a power failure.
+ * Requests votes, but only once the log is synced. Votes stay valid across the candidate's restart, so a power failure
+ * must not shorten the log for which they were granted.
  */
 function sendVotes(core: RaftCore, missing: readonly number[], preVote: boolean): Millis {
   let next = Infinity
@@ -154,7 +154,7 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
     if (core.role.name === 'prospective' && !follower.leaderHasResigned) askBootstrapServers(core)
     return Infinity
   }
-  // Fetch only when the previous records are on disk: the next fetch tells the leader that they are.
+  // Fetch only after the previous records are on disk, because the next fetch acknowledges them to the leader.
   const isUnsynced = core.syncedOffset < core.endOffset && !core.isAnonymous
   if (isUnsynced || core.disk.isFull) return core.mayLead ? follower.fetchDeadline : Infinity
   // Send no fetch while a fully received snapshot is being installed.
@@ -195,7 +195,7 @@ function fetchAnonymously(core: RaftCore, follower: FollowerRole, address: Addre
   return retryAt(core, follower.leaderId)
 }
 
-/** Lists the addresses of the other voters and of the remaining bootstrap servers, which get negative ids. */
+/** Lists the addresses of the other voters and any further bootstrap servers. The latter get negative ids. */
 function knownPlaces(core: RaftCore) {
   const { config, history } = core
   const places: { readonly nodeId: number; readonly address: Address }[] = []
@@ -231,7 +231,7 @@ function fetchFromAnybody(core: RaftCore): Millis {
   if (leader !== null && !places.some(place => place.nodeId === core.leaderId)) {
     places.push({ nodeId: core.leaderId, address: leader })
   }
-  // Ask one node at a time. A late response is still useful.
+  // Ask one node at a time. Keep waiting for a pending request, because even a late response is useful.
   const busy = places.filter(place => connections.isBusy(place.nodeId, core.now))
   if (busy.length > 0) return Math.min(...busy.map(place => connections.readyAt(place.nodeId)))
   const ready = places.filter(place => connections.readyAt(place.nodeId) <= core.now)

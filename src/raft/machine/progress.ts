@@ -105,7 +105,7 @@ export class LeaderProgress {
     if (replica !== undefined && matchesVoter(replica.key, this.#local)) replica.endOffset = endOffset
   }
 
-  /** A replica fetches from `fetchOffset`, so it has everything below. `leaderEnd` is the leader's log end offset. */
+  /** Records that a replica has all records below `fetchOffset`. `leaderEnd` is the leader's log end offset. */
   recordFetch(key: ReplicaKey, fetchOffset: number, leaderEnd: number, now: Millis): void {
     const replica = this.#replicaOf(key, now)
     if (this.#isDuplicate(replica, key, now)) return
@@ -121,7 +121,7 @@ export class LeaderProgress {
     this.recordContact(key, now)
   }
 
-  /** A fetch of records or of a snapshot shows that the replica is alive and accepts this leader. */
+  /** Records a Fetch or FetchSnapshot from a replica as proof that it is alive and accepts this leader. */
   recordContact(key: ReplicaKey, now: Millis): void {
     const replica = this.#voters.get(key.id)
     if (replica === undefined || !matchesVoter(replica.key, key) || this.#isDuplicate(replica, key, now)) return
@@ -198,8 +198,9 @@ export class LeaderProgress {
   }
 
   /**
-   * Whether a fetch comes from a second process with the id of a static voter. That process does not vote, so its log
-   * must not count for a commit. Another directory id is accepted once the previous one has stopped fetching.
+   * Whether a fetch comes from a second process that uses a static voter's id. That process does not vote, so its log
+   * must not count towards the high watermark. A new directory id is accepted once fetches with the old one have
+   * stopped.
    */
   #isDuplicate({ fetchingDirectoryId, lastFetchTime }: Replica, key: ReplicaKey, now: Millis): boolean {
     const isOtherDisk = fetchingDirectoryId !== null && hasDirectory(key) && key.directoryId !== fetchingDirectoryId

@@ -191,7 +191,7 @@ export interface UpdateVoterResult extends QuorumHint {
   readonly api: 'updateVoter'
 }
 
-/** A replica in a DescribeQuorum response. Times are those of `step`; -1 for never. */
+/** A replica in a DescribeQuorum response. Times use the raft machine's clock; -1 means never. */
 export interface QuorumReplica {
   readonly key: ReplicaKey
   /** The replica's log end offset; -1 if unknown. */
@@ -222,7 +222,7 @@ export type OutboundResult =
   | UpdateVoterResult
   | DescribeQuorumResult
 
-/** The header of a fetched batch, with the changes in its control records. */
+/** A fetched batch's header fields, and any voter or kraft.version changes that the batch contains. */
 export interface FetchedBatch {
   readonly baseOffset: number
   readonly lastOffset: number
@@ -237,7 +237,7 @@ export interface FetchedResult extends Omit<FetchResult, 'read'> {
   readonly handle: unknown
 }
 
-/** A part of a snapshot. `handle` stands for the bytes. */
+/** A fetched snapshot chunk. `handle` is an opaque reference to its bytes. */
 export interface FetchedSnapshotResult extends Omit<FetchSnapshotResult, 'bytesMax'> {
   readonly byteCount: number
   readonly handle: unknown

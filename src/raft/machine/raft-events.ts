@@ -87,7 +87,7 @@ export type RaftEffect =
   | { readonly type: 'sync'; readonly token: number }
   /** Everything below this offset is committed. */
   | { readonly type: 'highWatermark'; readonly offset: number }
-  /** `epochStartOffset` is the start of the new epoch if this node leads, otherwise null. */
+  /** The leader changed. `epochStartOffset` is the new epoch's first offset if this node leads, otherwise null. */
   | {
       readonly type: 'leaderChanged'
       readonly leaderId: number

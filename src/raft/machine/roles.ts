@@ -16,7 +16,7 @@ export interface UnattachedRole {
   readonly electionDeadline: Millis
 }
 
-/** Sends pre-votes, to find out whether it would win an election. */
+/** The role of a node that sends pre-votes to find out whether it would win an election. */
 export interface ProspectiveRole {
   readonly name: 'prospective'
   readonly leaderId: number
@@ -40,7 +40,7 @@ export interface ParkedFetch {
   readonly deadline: Millis
 }
 
-/** A voter change with a waiting client. */
+/** A voter set change in progress, whose request is waiting for a response. */
 export interface PendingChange {
   readonly kind: 'addVoter' | 'removeVoter'
   readonly ticket: Ticket

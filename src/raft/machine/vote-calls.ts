@@ -49,8 +49,8 @@ function votingRole(role: RaftRole): VotingRole {
 }
 
 /**
- * Counts a vote. Returns whether the response was useful. The role has not changed since the request, because a role
- * change forgets all requests.
+ * Counts a vote, and returns whether the response was usable. The role is the same as when the request was sent,
+ * because a role change discards all pending requests.
  */
 export function handleVoteResponse(core: RaftCore, from: number, response: VoteResult): boolean {
   const role = core.role

@@ -156,7 +156,7 @@ export function handleNewVoterVersions(core: RaftCore, from: number, response: A
   return true
 }
 
-/** Starts to remove a voter. Returns an error, or null if the response follows when the record is committed. */
+/** Starts removing a voter. Returns an error response, or null if the response is deferred until the commit. */
 export function handleRemoveVoter(core: RaftCore, ticket: Ticket, call: RemoveVoterCall): ChangeVoterResult | null {
   const respond = responder('removeVoter')
 
@@ -192,8 +192,7 @@ export function handleUpdateVoter(core: RaftCore, call: UpdateVoterCall): Update
   if (isMalformed || core.addressOf(call.endpoints) === null) return respond(ErrorCode.INVALID_REQUEST)
   const { voters, kraftVersion } = core.history
   if (kraftVersion < 1) {
-    // With kraft.version 0, the log has no record for a voter update. The leader keeps the update in memory for the
-    // upgrade.
+    // kraft.version 0 has no log record for a voter update, so keep the update in memory until the upgrade.
     if (leader.pending !== null || leader.progress.highWatermark === -1) return respond(ErrorCode.REQUEST_TIMED_OUT)
     if (!isVoter(voters, call.voter)) return respond(ErrorCode.VOTER_NOT_FOUND)
     leader.reported.set(call.voter.id, call)
@@ -276,7 +275,7 @@ function end(core: RaftCore, leader: LeaderRole, pending: PendingChange, error: 
   core.response(pending.ticket, { api: pending.kind, error, message: null })
 }
 
-/** The voter change that this node must request from the leader for itself; null if none. */
+/** Returns the request with which this node adds, removes or updates its own voter entry; null if none is due. */
 export function ownVoterCall(
   core: RaftCore,
   leaderKnows: boolean,

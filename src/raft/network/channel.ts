@@ -25,7 +25,7 @@ export class CallFailedError extends Error {
   }
 }
 
-/** Translates an error of a sender for the raft machine. */
+/** Converts a send error to the raft machine's CallFailure. */
 export function failureOf(error: unknown): CallFailure {
   return error instanceof CallFailedError ? error.failure : 'disconnected'
 }

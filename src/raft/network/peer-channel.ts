@@ -16,8 +16,8 @@ export interface PeerChannelOptions {
 }
 
 /**
- * Connections to the other nodes of the quorum. Each node has up to three: one for fetches, which the leader may hold,
- * one for surveys of links, and one for other requests. They are opened on demand.
+ * Connections to the other quorum nodes, opened on demand. There are up to three per node: one for fetches, which may
+ * long-poll, one for connectivity surveys, and one for all other requests.
  */
 export class PeerChannel implements RaftChannel {
   readonly #options: PeerChannelOptions
@@ -63,7 +63,7 @@ export class PeerChannel implements RaftChannel {
       return await (await connection).send(api, minVersion, request)
     } catch (error) {
       if (error instanceof UnsupportedVersionError) {
-        // Every controller serves Vote. A peer without it is no old voter, but another kind of listener.
+        // Every controller version serves Vote, so a peer that lacks it is not a controller listener.
         if (error.isApiMissing && api.name === 'Vote')
           throw new CallFailedError('disconnected', 'that is no controller listener')
         throw new CallFailedError('unsupportedVersion', error.message)

@@ -11,7 +11,7 @@ export class Refusals {
     else this.#nodes.delete(nodeId)
   }
 
-  /** A node sent a request, so it is up. EndQuorumEpoch does not count, because its sender may be shutting down. */
+  /** Marks a request's sender as up. EndQuorumEpoch is ignored, because its sender may be shutting down. */
   heard(call: InboundCall): void {
     if (call.api === 'fetch' || call.api === 'fetchSnapshot') this.#nodes.delete(call.replica.id)
     else if (call.api === 'vote') this.#nodes.delete(call.candidate.id)

@@ -1,4 +1,4 @@
-/** Converts requests of peers for the raft machine, and its results to responses. */
+/** Converts peers' wire requests to raft machine calls, and the results back to wire responses. */
 
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { AddRaftVoterRequest, AddRaftVoterResponse } from '#protocol/messages/add-raft-voter.js'
@@ -314,7 +314,7 @@ export async function answerUpdateVoter(
   return { errorCode: response.error, currentLeader }
 }
 
-/** Answers DescribeQuorum. `wallTimeOf` converts a time of the machine to milliseconds since 1970. */
+/** Answers DescribeQuorum. `wallTimeOf` converts a `Clock.now()` time to milliseconds since 1970. */
 export async function answerDescribeQuorum(
   ask: Ask,
   request: DescribeQuorumRequest,

@@ -12,8 +12,8 @@ import type { RaftLog } from '../log/raft-log.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /**
- * Receives a snapshot from the leader in parts, then replaces the log with it. It also keeps the parts in memory, so
- * that the installation reads no file. They are smaller than the image that is built from them.
+ * Receives a snapshot from the leader in chunks, then replaces the log with it. The chunks are also kept in memory, so
+ * that installation needs no disk read. This is affordable because they are smaller than the resulting image.
  */
 export class SnapshotReceiver {
   readonly #disk: Disk
@@ -48,8 +48,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Checks the snapshot, makes it durable and lets the log start after it. Returns null if it is damaged: then it was
-   * deleted. `beforeReplacing` gets the checked snapshot while the log is unchanged.
+   * Verifies the snapshot, makes it durable and restarts the log at its end offset. If the snapshot is damaged, deletes
+   * it and returns null. `beforeReplacing` is called after verification, before the log changes.
    */
   install(id: SnapshotId, beforeReplacing: (snapshot: OpenedSnapshot) => void): OpenedSnapshot | null {
     const file = this.#file

@@ -16,7 +16,7 @@ import {
 export interface StoredSnapshot {
   readonly id: SnapshotId
   readonly sizeInBytes: number
-  /** The time of the newest record, ms since 1970; null if the header is damaged, undefined until it is read. */
+  /** The newest record's timestamp. Null if the snapshot header is damaged; undefined until it has been read. */
   timestamp: number | null | undefined
 }
 
@@ -61,7 +61,7 @@ export class SnapshotStore {
     return `${this.#directory}/${snapshotFileName(id)}`
   }
 
-  /** Adds a complete file. */
+  /** Registers a fully written snapshot file. */
   add(id: SnapshotId, sizeInBytes: number, timestamp?: number): void {
     this.#snapshots = this.#snapshots.filter(snapshot => !sameSnapshot(snapshot.id, id))
     this.#snapshots.push({ id, sizeInBytes, timestamp })

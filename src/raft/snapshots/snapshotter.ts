@@ -33,7 +33,7 @@ export interface SnapshotterOptions {
   readonly quorumAt: (endOffset: number) => { readonly kraftVersion: number; readonly voters: VoterSet | null }
   /** Returns the offset below which all records are committed. */
   readonly highWatermark: () => number
-  /** Called for a new snapshot, before any record is deleted because of it. */
+  /** Called after a snapshot is written, and before the log records that it covers are deleted. */
   readonly onWritten: (endOffset: number) => void
   /** Called after old snapshots were deleted, along with the log records before the oldest remaining snapshot. */
   readonly onCleaned: () => void
@@ -136,7 +136,7 @@ export class SnapshotGenerator {
         writer.append(record)
         if (++count % RECORDS_PER_TURN === 0) {
           await this.#turn()
-          // Queued writes are in memory, so do not get ahead of the disk.
+          // Wait for the disk, so that queued writes do not pile up in memory.
           if (!log.isWritten) await log.whenWritten()
           if (this.#isClosed) return writer.discard()
         }
