@@ -3,7 +3,7 @@ import { SESSION_PATH } from '../ui/api.js'
 import { api, Card, Form, Notice, Page, TextField, useSession } from '../ui/index.js'
 import { setKey } from '../ui/session.js'
 
-/** The URL stays as it is, so a shared link opens after the login. */
+/** The login form. It leaves the URL unchanged, so a shared link opens after the login. */
 export function Login({ hasExpired }: { hasExpired: boolean }) {
   const usesToken = useSession().login === 'token'
   const [username, setUsername] = useState('')

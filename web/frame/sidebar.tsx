@@ -7,13 +7,13 @@ import { useStore } from '../ui/store.js'
 import { switchTheme, theme } from '../ui/theme.js'
 import { AREAS, type Area } from './areas.js'
 
-/** Forgets the key at once, even if the server does not respond. The session then ends by its timeout. */
+/** Logs out without waiting for the server. If the request fails, the server's session expires by its timeout. */
 function logOut(): void {
   api('DELETE', SESSION_PATH).catch(() => {})
   setKey(null)
 }
 
-/** On a phone, a bar at the top with a menu. */
+/** The main navigation. On a phone, it becomes a top bar with a menu. */
 export function Sidebar({ current }: { current: Area }) {
   const { login, user, nodeId, isReadOnly } = useSession()
   const [isOpen, setOpen] = useState(false)

@@ -6,7 +6,7 @@ import { theme } from './theme.js'
 
 export interface Series {
   readonly label: string
-  /** One for each time. Null leaves a gap. */
+  /** One value for each item of the chart's `times`. Null leaves a gap in the line. */
   readonly values: readonly (number | null)[]
 }
 
@@ -14,12 +14,12 @@ interface ChartProps {
   label: string
   /** Milliseconds since 1970, ascending. */
   times: readonly number[]
-  /** At most three. */
+  /** The lines to draw, at most three. */
   series: readonly Series[]
   format?(value: number): string
 }
 
-/** Lines over time. The caption has the values under the pointer, or the latest ones. */
+/** A line chart over time. Its caption shows the values under the pointer, or else the latest values. */
 export function Chart({ label, times, series, format = formatNumber }: ChartProps) {
   const box = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed' | null>(null)

@@ -6,7 +6,7 @@ import { ErrorNotice, Notice } from './notice.js'
 import { isTemporary, Poller } from './poller.js'
 
 export interface Resource<T> {
-  /** Undefined until the first response. Stays after a temporary error. */
+  /** The latest response, or undefined before the first. A temporary error does not clear it. */
   readonly data: T | undefined
   readonly error: ApiError | undefined
   /** No response for this path has arrived yet. */
@@ -27,7 +27,7 @@ export function refreshAll(): void {
   for (const poller of pollers) void poller.request()
 }
 
-/** The response to a GET request; none is sent while `path` is null. Retries after temporary errors. */
+/** Loads `path` with a GET request, and retries after temporary errors. Sends nothing while `path` is null. */
 export function useData<T>(path: string | null, { pollMs, keepsPrevious = false }: DataOptions = {}): Resource<T> {
   const [state, setState] = useState<{ path?: string; data?: T; error?: ApiError }>({})
   const active = useRef<Poller<T>>(null)
@@ -58,7 +58,7 @@ export function useData<T>(path: string | null, { pollMs, keepsPrevious = false 
   }
 }
 
-/** Shows that a resource is loading, forbidden, missing or out of date, and passes its data to `children`. */
+/** Renders `children` with the data of a resource. Shows a placeholder while it loads, and any error. */
 export function Loaded<T>({ of, children }: { of: Resource<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, reload } = of
   if (data === undefined) return error === undefined ? <Loading /> : <ErrorNotice error={error} onRetry={reload} />

@@ -21,14 +21,14 @@ export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save',
   useLayoutEffect(() => {
     const opener = document.activeElement
     element.current!.showModal()
-    // The page is inert until the dialog has left it.
+    // Restore the focus only after the dialog is removed, because a modal dialog makes the page inert.
     return () => queueMicrotask(() => restoreFocus(opener))
   }, [])
   const submit = async () => {
     try {
       if ((await onSubmit!()) === false) return
     } catch (error) {
-      // The user closed the dialog while its request was in progress.
+      // If the user has closed the dialog during the request, show the error as a toast.
       if (element.current === null) notify(messageOf(error), 'bad')
       throw error
     }

@@ -26,7 +26,7 @@ export function Button({ kind, icon, isSmall, writes, children, ...rest }: Butto
   )
 }
 
-/** The button is not shown where browsers offer no clipboard: without TLS on hosts other than localhost. */
+/** Copies text. Hidden on plain HTTP pages other than localhost, where browsers offer no clipboard. */
 export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }) {
   if (!isSecureContext) return null
   const copy = () =>
@@ -76,7 +76,7 @@ interface TextFieldProps extends FieldProps<string> {
   min?: number
   max?: number
   step?: number | 'any'
-  /** Any number of values; the browser offers those that contain the text. */
+  /** Values for autocompletion. Only those that contain the typed text are offered. */
   suggestions?: readonly string[]
 }
 
@@ -144,7 +144,7 @@ export interface FormProps {
   onSubmit(): unknown
   canSubmit?: boolean
   isDestructive?: boolean
-  /** More buttons. */
+  /** Extra buttons, shown before the submit button. */
   actions?: ComponentChildren
   children?: ComponentChildren
 }

@@ -11,7 +11,7 @@ const TIME_UNITS = [
   [1000, 's'],
 ] as const
 
-/** 1,234,567. Pass 64-bit integers as text. Only numbers below 100 keep a decimal place. */
+/** Formats a number as 1,234,567. Numbers below 100 keep one decimal place. Pass 64-bit integers as text. */
 export function formatNumber(value: Maybe<number | bigint | string>): string {
   if (value === null || value === undefined) return NONE
   const rounded = typeof value === 'number' ? Number(value.toFixed(Math.abs(value) < 100 ? 1 : 0)) : value

@@ -1,4 +1,4 @@
-/** What views are made of. web/README.md has an example. */
+/** The components and helpers that views import. web/README.md has an example. */
 export { ApiError, api, get, messageOf } from './api.js'
 export { Chart, type Series } from './chart.js'
 export { Loaded, type Resource, refreshAll, useData } from './data.js'

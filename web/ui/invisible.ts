@@ -1,26 +1,23 @@
 /**
- * Keys, names and errors come from other people. One U+202E in them reverses the rest of a line, and a space without
- * width makes two names look alike. The page therefore shows such characters as escapes, as the commands do.
+ * Shows invisible characters as escapes, because keys, names and errors are untrusted text. For example, U+202E
+ * reverses the rest of a line, and a zero-width space makes two different names look alike.
  */
 import { options, type VNode } from 'preact'
 
-/** Tabs and line breaks stay. So do the joiners U+200C and U+200D, which emoji and several scripts need. */
+/** The characters to escape. Excludes tabs, line breaks, and the joiners U+200C and U+200D, which emoji need. */
 const INVISIBLE = /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}\u00ad\u200b\u2028\u2029\u2060-\u2064\ufeff]/gu
 const TEXT_ATTRIBUTES = ['title', 'aria-label', 'placeholder']
 
-/** Writes invisible characters as JSON and the filter language write them. */
+/** Replaces invisible characters with Unicode escapes, which are valid in JSON and in filters. */
 export function visible(text: string): string {
   return text.replace(INVISIBLE, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
-/**
- * From now on, all text is escaped on its way into the document, so no view can forget it. The data, the values of
- * form fields and the addresses of links keep the real characters.
- */
+/** Installs a Preact hook that escapes all rendered text. Form values and link addresses are not changed. */
 export function escapeInvisibleText(): void {
   const previous = options.vnode
   options.vnode = vnode => {
-    // Preact wraps each text in a node that has no type, and the text in place of its properties.
+    // Preact represents text as a node whose `type` is null and whose `props` is the string.
     const node = vnode as { type: VNode['type'] | null; props: unknown }
     if (typeof node.props === 'string') node.props = visible(node.props)
     else if (typeof node.type === 'string') escapeAttributes(node.props as Record<string, unknown>)

@@ -13,9 +13,9 @@ interface Parent {
 interface PageProps extends Parent {
   title: string
   description?: ComponentChildren
-  /** The list to which this page belongs. */
+  /** A link back to the parent list. */
   back?: { readonly label: string; readonly href: string }
-  /** With tabs, the head of the page is one line: the way back, the title, the tabs and the actions. */
+  /** If set, the back link, the title, these tabs and the actions share one line. */
   tabs?: ComponentChildren
   actions?: ComponentChildren
 }
@@ -53,7 +53,7 @@ export function Page({ title, description, back, tabs, actions, children }: Page
   )
 }
 
-/** A box with an h2. A Table in it reaches to its edges. */
+/** A box with an optional heading. A Table inside it extends to the edges of the box. */
 export function Card({
   title,
   actions,
@@ -72,7 +72,7 @@ export function Card({
   )
 }
 
-/** A row of Stat. */
+/** Lays out Stat components in a row. */
 export function Stats({ children }: Parent) {
   return <dl class="stats">{children}</dl>
 }

@@ -1,6 +1,6 @@
 import { type Params, url } from './router.js'
 
-/** The URLs with which areas refer to each other. */
+/** Builds the URLs for links between views. */
 export const links = {
   topic: (topic: string) => url('/topics', { topic }),
   messages: (topic: string, more: Params = {}) => url('/messages', { topic, ...more }),

@@ -1,4 +1,4 @@
-/** The part of a chart that needs uPlot. It is a script of its own. */
+/** Draws a chart with uPlot. This module is loaded lazily, when the first chart is shown. */
 import uPlot from 'uplot'
 import type { Series } from './chart.js'
 import { formatTime } from './format.js'
@@ -11,7 +11,7 @@ export interface Plot {
 
 interface PlotOptions {
   readonly lines: number
-  /** Removes the plot. */
+  /** Aborting this signal destroys the plot. */
   readonly signal: AbortSignal
   format(value: number): string
   onPoint(index: number | null): void

@@ -10,7 +10,7 @@ const PAUSE_MS_MAX = 15_000
 
 export interface PollerOptions<T> {
   readonly path: string
-  /** Undefined: request once. */
+  /** The polling interval. If undefined, polling stops after the first success or permanent error. */
   readonly pollMs: number | undefined
   onData(data: T): void
   onError(error: ApiError): void
@@ -32,7 +32,7 @@ export class Poller<T> {
     this.#options = options
   }
 
-  /** Replaces a request in progress, whose response may be older than a change that the user just made. */
+  /** Sends the request now. Aborts a request in progress, whose response might predate the user's latest change. */
   async request(): Promise<void> {
     this.stop()
     this.#round = new AbortController()

@@ -9,7 +9,7 @@ export type Params = Readonly<Record<string, string | number | boolean | null | 
 
 const current = new Store(new URL(location.href))
 
-/** For links and for the API: url('/api/topic', { topic }). */
+/** Builds a URL with a query, for links and API calls: url('/api/topic', { topic }). */
 export function url(path: string, params: Params = {}): string {
   const given = Object.entries(params).filter(([, value]) => value !== null && value !== undefined && value !== false)
   const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString()
@@ -28,7 +28,7 @@ export function navigate(to: string, { replace = false } = {}): void {
   current.set(target)
 }
 
-/** Adds no entry to the history, unless `push` is set. */
+/** Changes parameters of the current URL. Adds an entry to the browser's history only if `push` is set. */
 export function setParams(changes: Params, { push = false } = {}): void {
   navigate(urlWith(changes), { replace: !push })
 }
@@ -46,7 +46,7 @@ export function useParam(name: string, byDefault = ''): [string, (value: string)
   return [useParams().get(name) ?? byDefault, value => setParams({ [name]: value === byDefault ? null : value })]
 }
 
-/** From now on, ordinary links within the console do not reload the page. */
+/** Intercepts clicks on links within the console, so that they navigate without reloading the page. */
 export function startRouter(): void {
   addEventListener('popstate', () => current.set(new URL(location.href)))
   addEventListener('click', event => {

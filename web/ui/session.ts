@@ -12,7 +12,7 @@ export interface Session {
   readonly isReadOnly: boolean
 }
 
-/** The key is not a cookie, because browsers send cookies to every port of a host. */
+/** The session key. It is kept in localStorage, because browsers would send a cookie to every port of the host. */
 export const credentials = new Store({ key: recall('key'), hasExpired: false })
 
 export const SessionContext = createContext<Session | null>(null)

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
-/** A value that lives outside of components. */
+/** An observable value that components share. `useStore` renders a component again when the value changes. */
 export class Store<T> {
   #value: T
   readonly #listeners = new Set<() => void>()
@@ -34,7 +34,7 @@ export function useStore<T>(store: Store<T>): T {
   return store.value
 }
 
-/** Reads localStorage, which browsers may forbid. */
+/** Reads a value from localStorage. Returns null if it is missing or the browser forbids access. */
 export function recall(name: string): string | null {
   try {
     return localStorage.getItem(`ottla.${name}`)
@@ -48,6 +48,6 @@ export function remember(name: string, value: string | null): void {
     if (value === null) localStorage.removeItem(`ottla.${name}`)
     else localStorage.setItem(`ottla.${name}`, value)
   } catch {
-    // The value lasts until the page is closed.
+    // The browser may forbid localStorage. The setting is then lost when the page closes.
   }
 }

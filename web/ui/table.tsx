@@ -10,9 +10,9 @@ type Value = string | number | bigint | null | undefined
 
 export interface Column<Row> {
   readonly title: string
-  /** Makes the column sortable. The filter searches the values that are text. */
+  /** Returns the value by which the column sorts. The table's filter also searches it if it is a string. */
   value?(row: Row): Value
-  /** By default the cell shows the value. */
+  /** Renders the cell. By default, the cell shows the result of `value`. */
   cell?(row: Row): ComponentChildren
   /** Aligned right, with separators, and sorted in descending order first. */
   readonly isNumeric?: boolean
@@ -32,10 +32,10 @@ interface TableProps<Row> {
   rowKey(row: Row): string | number
   /** Shows a filter field with this label. */
   filterLabel?: string
-  /** The default order: a title in lower case, after "-" for descending order. Without it, that of `rows`. */
+  /** The default sort column: its title in lower case, prefixed with "-" for descending order. */
   sort?: string
   pageSize?: number
-  /** The URL has the parameters filter, sort and page. A second table on a page needs a prefix for them. */
+  /** A prefix for the URL parameters filter, sort and page. Needed if a page has several tables. */
   prefix?: string
   /** Controls next to the filter. */
   toolbar?: ComponentChildren
@@ -59,7 +59,7 @@ function filtered<Row>(rows: readonly Row[], columns: readonly Column<Row>[], fi
   })
 }
 
-/** Rows without a value come last in both directions. */
+/** Sorts the rows by the column that `sort` names. Rows without a value come last in both directions. */
 function sorted<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort: string): readonly Row[] {
   const read = columns.find(({ title }) => title.toLowerCase() === sort.replace(/^-/, ''))?.value
   if (read === undefined) return rows
@@ -181,7 +181,7 @@ function Body<Row>({ rows, columns, rowKey, isSelected }: TableProps<Row>) {
   )
 }
 
-/** The buttons are never `disabled`, because they would lose the focus. */
+/** The Previous and Next buttons. They use `aria-disabled`, because a `disabled` button loses the focus. */
 export function Pager(props: { page: number; size: number; count: number; onTurn(page: number): void }) {
   const { page, size, count, onTurn } = props
   const last = Math.min(count, page * size)

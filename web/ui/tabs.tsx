@@ -4,7 +4,7 @@ import { urlWith, useParams } from './router.js'
 interface Tab<Id extends string = string> {
   readonly id: Id
   readonly label: string
-  /** By default the current URL with `tab=ID`, and without the filter, order and page of its table. */
+  /** The link of the tab. Defaults to the current URL with `tab=ID`, without the parameters filter, sort and page. */
   readonly href?: string
 }
 
@@ -32,7 +32,7 @@ export function Tabs({ label, tabs, current }: { label: string; tabs: readonly T
   )
 }
 
-/** Connects the pages about one topic, which belong to three areas. */
+/** The tabs that link the overview, the messages and the configs of a topic. */
 export function TopicTabs({ topic, current }: { topic: string; current: 'overview' | 'messages' | 'configs' }) {
   const tabs = [
     { id: 'overview', label: 'Overview', href: links.topic(topic) },

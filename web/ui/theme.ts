@@ -20,7 +20,7 @@ export function startTheme(): void {
   prefersDark.addEventListener('change', () => apply(recall('theme')))
 }
 
-/** After a switch back to the theme of the system, the page follows the system again. */
+/** Toggles between light and dark. If the result is the system's theme, the page follows the system again. */
 export function switchTheme(): void {
   const other = theme.value === 'dark' ? 'light' : 'dark'
   remember('theme', other === systemTheme() ? null : other)

@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib'
 import { HttpError } from '../../base/http.js'
 import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
 
-/** The areas of web/frame/areas.tsx. */
+/** The paths that serve index.html. They must match AREAS in web/frame/areas.tsx. */
 const PAGE_PATHS = ['/', '/topics', '/messages', '/groups', '/schemas', '/configs', '/access', '/nodes', '/timeline']
 const PAGE = 'index.html'
 
@@ -34,11 +34,11 @@ const SECURITY_HEADERS = {
   'referrer-policy': 'same-origin',
 }
 
-/** The routes are public: the files hold no data, and the login form is one of them. */
+/** Returns the routes for static files. They need no login: the files hold no data, and include the login form. */
 export function assetRoutes(folder: URL = builtFolder()): Route[] {
   let files: Promise<Map<string, Buffer>> | undefined
   const serve = async (name: string, request: HttpRequest): Promise<HttpResponse> => {
-    // All files are read at once, so that they still fit together after the package is upgraded under a running node.
+    // Read all files at once, so that upgrading the package under a running node cannot mix two versions.
     files ??= readAll(folder).catch((error: NodeJS.ErrnoException) => {
       files = undefined
       throw error.code === 'ENOENT' ? new HttpError(503, 'the console is not built: run npm run build') : error
@@ -52,7 +52,7 @@ export function assetRoutes(folder: URL = builtFolder()): Route[] {
   ]
 }
 
-/** This module runs as part of a script in dist/bundle, or as dist/src/services/console/assets.js. */
+/** Locates the built page, both from a bundled script in dist/bundle and from the unbundled module in dist/src. */
 function builtFolder(): URL {
   return new URL(import.meta.url.endsWith('.cjs') ? 'console/' : '../../../bundle/console/', import.meta.url)
 }
@@ -74,7 +74,7 @@ function responseOf(files: ReadonlyMap<string, Buffer>, name: string, acceptEnco
   const headers = {
     ...SECURITY_HEADERS,
     'content-type': CONTENT_TYPES[extname(name)]!,
-    // All other names contain the hash of their content.
+    // Every file but index.html has a content hash in its name, so browsers can cache it forever.
     'cache-control': name === PAGE ? 'no-cache' : 'public, max-age=31536000, immutable',
     vary: 'accept-encoding',
     ...(encoding === undefined ? {} : { 'content-encoding': encoding }),

@@ -8,10 +8,10 @@ import { Sessions } from './sessions.js'
 import { type Identity, User } from './user.js'
 
 const REFUSAL_DELAY_MS: Millis = 100
-/** Enough for any OAuth token. */
+/** The size limit of a login request. It is large enough for any OAuth token. */
 const LOGIN_BYTES_MAX = 65536
 
-/** Everybody acts with one identity, after showing the token if there is one. */
+/** All users share one Kafka identity. If `token` is set, they must enter it to log in. */
 export interface SharedLogin {
   readonly identity: Identity
   readonly token: string | null
@@ -40,7 +40,7 @@ export class ConsoleLogins {
     return !('token' in this.#login) || this.#login.token !== null
   }
 
-  /** What the page asks for. */
+  /** The kind of credentials that the login form asks for. */
   get kind(): 'none' | 'password' | 'token' {
     if (!this.isRequired) return 'none'
     return 'logIn' in this.#login && this.#login.takesPasswords() ? 'password' : 'token'
@@ -65,12 +65,12 @@ export class ConsoleLogins {
     this.#sessions.end(keyOf(request))
   }
 
-  /** Null if the sender must log in. */
+  /** Returns the user of a request, or null if the sender must log in. */
   async userOf(request: HttpRequest): Promise<User | null> {
     if (!this.isRequired) return this.#shared
     const key = keyOf(request)
     if (!(await this.#sessions.use(key)?.user.identity.isValid())) this.#sessions.end(key)
-    // The session may also have ended during the check.
+    // Look the session up again, because it may have ended during the await.
     return this.#sessions.use(key)?.user ?? null
   }
 

@@ -1,4 +1,4 @@
-/** The console of a node. */
+/** Starts the console that runs inside a node, with the logins and TLS settings of one of its listeners. */
 
 import type { Broker } from '../../broker/create-broker.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
@@ -19,7 +19,7 @@ import type { PersonalLogin } from './logins.js'
 import { CLIENT, startConsole } from './server.js'
 import type { Identity } from './user.js'
 
-/** Rejects with a message for the user. */
+/** Starts the console of a node. On failure, it rejects with a message meant for the user. */
 export async function startNodeConsole(parts: ServiceParts, registry: RegistryServer | null): Promise<HttpServer> {
   const { config, listener, logins, logger } = parts
   const token = config.get('console.token') || null
@@ -42,7 +42,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
   const personal: PersonalLogin = {
     takesPasswords: () => logins.takesPasswords,
     logIn: async (credentials, clientAddress) => {
-      // `logIn` tolerates a token that has just expired, but brokers would give its session no time for a request.
+      // Refuse a token that has just expired. `logIn` tolerates it, but brokers would end its session at once.
       const current = async () => {
         const login = await logins.logIn(credentials, clientAddress)
         return login !== null && login.validUntil > wallTime() ? login : null
@@ -86,7 +86,7 @@ function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, t
   }
 }
 
-/** A container may not reach the address that it advertises, so the console connects to the bound one instead. */
+/** Builds the client settings. They use the node's bound address: a container may not reach its advertised one. */
 async function clientSettingsOf(
   node: Broker,
   listener: LoginListener,
@@ -104,7 +104,7 @@ async function clientSettingsOf(
   return { ...CLIENT, bootstrap: [own], security, network: { ...network, connect } }
 }
 
-/** Uses the current stores of the listener for each connection. */
+/** Returns a TLS context that uses the listener's current key store and trust store for each new connection. */
 async function clientTlsOf(node: Broker, { name, hasSasl }: LoginListener, network: Network): Promise<TlsContext> {
   const engine = await network.loadTls!()
   const { rootCertificates } = await import('node:tls')

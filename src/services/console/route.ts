@@ -1,4 +1,4 @@
-/** What the server of the console and its routes know of each other. */
+/** The interface between the console's server and its routes. */
 
 import type { Method } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
@@ -18,23 +18,23 @@ export interface ConsoleRoute {
   handle(request: HttpRequest, context: ConsoleContext): Promise<unknown>
 }
 
-/** A route for a link, which cannot carry the key of a session. It checks a ticket that a user got before. */
+/** A route for a download link. A link cannot send the session key, so the route checks a one-time ticket instead. */
 export interface TicketRoute extends Route {
   readonly takesTicket: true
 }
 
-/** The view of one user. It is the same object for all their requests, so a WeakMap can keep caches with it. */
+/** The client and settings of one user. All their requests get the same object, so it can key a WeakMap of caches. */
 export interface ConsoleContext {
-  /** Has the permissions of the user. Its connections are shared, so requests must not wait in the broker. */
+  /** A client with the user's permissions. Avoid long polls, which would block the user's other requests. */
   readonly client: Client
   readonly settings: ClientSettings
-  /** Null if people share an identity. */
+  /** Null if the console has no personal logins. */
   readonly userName: string | null
   /** Null without a schema registry. */
   readonly registry: RegistryAccess | null
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
   readonly node: Broker | null
-  /** Only the console of a node has one. It has all topics and groups, whatever the user may see. */
+  /** The node's rates and lags; absent for `ottla console`. They are not filtered by the user's permissions. */
   readonly history?: Pick<History, 'moments'>
   /** Aborted when the context ends. */
   readonly signal: AbortSignal

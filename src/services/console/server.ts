@@ -35,7 +35,7 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
   const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]
-  // Browsers do not send the key of a session by themselves, so pages of other sites cannot use a login.
+  // Check the origin only if there is no login. With a login, other sites lack the session key, which is no cookie.
   const guard = (request: HttpRequest): void => {
     if (!logins.isRequired) checkOrigin(request, host, 'give the console a token')
   }

@@ -3,10 +3,7 @@ import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 
 /** A session ends if it is not used for this long. */
 export const IDLE_MS: Millis = 8 * 3_600_000
-/**
- * The most sessions of one user, and of all users. At a limit, a further login ends the least recently used session of
- * that user, or of anybody.
- */
+/** The limits on sessions per user and in total. A login above a limit ends the least recently used session. */
 export const USER_SESSIONS_MAX = 100
 const SESSIONS_MAX = 1000
 
@@ -15,17 +12,17 @@ interface Entry<T> {
   readonly expiry: Timer
 }
 
-/** The people who are logged in, by a random key. */
+/** The login sessions. Each is identified by a random key. */
 export class Sessions<T extends { readonly name: string | null; close(): void }> {
   readonly #clock: Clock
-  /** By the hash of the key, in the order of their last use. */
+  /** The sessions by the hash of their key, least recently used first. */
   readonly #entries = new Map<string, Entry<T>>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Returns the key. */
+  /** Opens a session and returns its key. */
   open(value: T): string {
     const all = [...this.#entries]
     const own = all.filter(([, entry]) => entry.value.name === value.name)

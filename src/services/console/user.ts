@@ -3,13 +3,13 @@ import type { Broker } from '../../broker/create-broker.js'
 import { Client } from '../../kafka-client/client.js'
 import type { ConsoleContext } from './route.js'
 
-/** Whose permissions the console uses, and how it connects with them. */
+/** A Kafka identity on whose behalf the console connects to the cluster. */
 export interface Identity {
-  /** Null if people share the identity. */
+  /** The user name, or null if all users share this identity. */
   readonly name: string | null
   /** False after the password has changed or the token has expired. */
   isValid(): Promise<boolean>
-  /** The current run of the node. Throws HttpError if it does not serve. */
+  /** Returns the current broker instance, or null for `ottla console`. Throws HttpError if the node is down. */
   node(): Broker | null
   connect(node: Broker | null): Promise<Pick<ConsoleContext, 'settings' | 'registry' | 'history'>>
 }
@@ -42,7 +42,7 @@ export class User {
 
   close(): void {
     this.#current?.end.abort()
-    // The request that asked for the context has reported its error.
+    // Ignore a failure to connect here: the request that created the context has already reported it.
     this.#current?.context.then(({ client }) => client.close()).catch(() => {})
     this.#current = null
   }

@@ -33,7 +33,7 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
   const offered = [...new Set([...(OPERATIONS[acl.resourceType] ?? []), 'all', ...own])]
   const operations = chosen.filter(operation => offered.includes(operation))
   const save = async () => {
-    // With a pasted space, the ACL would look right and match nothing. Stored names stay as they are.
+    // Trim edited fields, because an ACL with a pasted space would look right but match nothing.
     const typed = (key: keyof typeof NEW) => (acl[key] === row?.[key] ? acl[key] : acl[key].trim())
     const resource = isCluster ? { name: 'kafka-cluster', pattern: 'literal' } : { name: typed('name') }
     const common = { ...acl, ...resource, principal: typed('principal'), host: typed('host') }

@@ -3,7 +3,7 @@ import { api, Badge, Card, Loaded, useData } from '../../ui/index.js'
 import { AclDialog } from './acl-dialog.js'
 import { EditableTable, type Kind } from './editable-table.js'
 
-/** Describes the resource in words, because a prefix and a name that ends in * are different things. */
+/** Describes the resource in words. "orders*" would be ambiguous: it could be a prefix or a literal name. */
 function resourceOf({ resourceType, name, pattern }: AclRow): string {
   if (pattern === 'prefixed') return `${resourceType}s starting with ${name}`
   return name === '*' ? `all ${resourceType}s` : `${resourceType} ${name}`

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { Button, type Column, Dialog, Empty, notify, Table } from '../../ui/index.js'
 
 export interface EditorProps<Row> {
-  /** Null for a new one. */
+  /** The row to edit, or null to add a row. */
   row: Row | null
   onClose(): void
 }

@@ -59,13 +59,13 @@ export function Quotas() {
 
 function QuotaDialog({ row, onClose }: EditorProps<Quota>) {
   const [owner, setOwner] = useState('user')
-  /** By entity type or by the key of a limit. */
+  /** The text of the edited fields, keyed by entity type or quota name. */
   const [typed, setTyped] = useState<Record<string, string>>({})
   const field = (key: string) => ({
     value: typed[key] ?? String(row?.values[key] ?? ''),
     onChange: (text: string) => setTyped(old => ({ ...old, [key]: text })),
   })
-  // With a pasted space, the quota would look right and apply to nobody. Only an empty field means the default.
+  // Trim names, because a quota with a pasted space would apply to nobody. An empty field means the default quota.
   const nameOf = (type: string) => (typed[type] ? typed[type].trim() : null)
   const entity = row?.entity ?? Object.fromEntries(owner.split(' ').map(type => [type, nameOf(type)]))
   const limits = LIMITS.filter(({ isOfIp = false }) => isOfIp === 'ip' in entity)

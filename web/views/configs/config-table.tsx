@@ -18,7 +18,7 @@ import {
 import { EditDialog, OptionFacts, ResetDialog } from './option-dialogs.js'
 import { sourceText, Value } from './setting.js'
 
-/** Editing null adds an option that the broker does not list, such as one for a listener. */
+/** The open dialog. `edit: null` adds an option that the broker does not list, such as a listener's option. */
 type Action = { readonly edit: ConfigOption | null } | { readonly reset: ConfigOption }
 
 export function ConfigTable(resource: { type: ConfigType; name: string }) {
@@ -90,7 +90,7 @@ function columnsOf(type: ConfigType, start: (action: Action) => void): Column<Co
       )}
     </div>
   )
-  // Brokers report the options of listeners as read-only, also those that were set while they ran.
+  // An option that is set on this resource is always editable: brokers report listener options as read-only.
   const actionsCell = (row: ConfigOption) =>
     row.isReadOnly && row.source !== type ? (
       <span class="hint">read-only</span>

@@ -27,7 +27,7 @@ export function OptionFacts({ option }: { option: ConfigOption }) {
   )
 }
 
-/** The server holds back a change that may delete records. The user's consent then applies only to that change. */
+/** Submits a config change. If the server says that it may delete records, asks the user to confirm that change. */
 function useChange(resource: Props<unknown>['resource'], option: string, value: string | null) {
   const change = JSON.stringify([option, value])
   const [heldBack, setHeldBack] = useState('')

@@ -11,7 +11,7 @@ export function sourceText(source: string): string {
   return SOURCES[source] ?? source
 }
 
-/** "7 d" for retention.ms=604800000. Null if that would not help. */
+/** Formats a time or size with a unit: "7 d" for retention.ms=604800000. Null for other options and small values. */
 export function inUnits(name: string, value: string): string | null {
   const number = Number(value)
   if (!Number.isSafeInteger(number) || number < 1000) return null

@@ -18,7 +18,7 @@ import { shortList } from '../shared/lists.js'
 /** Old clients may commit offsets with an empty group id. */
 export const NO_NAME = '(no name)'
 
-/** All other states mean that a rebalance is in progress or cannot start. */
+/** The badge colours of group states. Unlisted states, which indicate a rebalance, are shown as warnings. */
 const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Empty: 'neutral', Dead: 'neutral' }
 const TYPES = [{ value: '', label: 'All types' }, 'classic', 'consumer', 'share', 'streams']
 
@@ -45,7 +45,7 @@ export function GroupState({ state }: { state: string }) {
   return <Badge tone={TONES[state] ?? 'warning'}>{state || 'Unknown'}</Badge>
 }
 
-/** With `topic`: the groups that have offsets in it, and their lag there. */
+/** Lists the groups. With `topic`, lists only the groups with offsets in that topic, and their lag in it. */
 export function GroupList({ topic }: { topic?: string }) {
   const listing = useData<GroupListing>(url('/api/groups', { topic }), { pollMs: 3000 })
   const [type, setType] = useParam('type')

@@ -155,7 +155,7 @@ function Offset({ group, topic, partition, offset, lag }: GroupPartition & { gro
   )
 }
 
-/** In a share group, several members read the same partition. */
+/** Maps each partition to its assigned clients. In a share group, a partition can have several. */
 function clientsByPartition(members: readonly GroupMember[]): Map<string, string[]> {
   const clients = new Map<string, string[]>()
   for (const { id, clientId, partitions } of members) {

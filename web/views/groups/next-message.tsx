@@ -22,7 +22,7 @@ export function linkToNext(waiting: Waiting): string {
   return url('/groups', { ...waiting })
 }
 
-/** Leads to the message at which a group waits, or says why there is none. */
+/** Redirects to the next message that a group will consume, or explains why there is none. */
 export function NextMessagePage({ group, topic, partition, offset }: Waiting) {
   const next = useData<NextMessage>(url('/api/groups/next-message', { topic, partition, offset }))
   const linkOf = ({ offset, outcome }: NextMessage) =>

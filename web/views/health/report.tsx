@@ -8,7 +8,7 @@ const STATUSES: Record<Check['status'], { readonly label: string; readonly tone:
   error: { label: 'Error', tone: 'bad' },
 }
 
-/** The page on which to continue after a finding. */
+/** For each kind of finding, the link to the page where the user can investigate it. */
 const NEXT_PAGES: readonly { readonly label: string; readonly href: string; readonly ids: Finding['id'][] }[] = [
   {
     label: 'Show unhealthy topics',

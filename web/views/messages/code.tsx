@@ -1,4 +1,4 @@
-/** The colours of JSON, and the mark on the text that was searched. */
+/** Syntax highlighting for JSON, and highlighting of search matches. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { tokensOf } from './json-text.js'
@@ -8,24 +8,24 @@ const COLORED_LENGTH_MAX = 50_000
 
 export const TYPE_NAMES: Readonly<Record<string, string>> = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' }
 
-/** From the first index up to the second. */
+/** A range of characters: the start index and the exclusive end index. */
 export type Range = readonly [number, number]
 
 const NUMBER_FORMATS = ['short', 'integer', 'long', 'float', 'double']
 
-/** Whether the text of a format is JSON. A number is. */
+/** Whether content of this format is shown as JSON. That includes schema formats and numbers. */
 export function isJsonFormat(format: string): boolean {
   return format === 'json' || format in TYPE_NAMES || NUMBER_FORMATS.includes(format)
 }
 
 export function matchIn(text: string, search: string): Range | null {
   if (search === '') return null
-  // An index into the text in small letters would be wrong after an İ, which becomes two characters.
+  // Use a regular expression instead of toLowerCase(), which turns İ into two characters and so shifts indexes.
   const match = new RegExp(search.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'i').exec(text)
   return match && [match.index, match.index + match[0].length]
 }
 
-/** `start` is the index of `text` in the whole text, to which `match` refers. */
+/** Highlights the part of `text` within `match`. If `text` is a slice of the searched text, `start` is its index. */
 export function marked(text: string, match: Range | null, start = 0): ComponentChildren {
   if (match === null || match[1] <= start || match[0] >= start + text.length) return text
   const [from, to] = [Math.max(0, match[0] - start), match[1] - start]

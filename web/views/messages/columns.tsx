@@ -16,7 +16,7 @@ export interface Columns {
   toggle(path: string): void
 }
 
-/** One line for each topic, the latest choice first. The name of a topic has no space. */
+/** Reads the saved columns from localStorage: one line "TOPIC PATH,PATH" per topic, most recent first. */
 function rememberedLines(): string[] {
   return recall('columns')?.split('\n') ?? []
 }
@@ -29,7 +29,7 @@ export function useColumns(topic: string): Columns {
       .find(isOwn)
       ?.slice(topic.length + 1) ?? ''
   const text = inUrl ?? remembered()
-  // Whoever gets the address of the page sees the same columns.
+  // Copy the saved columns into the URL, so that a shared link shows the same columns.
   useLayoutEffect(() => {
     if (inUrl === null && text !== '') setParams({ columns: text })
   }, [inUrl, text])
@@ -54,7 +54,7 @@ function toggled(paths: readonly string[], path: string): readonly string[] {
 interface ColumnsProps {
   topic: string
   columns: Columns
-  /** The paths that are offered. */
+  /** The field paths that the dialog offers as columns. */
   known: readonly string[]
 }
 
@@ -84,7 +84,7 @@ function ColumnsDialog({ topic, columns, known, onClose }: ColumnsProps & { onCl
     const typedPath = offered.length === 1 && !/^(key|value|headers)\b/.test(wanted) ? offered[0]! : wanted
     const paths = [...new Set(wanted === '' ? chosen : [...chosen, typedPath])]
     if (paths.length > COLUMNS_MAX) throw new Error(TOO_MANY)
-    // The server knows the syntax of paths.
+    // Let the server validate a typed path, by scanning one message with it.
     if (wanted !== '') await api('POST', url('/api/messages/scan', { topic }), { columns: paths, limit: 1 })
     columns.set(paths)
   }

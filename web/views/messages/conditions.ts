@@ -5,21 +5,21 @@ import { isJsonFormat } from './code.js'
 import type { Steps } from './json-text.js'
 
 const IDENTIFIER = /^(?!(in|null|true|false)$)[A-Za-z_]\w*$/
-/** The texts in a filter or a path. */
+/** Matches the string literals in a filter or a path. */
 export const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i
 const LONG_MAX = 2n ** 63n - 1n
-/** The filter is part of the URL, and servers refuse long ones. */
+/** Longer values get no filter button, because the filter goes into the URL and servers refuse long URLs. */
 const LITERAL_LENGTH_MAX = 1000
 
-/** `value.items[0].price` or `headers["trace-id"]`, as the server writes the paths that it offers. */
+/** Formats a field path in the server's notation, such as `value.items[0].price` or `headers["trace-id"]`. */
 export function pathOf(root: string, steps: Steps): string {
   const stepText = (step: string | number) =>
     typeof step === 'string' && IDENTIFIER.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`
   return root + steps.map(stepText).join('')
 }
 
-/** A whole key, value or header as JSON. Undefined if it has fields of its own. */
+/** Converts a key, value or header to a JSON scalar. Returns undefined for objects, lists and long content. */
 export function jsonOf(content: Content | null): string | undefined {
   if (content === null) return 'null'
   if (content.isCut || content.text.length > LITERAL_LENGTH_MAX) return undefined
@@ -27,7 +27,7 @@ export function jsonOf(content: Content | null): string | undefined {
   return /^\s*[[{]/.test(content.text) ? undefined : content.text.trim()
 }
 
-/** The condition that the field has this value. An item of a list may be at any index. */
+/** Builds a filter that matches messages whose field equals `json`. A list item matches at any index. */
 export function conditionOf(root: string, steps: Steps, json: string | undefined): string | undefined {
   const literal = json === undefined ? undefined : literalOf(json)
   return literal && visible(comparison(root, steps, literal))
@@ -39,28 +39,28 @@ function comparison(root: string, steps: Steps, literal: string): string {
   return `${pathOf(root, steps.slice(0, at))}.exists(item, ${comparison('item', steps.slice(at + 1), literal)})`
 }
 
-/** A number keeps its digits, because it stays text. The filter takes a quoted number for that number. */
+/** Converts a JSON scalar to a filter literal without rounding. Huge integers, NaN and Infinity are quoted. */
 function literalOf(json: string): string | undefined {
   if (json.length > LITERAL_LENGTH_MAX) return undefined
   if (/^-?\d+$/.test(json) && BigInt(json.replace('-', '')) > LONG_MAX) return `"${json}"`
   if (NUMBER.test(json) || /^(null|true|false)$/.test(json)) return json
   if (/^(NaN|-?Infinity)$/.test(json)) return `"${json}"`
   try {
-    // CEL lacks two escapes of JSON: \/ and the pairs of surrogates.
+    // Re-encode the string, because CEL does not accept JSON's escapes for slashes and surrogate pairs.
     return JSON.stringify(JSON.parse(json))
   } catch {
     return undefined
   }
 }
 
-/** Both conditions. */
+/** Joins a filter and a condition with &&, adding parentheses if needed and avoiding a repeated condition. */
 export function narrowed(filter: string, condition: string): string {
   if (filter === '' || filter === condition) return condition
   if (/\|\||\?|\bor\b/i.test(outermost(filter))) return `(${filter}) && ${condition}`
   return ` && ${filter} && `.includes(` && ${condition} && `) ? filter : `${filter} && ${condition}`
 }
 
-/** The filter without its texts, and without what it has in brackets. */
+/** Removes string literals and bracketed parts from a filter, which leaves its top-level operators. */
 function outermost(filter: string): string {
   let depth = 0
   const characters = [...filter.replace(QUOTED, '')].filter(character => {

@@ -5,7 +5,7 @@ import { TYPE_NAMES } from './code.js'
 import { optionsOf } from './filters.js'
 import { indented } from './json-text.js'
 
-/** With the format 'schema' but neither a subject nor an id, the schema is named as in the original message. */
+/** A key or value being edited. The format 'schema' without a subject or id reuses the original message's schema. */
 export interface Draft extends Omit<ContentInput, 'format'> {
   readonly format: Exclude<ContentInput['format'], 'bytes'> | 'null'
 }
@@ -44,7 +44,7 @@ const ROWS_MAX = 16
 /** Short objects and lists stay on one line. */
 const LINE_WIDTH = 50
 
-/** What writes this content again. */
+/** Converts the decoded content of a message to a draft that encodes to the same value. */
 export function draftOf(content: Content | null): Draft {
   if (content === null) return { format: 'null', text: '' }
   const { format, text, schemaId, message } = content
@@ -58,7 +58,7 @@ export function inputOf({ format, ...rest }: Draft): ContentInput | null {
   return format === 'null' ? null : { format, ...rest }
 }
 
-/** Typing into a null field gives it the format `typed`. */
+/** Returns the props of a draft's text field. Typing into a null draft changes its format to `typed`. */
 function textProps(draft: Draft, onChange: (changes: Partial<Draft>) => void, typed: Draft['format'] = 'text') {
   const isNull = draft.format === 'null'
   return {
@@ -72,16 +72,16 @@ interface EditorProps {
   part: Part
   topic: string
   draft: Draft
-  /** What the topic's keys or values have, once that is known. */
+  /** The format that the topic's existing keys or values use. Undefined until it is loaded. */
   usual: InputChoice | undefined
-  /** The message is new, and `usual` has not arrived yet. */
+  /** True while a new message waits for the topic's formats to load. */
   isLoading: boolean
   onChange(changes: Partial<Draft>): void
 }
 
 const LABELS = { key: 'Key', value: 'Value' }
 
-/** The schema that the topic's keys or values have, or would have. */
+/** Returns the topic's schema for keys or values. Defaults to the subject TOPIC-key or TOPIC-value. */
 function usualSchema({ part, topic, usual }: EditorProps): Partial<Draft> {
   const { subject, schemaId, message } = usual?.format === 'schema' ? usual : ({} as Partial<InputChoice>)
   return { format: 'schema', subject: subject ?? (schemaId ? undefined : `${topic}-${part}`), schemaId, message }
@@ -94,7 +94,7 @@ export function ContentEditor(props: EditorProps) {
     const isNewSchema = changes.format === 'schema' && draft.subject === undefined && draft.schemaId === undefined
     onChange(isNewSchema ? { ...usualSchema(props), ...changes } : changes)
   }
-  // Until the formats of the topic are known, the text alone is a change, so that they still apply when they arrive.
+  // While the topic's formats load, typing changes only the text, so that the loaded format still applies.
   const type = (changes: Partial<Draft>) => (props.isLoading ? onChange({ text: changes.text! }) : choose(changes))
   const lines = draft.text.split('\n', ROWS_MAX).length
   return (
@@ -168,7 +168,7 @@ function isLonger(name: string, start: string): boolean {
   return name.length > start.length && name.includes(start)
 }
 
-/** Whether the topic's consumers expect a schema that the draft does not use. Bytes may have a schema id. */
+/** Whether the topic has a schema that the draft does not use. Hex and Base64 pass: they may contain a schema id. */
 export function ignoresSchema(draft: Draft, usual: InputChoice | undefined): boolean {
   return usual?.format === 'schema' && !['schema', 'null', 'hex', 'base64'].includes(draft.format)
 }

@@ -9,7 +9,7 @@ import { indented, linesOf } from './json-text.js'
 
 /** At first only this much text is shown, because browsers need seconds to lay out megabytes of text. */
 const SHOWN_LENGTH = 50_000
-/** Later lines have no buttons, because those would need too many elements. */
+/** Only this many lines get filter and column buttons, to limit the number of DOM elements. */
 const LINES_MAX = 500
 
 interface ContentProps {
@@ -18,7 +18,7 @@ interface ContentProps {
   columns: Columns
 }
 
-/** The text of a key or a value. JSON has one field in each line, with the buttons for that field. */
+/** Shows a key or a value. JSON is shown with one field per line, each with its filter and column buttons. */
 export function ContentView({ part, content, columns }: ContentProps) {
   const { format, text, isCut } = content
   const params = useParams()
@@ -33,7 +33,7 @@ export function ContentView({ part, content, columns }: ContentProps) {
       return { lines: [{ text: plain, steps: [], literal: jsonOf(content) }], rest: false }
     }
     const all = indented(start).split('\n')
-    // The last line of a beginning may end within a number.
+    // The last line of truncated text gets no buttons, because its value may be incomplete.
     const count = Math.min(LINES_MAX, isWhole ? all.length : all.length - 1)
     return { lines: linesOf(all.slice(0, count)), rest: count < all.length && colored(all.slice(count).join('\n')) }
   }, [content, length])
@@ -60,7 +60,7 @@ export function ContentView({ part, content, columns }: ContentProps) {
   )
 }
 
-/** Eight bytes in a line fit on a phone. */
+/** Formats hexadecimal text as a dump with eight bytes per line, which fits on a phone. */
 function hexDump(hex: string): string {
   const lines = (hex.match(/.{1,16}/g) ?? []).map(line => {
     const pairs = line.match(/../g)!

@@ -100,7 +100,7 @@ export function Details({ topic, id, rows, columns, onResend }: DetailsProps) {
   )
 }
 
-/** The buttons are never `disabled`, because they would lose the focus. */
+/** The buttons for the previous and next message. They use `aria-disabled`, because `disabled` drops the focus. */
 function Neighbours({ id, rows }: Pick<DetailsProps, 'id' | 'rows'>) {
   const at = rows.findIndex(row => idOf(row) === id)
   const button = (label: string, icon: 'up' | 'down', row: Message | undefined) => (

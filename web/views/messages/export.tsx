@@ -76,7 +76,7 @@ function ExportDialog({ topic, request, onClose }: ExportProps & { onClose(): vo
   )
 }
 
-/** The download continues when the dialog is closed. */
+/** Shows the progress of an export. Closing this dialog does not stop the download. */
 function Download({ ticket, onClose }: { ticket: string; onClose(): void }) {
   const path = url('/api/messages/exports', { ticket })
   const [progress, setProgress] = useState<ExportProgress | null>(null)

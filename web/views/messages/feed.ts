@@ -9,7 +9,7 @@ const RETRY_MS = 2000
 
 /** The messages of one page, and the state of the scan that fills it. */
 export class Feed {
-  /** All steps so far, as one. Null before the first response. */
+  /** The merged results of all scan requests so far. Null before the first response. */
   page: ScanStep | null = null
   state: 'scanning' | 'live' | 'idle' = 'scanning'
   error: unknown
@@ -19,7 +19,7 @@ export class Feed {
   /** Where the page starts. */
   readonly #start: Query['start']
 
-  /** With `cursor`, the page starts there, even if newer messages have arrived. */
+  /** Pass the `cursor` of an earlier feed to show the same messages, even if newer ones have arrived. */
   constructor(query: Query, onChange: () => void, cursor = query.start.cursor) {
     this.query = query
     this.#start = { ...query.start, cursor }
@@ -116,7 +116,7 @@ function isComplete({ messages, ahead }: ScanStep): boolean {
   return messages.length >= PAGE_SIZE || ahead === 0
 }
 
-/** What two steps say about their messages, together. */
+/** Merges the warnings and the field paths of two scan results. */
 function remarksOf(first: ScanStep, second: ScanStep): Pick<ScanStep, 'searchProblem' | 'undecided' | 'paths'> {
   const undecided = first.undecided ?? second.undecided
   const count = (first.undecided?.count ?? 0) + (second.undecided?.count ?? 0)
@@ -127,12 +127,12 @@ function remarksOf(first: ScanStep, second: ScanStep): Pick<ScanStep, 'searchPro
   }
 }
 
-/** New messages push old ones off the page. Its lower boundary moves up, so that "Older" finds them again. */
+/** Puts fresh messages on top of the page. Moves `to` past the messages that drop off, so that "Older" shows them. */
 function onTopOf(old: ScanStep, fresh: ScanStep): ScanStep {
-  // A partition that failed keeps its boundary, so that the next poll reads its new messages.
+  // An unavailable partition keeps its old cursor, so that a later poll reads the messages missed now.
   const failed = new Set(fresh.unavailable.map(({ partition }) => partition))
   const from = fresh.from.map((offset, partition) => (failed.has(partition) ? (old.from[partition] ?? null) : offset))
-  // Offsets go back when a topic is created again.
+  // A cursor that moved back means that the topic was recreated, so start again with an empty page.
   const isReset = from.some((offset, partition) => offset !== null && offset < (old.from[partition] ?? 0))
   if (isReset) return { ...fresh, messages: [], to: fresh.from, scanned: 0, ahead: 1 }
   const all = [...fresh.messages.filter(({ partition }) => !failed.has(partition)), ...old.messages]

@@ -11,17 +11,17 @@ interface FieldActionsProps {
   /** The value as JSON, unless it is an object or a list. */
   json: string | undefined
   columns: Columns
-  /** More buttons. */
+  /** Extra buttons, shown before the filter button. */
   children?: ComponentChildren
 }
 
-/** The buttons beside a field of an open message. The key and the value themselves have columns already. */
+/** The filter and column buttons of a field. A whole key or value gets no column button: it is always a column. */
 export function FieldActions({ root, steps, json, columns, children }: FieldActionsProps) {
   const filter = useParams().get('filter') ?? ''
   const path = pathOf(root, steps)
   const condition = conditionOf(root, steps, json)
   const narrow = () => {
-    // On a small screen, the open message takes the place of the results.
+    // On a small screen the open message hides the list, so close the message to show the filtered results.
     const hidesList = document.querySelector<HTMLElement>('.message-list')!.offsetParent === null
     setParams(
       { ...FIRST_PAGE, filter: narrowed(filter, condition!), ...(hidesList && { message: null }) },

@@ -6,19 +6,19 @@ import { FilterHelp } from './filter-help.js'
 const OFFERED_MAX = 8
 const VARIABLES = ['key', 'value', 'headers', 'timestamp', 'partition', 'offset']
 
-/** What is wrong with the filter, if that is why the server refused a scan. */
+/** Returns the server's message if `error` reports an invalid filter, otherwise undefined. */
 export function filterProblemOf(error: unknown): string | undefined {
   if (!(error instanceof ApiError) || error.status !== 400) return undefined
   return /^filter: (.*)/s.exec(error.message)?.[1]
 }
 
-/** The name that ends at the caret. Null within a string, and after a complete operand. */
+/** Returns the partial name at the end of `text`, for autocompletion. Null where no name can be completed. */
 function wordBefore(text: string): string | null {
   if (/["']/.test(text.replace(QUOTED, ''))) return null
   return /(?:^|[^\w.\])])([a-z_][\w.]*)$/i.exec(text)?.[1] ?? (/(^|&&|\|\||!)\s*$/.test(text) ? '' : null)
 }
 
-/** Paths that begin with the word come first, and then those that contain it. */
+/** Lists the completions of `word`: first the paths that start with it, then the paths that contain it. */
 function offersFor(word: string | null, paths: readonly string[]): string[] {
   if (word === null) return []
   const all = [...new Set([...paths, ...VARIABLES])]
@@ -35,7 +35,7 @@ interface FilterFieldProps {
   problem: string | undefined
 }
 
-/** The names that fit at the caret. The list opens with typing or the down arrow, and Enter submits unless one is chosen. */
+/** Autocompletion for the filter. Typing or the down arrow opens the list, and Enter accepts the selected item. */
 function useOffers({ value, onChange, paths }: FilterFieldProps) {
   const input = useRef<HTMLInputElement>(null)
   const [open, setOpen] = useState<{ readonly caret: number; readonly active: number } | null>(null)

@@ -28,7 +28,7 @@ export function FilterHelp() {
       />
       {isOpen && (
         <Dialog title="Filters" isWide onClose={() => setOpen(false)}>
-          {/* With the focus on its only button, the dialog would open at its end. */}
+          {/* Focus the first paragraph. Otherwise the dialog would scroll down to its Close button. */}
           <p class="filter-intro" tabIndex={-1} autofocus>
             A filter is a condition in a language based on CEL, the Common Expression Language. It can use{' '}
             <code>key</code>, <code>value</code>, <code>headers</code>, <code>timestamp</code>, <code>partition</code>{' '}

@@ -36,7 +36,7 @@ function useDraft(applied: string) {
   return { value, onChange, isEdited: value !== applied }
 }
 
-/** The text fields. Any change of the search also applies what they hold. */
+/** Holds the unsubmitted text of the search, filter and start fields. `apply` writes all three to the URL. */
 function useDrafts() {
   const params = useParams()
   const zone = useZone()
@@ -54,9 +54,9 @@ function useDrafts() {
 
 interface FiltersProps {
   partitionCount: number
-  /** The fields that the filter offers. */
+  /** The field paths for the filter's autocompletion. */
   paths: readonly string[]
-  /** Why the server refused the filter of the URL. */
+  /** The server's error message if the current filter is invalid. */
   filterProblem: string | undefined
   onSubmit(): void
   /** The status and the buttons of the list, which share a line with the settings. */
@@ -72,7 +72,7 @@ export function Filters({ partitionCount, paths, filterProblem, onSubmit, childr
     drafts.apply({})
     onSubmit()
   }
-  /** A field that is emptied ends its part of the search at once. */
+  /** Returns the props of the search or filter field. Clearing the field takes effect without a submit. */
   const field = (name: 'search' | 'filter') => ({
     value: drafts[name].value,
     onChange: (text: string) => {
@@ -103,7 +103,7 @@ export function Filters({ partitionCount, paths, filterProblem, onSubmit, childr
   )
 }
 
-/** A setting that is in effect is always shown. The others wait behind "Options"; a main one does so only on a phone. */
+/** Hides a setting until "Options" is pressed, unless it is set. With `isMain`, it is hidden only on phones. */
 function Setting({ isSet, isMain, children }: { isSet: boolean; isMain?: boolean; children: ComponentChildren }) {
   return <div class={`message-setting ${isSet ? 'set' : isMain ? 'main' : ''}`}>{children}</div>
 }
@@ -146,7 +146,7 @@ function Start({ at: { value, onChange }, apply }: ReturnType<typeof useDrafts>)
 function Settings({ partitionCount, apply }: { partitionCount: number; apply(changes: Params): void }) {
   const params = useParams()
   const zone = useZone()
-  /** The first option is the default. */
+  /** Renders a select for the URL parameter `name`. The first option is the default. */
   const choice = (label: string, name: string, options: ReturnType<typeof optionsOf<string>>, set = apply) => (
     <Setting isMain={name === 'partition'} isSet={params.has(name)}>
       <Select
@@ -169,7 +169,7 @@ function Settings({ partitionCount, apply }: { partitionCount: number; apply(cha
       {choice('Search in', 'in', optionsOf(SCOPES))}
       {choice('Key as', 'keyAs', optionsOf(DECODINGS), setParams)}
       {choice('Value as', 'valueAs', optionsOf(DECODINGS), setParams)}
-      {/* Each time names its zone. */}
+      {/* This setting can stay hidden, because each timestamp shows its zone. */}
       <Setting isSet={false}>
         <Select label="Time zone" options={optionsOf(ZONES)} value={zone} onChange={chooseZone} />
       </Setting>

@@ -38,8 +38,8 @@ function TopicList() {
 }
 
 /**
- * A pause keeps the feed, so that the rows stay as they are. Other columns need a new feed. It reads the same messages
- * again, and `shown` is the old one until they arrive, so the list keeps its position.
+ * Creates and runs the Feed of a query. Pausing the live tail keeps the feed and its rows. Changing the columns creates
+ * a new feed; until that has loaded, `shown` is the old feed, so the list keeps its scroll position.
  */
 function useFeed(query: Query, isLive: boolean) {
   const [, render] = useState({})

@@ -1,12 +1,12 @@
 /**
- * Works on the text of JSON. JSON.parse would round large numbers, drop repeated names and reorder numeric ones. The
- * server's `JsonScanner` does not suit: the page also shows truncated and invalid text, and has no code of the server.
+ * Formats JSON as text, because JSON.parse would round large numbers, drop repeated names and reorder numeric names.
+ * Unlike the server's `JsonScanner`, these functions also accept truncated and invalid JSON.
  */
 
 const INDENT_MAX = 24
 const LITERAL = /[^\s"{}[\],:]+|\s+|./y
 
-/** Strings, literals, punctuation and white space. Together they are the text, even if it is cut or invalid. */
+/** Splits JSON into strings, literals, punctuation and white space. No character is lost, even in invalid JSON. */
 export function* tokensOf(text: string): Generator<string> {
   for (let start = 0, end = 0; start < text.length; start = end) {
     if (text[start] === '"') {
@@ -20,7 +20,7 @@ export function* tokensOf(text: string): Generator<string> {
   }
 }
 
-/** With `width`, a nested list or object stays on one line if it has at most so many characters. */
+/** Indents JSON. A nested list or object stays on one line if it has at most `width` characters. */
 export function indented(text: string, width = 0): string {
   const tokens = [...tokensOf(text)].filter(token => token.trim() !== '')
   const parts: string[] = []
@@ -46,13 +46,13 @@ export type Steps = readonly (string | number)[]
 
 export interface Line {
   readonly text: string
-  /** Set if a value begins in this line. */
+  /** The path of the value that begins in this line, if any. */
   readonly steps?: Steps
   /** The value as JSON, unless it is an object or a list. */
   readonly literal?: string | undefined
 }
 
-/** Reads the lines that `indented` writes without a width. Each of them has at most one value. */
+/** Finds the path and the value of each line. The lines must come from `indented` without a width. */
 export function linesOf(lines: readonly string[]): Line[] {
   const open: { readonly steps: Steps; length: number }[] = []
   return lines.map(line => {
@@ -69,7 +69,7 @@ export function linesOf(lines: readonly string[]): Line[] {
   })
 }
 
-/** Only the beginning of a long text was checked to be JSON. */
+/** Unquotes a field name. The token may be invalid, because the server checks only the start of long JSON. */
 function nameOf(token: string): string {
   try {
     return String(JSON.parse(token))

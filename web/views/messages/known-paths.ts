@@ -3,7 +3,7 @@ import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { api, url } from '../../ui/index.js'
 import type { Query } from './query.js'
 
-/** Messages that use ids as names have new paths without end. */
+/** Limits the known field paths, which would grow forever if messages use ids as field names. */
 const PATHS_MAX = 500
 const SAMPLE_SIZE = 20
 
@@ -12,8 +12,8 @@ export function joinedPaths(first: readonly string[] = [], second: readonly stri
 }
 
 /**
- * The paths of all fields that the view has seen in this topic. A search without a result shows none, just when the
- * user needs them to correct it, so `needsSample` takes them from the newest messages.
+ * Collects the field paths of all messages shown so far, for autocompletion. A search without results yields no paths,
+ * so with `needsSample` they are read from the newest messages instead.
  */
 export function useKnownPaths({ topic, selection }: Query, shown: ScanStep['paths'], needsSample: boolean) {
   const { keyAs, valueAs } = selection
@@ -27,7 +27,7 @@ export function useKnownPaths({ topic, selection }: Query, shown: ScanStep['path
     const request = { keyAs, valueAs, direction: 'older', limit: SAMPLE_SIZE }
     api<ScanStep>('POST', url('/api/messages/scan', { topic }), request, run.signal).then(
       step => setSampled(step.paths),
-      // The list reports why the topic cannot be read.
+      // Ignore errors, because the message list already shows why the topic cannot be read.
       () => {},
     )
     return () => run.abort()

@@ -1,19 +1,19 @@
-/** How a row is arranged. Styles alone cannot decide it, because it depends on the content of the chosen columns. */
+/** Chooses the layout of the message list. CSS alone cannot, because the choice depends on the columns' content. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 
-/** One line; the value in a second line; or cells that name themselves and wrap. */
+/** A message takes one line, two lines (the value in the second), or a card of labelled cells. */
 export type Layout = 'line' | 'two-lines' | 'cards'
 
-/** A wider list stays a table, which scrolls sideways if it must. All widths are in pixels. */
+/** From this width on, each message takes one line, and the list scrolls sideways if needed. */
 const WIDE = 900
 const PHONE = 460
-/** Time, partition and offset. */
+/** The total width of the time, partition and offset columns. */
 const FIXED_WIDTH = 310
 const CHARACTER_WIDTH = 7.6
 const CELL_PADDING = 14
 const CELL_LENGTH_MAX = 24
 
-/** `columns` has the texts of each column whose width varies. */
+/** Chooses the layout that fits `width`. `columns` holds the cell texts of each variable-width column. */
 export function layoutOf(width: number, columns: readonly (readonly string[])[]): Layout {
   if (width >= WIDE) return 'line'
   const lengths = columns.map(texts => Math.min(CELL_LENGTH_MAX, Math.max(...texts.map(text => text.length))))
@@ -28,7 +28,7 @@ export function useParentWidth<T extends HTMLElement>() {
   useLayoutEffect(() => {
     const parent = element.current!.parentElement!
     const measure = () => setWidth(old => parent.offsetWidth || old)
-    // A change of the layout within the callback would resize what it observes, which browsers report as an error.
+    // Measure in the next frame: browsers report an error if the callback itself resizes the observed element.
     const observer = new ResizeObserver(() => requestAnimationFrame(measure))
     observer.observe(parent)
     measure()

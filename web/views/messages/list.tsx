@@ -24,7 +24,7 @@ export function rowsOf({ page, query }: Feed): readonly Message[] {
   return (isInOrder ? page?.messages : page?.messages.toReversed()) ?? []
 }
 
-/** `shown` is `feed`, or its predecessor while that has the same messages with other columns. */
+/** Shows the state of `feed` and the rows of `shown`. The two differ only while changed columns are loading. */
 export function MessageList({ feed, shown, onRetry }: { feed: Feed; shown: Feed; onRetry(): void }) {
   const { page, error, state } = feed
   const rows = rowsOf(shown)
@@ -68,7 +68,7 @@ export function Status({ feed }: { feed: Feed }) {
   )
 }
 
-/** The buttons are never `disabled`, because they would lose the focus. */
+/** The Older and Newer buttons. They use `aria-disabled`, because a `disabled` button loses the focus. */
 export function Paging({ feed: { page, query } }: { feed: Feed }) {
   const directions = query.isNewestFirst ? ['newer', 'older'] : ['older', 'newer']
   const buttons = directions.map((direction, at) => {

@@ -15,7 +15,7 @@ import {
 
 const PARTS = ['key', 'value'] as const
 
-/** What the user has changed. All else is as in the original, or as the topic suggests once that is known. */
+/** The user's changes. Unchanged fields come from the resent message, or from the topic's usual formats. */
 interface Edits extends Partial<Record<Part, Partial<Draft>>> {
   readonly headers?: readonly HeaderDraft[]
 }
@@ -28,7 +28,7 @@ interface ProduceProps {
   onClose(): void
 }
 
-/** A key is null until it is typed, unless the topic has a schema for it. */
+/** Returns the empty draft of a key or value. A key without a schema is null until the user types one. */
 function firstDraft(part: Part, usual: InputChoice = { format: 'text' }, isTyped = false): Draft {
   const isNull = part === 'key' && usual.format !== 'schema' && !isTyped
   return { ...usual, format: isNull ? 'null' : (usual.format as Draft['format']), text: '' }
@@ -59,7 +59,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
     ...edits[part],
   })
   const drafts = { key: draft('key'), value: draft('value') }
-  // The first producer may have used another partitioner, and a key must stay in its partition.
+  // Resend an unchanged key to its original partition, because its producer may have used another partitioner.
   const partition = chosenPartition ?? (source && target === topic && !edits.key ? String(source.partition) : '')
   const send = async () => {
     const written = await api<Position>('POST', url('/api/messages', { topic: target }), {

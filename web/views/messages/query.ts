@@ -1,4 +1,4 @@
-/** The parameters of the URL, as a request for the server. The server checks their values. */
+/** Converts the URL parameters of the message view to a scan request. The server validates the values. */
 import type {
   Cursor,
   Decoding,
@@ -51,7 +51,7 @@ export function isSearch({ selection }: Query): boolean {
   return selection.search !== undefined || selection.filter !== undefined
 }
 
-/** The whole search, from its start and in the order of the list, whichever of its pages is shown. */
+/** Returns the request for the whole search from its first page, regardless of the page that is shown. */
 export function requestOf({ selection, origin }: Query): ScanRequest {
   return { ...selection, ...origin }
 }
@@ -73,7 +73,7 @@ export function decodingsOf(params: URLSearchParams): Required<Decodings> {
   return { keyAs: (params.get('keyAs') ?? 'auto') as Decoding, valueAs: (params.get('valueAs') ?? 'auto') as Decoding }
 }
 
-/** Base 36 keeps the URL short for many partitions. */
+/** Encodes a cursor for the URL. Base 36 keeps it short for topics with many partitions. */
 export function cursorText(cursor: Cursor): string {
   return cursor.map(offset => offset?.toString(36) ?? '').join('.')
 }
@@ -82,7 +82,7 @@ export function idOf({ partition, offset }: Position): string {
   return `${partition}-${offset}`
 }
 
-/** Opens a message next to those that follow it. */
+/** Returns the permalink of a message, which opens it and lists its partition from that offset on. */
 export function linkTo(topic: string, position: Position, { keyAs, valueAs }: Decodings = {}): string {
   const decodings = { keyAs: keyAs !== 'auto' && keyAs, valueAs: valueAs !== 'auto' && valueAs }
   return links.messages(topic, {

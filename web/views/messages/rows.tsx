@@ -9,7 +9,7 @@ import { Time } from './times.js'
 
 /** If a match is far into a value, this many characters before it are shown. */
 const LEAD_LENGTH = 24
-/** No screen is wider. Each token is an element, and the live tail renders them twice a second. */
+/** Previews are cut to this length, which fills any screen, to keep rendering fast during a live tail. */
 const PREVIEW_LENGTH = 320
 const NUMBER = /^-?\d[\d.e+-]*$/i
 
@@ -21,7 +21,7 @@ export function MessageTable({ rows, selection }: { rows: readonly Message[]; se
   const keys = rows.map(({ key }) => (key ? lineOf(key) : 'null'))
   const fields = columns.map((path, at) => [titleOf(path), ...rows.map(row => row.fields?.[at] ?? '')])
   const layout = layoutOf(width, [keys, ...fields])
-  // An open message and a new column make the rows higher, which would push the selected one out of view.
+  // Keep the selected row in view when opening a message or adding a column makes the rows taller.
   useLayoutEffect(() => {
     table.current!.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest' })
   }, [selected, layout, columns.length])
@@ -64,7 +64,7 @@ function hasNumbers(rows: readonly Message[], column: number): boolean {
   return fields.length > 0 && fields.every(field => NUMBER.test(field))
 }
 
-/** Most fields are in the value, so its name is left out. */
+/** Returns the column title for a field path, omitting the common prefix "value.". */
 function titleOf(path: string): string {
   return path.replace(/^value\./, '')
 }
@@ -72,7 +72,7 @@ function titleOf(path: string): string {
 interface RowProps {
   row: Message
   selection: ScanRequest
-  /** For the cells of the chosen fields. */
+  /** The CSS class of each chosen column. */
   classes: readonly string[]
   isSelected: boolean
 }
@@ -122,7 +122,7 @@ function Value({ row: { value, transaction, problem }, search }: { row: Message;
   )
 }
 
-/** Text is shown without its quotes, as in a spreadsheet. Its colour tells it from a number. */
+/** Shows a field in a column. Strings have no quotes, and differ from numbers by their colour. */
 function Field({ json }: { json: string | null }) {
   if (json === null) return <span class="muted">{NONE}</span>
   if (json === '""') return <i class="muted">empty</i>
@@ -147,13 +147,13 @@ function Preview({ content, search }: { content: Content | null; search: string 
   )
 }
 
-/** Line breaks would look like spaces, and so two keys would look alike. In JSON they are only layout. */
+/** Formats content for one line. Tabs and line breaks in text are escaped, so that they do not look like spaces. */
 function lineOf({ format, text }: Content): string {
   if (format === 'bytes') return text.replace(/..(?!$)/g, '$& ')
   return format === 'text' ? text.replace(/[\t\n\r]/g, found => JSON.stringify(found).slice(1, -1)) : text
 }
 
-/** The text from about `start` on. A string that begins earlier keeps its quote, so that the colours stay right. */
+/** Cuts off the JSON before about `start`. A cut string keeps its opening quote, so that highlighting still works. */
 function jsonFrom(text: string, start: number): string {
   let at = 0
   for (const token of tokensOf(text)) {

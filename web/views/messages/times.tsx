@@ -1,4 +1,4 @@
-/** The view shows and reads all times in one zone, which the browser remembers. */
+/** The message view uses either local time or UTC, for both display and input. The browser remembers the choice. */
 import { formatTime } from '../../ui/index.js'
 import { recall, remember, Store, useStore } from '../../ui/store.js'
 
@@ -26,7 +26,7 @@ export function offsetText(epochMs: number, zone: Zone): string {
 export function Time({ epochMs }: { epochMs: number }) {
   const zone = useZone()
   const text = formatTime(epochMs, { withMs: true, isUtc: zone === 'utc' })
-  // A message may have no time, or one that no calendar has.
+  // A missing or out-of-range timestamp is shown as plain text.
   if (!text.includes(':')) return <span class="message-time">{text}</span>
   const [day, clock] = text.split(' ')
   return (
@@ -36,7 +36,7 @@ export function Time({ epochMs }: { epochMs: number }) {
   )
 }
 
-/** The value of an input of the type datetime-local. */
+/** Formats a timestamp for an input of type datetime-local. */
 export function timeInputOf(epochMs: number, zone: Zone): string {
   return formatTime(epochMs, { isUtc: zone === 'utc' }).replace(' ', 'T')
 }

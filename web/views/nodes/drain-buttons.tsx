@@ -4,7 +4,7 @@ import { api, Button, Dialog, Loaded, notify, Select } from '../../ui/index.js'
 import { useBrokers } from './brokers.js'
 import { placeName, TaskButton, TaskDialog } from './task-dialog.js'
 
-/** Asks for the broker first. */
+/** A Drain button that first asks which broker to drain. */
 export function DrainAnyButton() {
   const [step, setStep] = useState<'closed' | 'choosing' | number>('closed')
   const close = () => setStep('closed')
@@ -46,7 +46,7 @@ function BrokerChoice({ onChoose, onClose }: { onChoose(broker: number): void; o
   )
 }
 
-/** For a broker, or for one of its disks. */
+/** The Drain and Uncordon buttons of a broker, or of one of its disks. */
 export function DrainButtons({ of: row, disk, isSmall }: { of: BrokerRow; disk?: Disk; isSmall?: boolean }) {
   const [isOpen, setOpen] = useState(false)
   const place = { broker: row.broker, directory: disk?.directory }

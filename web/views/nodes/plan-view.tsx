@@ -15,7 +15,7 @@ const MOVE_COLUMNS: readonly Column<Move>[] = [
   { title: 'Size', cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
 ]
 
-/** What a plan changes for each broker, and its moves. */
+/** Shows the load of each broker before and after a plan, and lists the planned moves. */
 export function PlanView({ of: preview }: { of: TaskPreview }) {
   const { loads, moves, moveCount, movingCount, copiedBytes, obstacles, shortfalls, takesOver } = preview
   const columns: Column<LoadChange>[] = [
@@ -63,7 +63,7 @@ export function PlanView({ of: preview }: { of: TaskPreview }) {
   )
 }
 
-/** Shows two numbers, and a bar for each of them. All bars of the column have the same scale. */
+/** Builds a column with the values before and after, each with a bar. All its bars have the same scale. */
 function changeColumn(
   title: string,
   loads: readonly LoadChange[],

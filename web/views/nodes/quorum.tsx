@@ -12,7 +12,7 @@ import {
   useData,
 } from '../../ui/index.js'
 
-/** Nodes fetch about twice a second. In an idle cluster, the lag of a dead node stays small. */
+/** A node counts as silent after this time without a fetch. Lag would not reveal a dead node in an idle cluster. */
 const SILENT_AFTER_MS = 5000
 
 const isActive = ({ sinceFetchMs }: QuorumNode) => sinceFetchMs !== null && sinceFetchMs < SILENT_AFTER_MS

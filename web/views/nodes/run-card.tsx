@@ -20,7 +20,7 @@ function titleOf(task: Task): string {
   return task.kind === 'leaders' ? 'Balancing the leaders' : 'Balancing the cluster'
 }
 
-/** The latest run. A user who may not see it gets nothing, because the views say which permission is missing. */
+/** Shows the latest balance or drain run. Renders nothing if the user lacks the permission to see it. */
 export function RunCard() {
   const { data, error } = useData<RunStatus>('/api/nodes/run', { pollMs: 1000 })
   if (data === undefined) return null

@@ -16,7 +16,7 @@ export function placeName({ broker, directory }: { broker: number; directory?: s
 
 interface TaskButtonProps {
   task: Task
-  /** That of an earlier run. */
+  /** The throttle and parallelism of an earlier run, used as defaults when continuing it. */
   pace?: Pace
   isSmall?: boolean
   /** For screen readers, if the text does not name the task. */
@@ -36,7 +36,7 @@ export function TaskButton({ task, pace, isSmall, label, children }: TaskButtonP
   )
 }
 
-/** The fields of the pace, as they are typed. */
+/** The text of the throttle and parallelism fields. */
 type PaceTexts = Readonly<Record<keyof Pace, string>>
 
 export function TaskDialog({ first, pace, onClose }: { first: Task; pace?: Pace; onClose(): void }) {

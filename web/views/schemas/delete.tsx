@@ -3,9 +3,9 @@ import { api, Button, Dialog, links, navigate, notify, TextField, url } from '..
 
 interface DeleteProps {
   subject: string
-  /** Undefined for all versions. */
+  /** The version to delete. If undefined, the whole subject is deleted. */
   version?: number
-  /** The soft deletion is done, so the next one is permanent. */
+  /** True if it is already soft-deleted, so that this deletion is permanent. */
   isDeleted: boolean
   /** No other version remains. */
   isLast: boolean

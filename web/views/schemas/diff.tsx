@@ -6,9 +6,7 @@ import { comparedLines } from './schema-text.js'
 
 const CONTEXT_LINES = 4
 const SHOWN_LINES = 500
-/**
- * The time of a comparison grows with the square of the number of edits. Beyond this many, all lines count as changed.
- */
+/** With more edits than this, all lines are shown as changed, because the time of a diff grows quadratically. */
 const EDITS_MAX = 3000
 const SIGNS = { same: '', added: '+', removed: '−' }
 
@@ -18,7 +16,7 @@ interface Run {
 }
 
 function runsOf(before: string[], after: string[]): Run[] {
-  // A new last item adds a comma to the line before it, which is no change of that line.
+  // Ignore trailing commas, so that appending an item does not mark the previous line as changed.
   const bare = (lines: string[]) => lines.map(line => line.replace(/,$/, ''))
   const changes = diffArrays(bare(before), bare(after), { maxEditLength: EDITS_MAX })
   if (changes === undefined)
@@ -63,7 +61,7 @@ export function Diff({ before, after }: { before: Version; after: Version }) {
   )
 }
 
-/** `counterpart`: the lines that replace these, or that these replace. */
+/** Shows a run of diff lines. `counterpart` is the other half of a replacement, used to highlight changed words. */
 function Lines({ run: { kind, lines }, counterpart }: { run: Run; counterpart?: Run }) {
   const [head, setHead] = useState(kind === 'same' ? CONTEXT_LINES : SHOWN_LINES)
   const hidden = lines.length - head - CONTEXT_LINES

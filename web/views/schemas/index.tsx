@@ -126,7 +126,7 @@ function Subjects() {
   )
 }
 
-/** Where the link of a message leads. `near` is the subject that the message probably uses. */
+/** Lists the versions with a schema id. Redirects if there is only one, or if one belongs to the subject `near`. */
 function SchemaId({ id, near }: { id: string; near: string | null }) {
   const versions = useData<SubjectVersion[]>(url('/api/schemas/id', { id, near }))
   const found = versions.data?.find(({ subject }, _, all) => subject === near || all.length === 1)

@@ -14,7 +14,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   [INHERITED]: "Removes the subject's own configuration, including any alias, default metadata and default rules.",
 }
 
-/** `subject`: null for the default of all subjects. */
+/** Sets the compatibility level of a subject, or the default level if `subject` is null. */
 export function LevelButton({ subject, current }: { subject: string | null; current: SubjectLevel }) {
   const [level, setLevel] = useState<string | null>(null)
   const initial = current.isInherited ? INHERITED : current.level

@@ -22,7 +22,7 @@ import { schemaText } from './schema-text.js'
 
 type ReferenceDraft = Readonly<Record<'name' | 'subject' | 'version', string>>
 
-/** `base`: the version to start from. Without it, the user names the subject. */
+/** Registers a new version that starts as a copy of `base`. Without `base`, it registers a new subject. */
 export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): void }) {
   const [draft, setDraft] = useState(() => ({
     subject: base?.subject ?? '',
@@ -53,7 +53,7 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
       navigate(links.subject(subject, { version }))
       return true
     } catch (error) {
-      // After a conflict, the compatibility check gives the same reasons as the error, but in a list.
+      // On a conflict, run the compatibility check, which shows the reasons as a readable list.
       if (error instanceof ApiError && error.status === 409 && !(await check().catch(() => true))) return false
       throw error
     }

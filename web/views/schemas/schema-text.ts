@@ -15,7 +15,7 @@ export function metadataAndRules({ metadata, ruleSet }: Version): string {
     : ''
 }
 
-/** Everything in which two versions can differ. */
+/** Returns the lines to diff for a version: its schema, references, metadata and rules. */
 export function comparedLines(version: Version): string[] {
   const references = version.references.map(one => `Reference ${one.name}: ${one.subject}, version ${one.version}`)
   return [schemaText(version), references.join('\n'), metadataAndRules(version)]

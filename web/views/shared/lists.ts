@@ -1,6 +1,6 @@
 import { formatNumber, NONE } from '../../ui/index.js'
 
-/** Reads "0, 2, 5". Undefined for an empty field. Throws for other text. */
+/** Parses a list such as "0, 2, 5". Returns undefined for empty text, and throws for invalid text. */
 export function numbersOf(text: string, label: string): number[] | undefined {
   if (text.trim() === '') return undefined
   const words = text.trim().split(/[\s,]+/)

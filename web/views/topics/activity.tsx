@@ -1,4 +1,4 @@
-/** What the pages about topics share with the health page. */
+/** The table columns and charts that the topic pages share with the health page. */
 import type { HistoryPoint, TopicGroup, TopicRow } from '#src/services/console/api/topics/types.js'
 import { Badge, Card, Chart, type Column, formatBytes, formatRate, links, type Tone } from '../../ui/index.js'
 

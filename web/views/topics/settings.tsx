@@ -15,7 +15,7 @@ import {
 const POLL_MS = 15_000
 const TYPES: Readonly<Record<string, string>> = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' }
 
-/** Options and schemas are loaded apart, so that a slow registry holds back nothing else. */
+/** Shows a topic's retention and schemas. They load separately, so a slow registry delays only the schemas. */
 export function Settings({ topic }: { topic: string }) {
   const { hasRegistry } = useSession()
   const retention = useData<TopicRetention | null>(url('/api/topic/retention', { topic }), { pollMs: POLL_MS })

@@ -1,4 +1,4 @@
-/** What the pages show of tiered topics. */
+/** The columns, figures and notices about tiered storage. */
 import { useState } from 'preact/hooks'
 import type { PartitionRow, TierTotals, TopicChange, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {

@@ -27,7 +27,7 @@ import { REMOTE, TIER_OFFSETS, TierDialog, TierFailure, TierStats } from './tier
 
 export function TopicPage({ name }: { name: string }) {
   const detail = useData<TopicDetail>(url('/api/topic', { topic: name }), { pollMs: 2000 })
-  // A dialog keeps the topic with which it was opened, also if another topic gets its name meanwhile.
+  // Store the rendered dialog, so that it keeps the original topic id if the topic is recreated while it is open.
   const [dialog, setDialog] = useState<ComponentChildren>(null)
   const close = () => setDialog(null)
   const { data } = detail

@@ -1,4 +1,4 @@
-/** Checks of the fields of a request. They throw TypeError, and never quote a value. */
+/** Validators for the fields of a request. They throw TypeError, whose message never contains the value. */
 
 import { HttpError } from '../../../base/http.js'
 import { Place } from '../../../base/place.js'
@@ -49,7 +49,7 @@ export function integer(min: number, max?: number): Check<number> {
   return (value, place) => place.integer(value ?? null, min, max)!
 }
 
-/** The number of a partition or broker. */
+/** Validates a partition number or a broker id. */
 export const index = integer(0, 2 ** 31 - 1)
 
 export function oneOf<const Word extends string>(words: readonly Word[]): Check<Word> {
@@ -67,7 +67,7 @@ export function nullable<T>(present: Check<T>): Check<T | null> {
   return (value, place) => (value === null ? null : present(value, place))
 }
 
-/** A list that is not empty and has no item twice. */
+/** Validates a list of 1 to `max` distinct items. */
 export function setOf<T>(item: Check<T>, max: number, keyOf: (item: T) => unknown = one => one): Check<T[]> {
   return (value, place) => {
     const given = place.list(value)
@@ -78,7 +78,7 @@ export function setOf<T>(item: Check<T>, max: number, keyOf: (item: T) => unknow
   }
 }
 
-/** Distinct partitions, each with the fields of `shape`. */
+/** Validates a list of distinct partitions, each with the additional fields of `shape`. */
 export function partitionsWith<S extends Shape>(shape: S, max: number): Check<(TopicPartition & Checked<S>)[]> {
   const item = object({ ...shape, topic: nonEmpty, partition: index }) as Check<TopicPartition & Checked<S>>
   return setOf(item, max, nameOf)

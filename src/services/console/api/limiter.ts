@@ -3,7 +3,7 @@ import { HttpError } from '../../../base/http.js'
 
 const WAITING_MAX = 200
 
-/** Runs a limited number of tasks at a time, which bounds their memory. The others wait in order. */
+/** Returns a function that runs at most `runningMax` tasks at a time, and fails with 503 if its queue is full. */
 export function limiter(runningMax: number): <T>(task: () => Promise<T>) => Promise<T> {
   const slots = new Limiter(runningMax)
   return async task => {

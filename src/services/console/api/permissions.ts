@@ -10,8 +10,8 @@ const OPERATIONS = {
 }
 
 /**
- * For what the console does itself, where no broker would check the user, and for work that must not fail halfway.
- * `action` begins the message, as in "Watching clients".
+ * Fails with 403 unless the user has these permissions on the cluster. Use it for work that no broker authorizes, or
+ * that must not fail halfway. `action` starts the error message, as in "Watching clients".
  */
 export async function expectOnCluster(
   client: Client,

@@ -5,7 +5,7 @@ const FRESH_MS_MAX: Millis = 10_000
 /** A result stays fresh this many times as long as it took to read. */
 const FRESH_FACTOR = 3
 
-/** An expensive read whose result all open pages of a user share, so that more pages do not cause more load. */
+/** Caches the result of an expensive read briefly, so that several open pages of a user cause no extra load. */
 export class SharedReading<T> {
   readonly #read: () => Promise<T>
   readonly #now: () => Millis
@@ -33,7 +33,7 @@ export class SharedReading<T> {
     return latest.result
   }
 
-  /** After a change, the next `get` reads again, even if an older read is still in progress. */
+  /** Drops the cached result. The next `get` reads again, even if an older read is still in progress. */
   expire(): void {
     this.#latest = null
   }

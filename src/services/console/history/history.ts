@@ -6,16 +6,16 @@ import type { Clock, Logger, Millis, Timer } from '../../../runtime/ports.js'
 import { Measurement } from './measure.js'
 import { HISTORY_MS, type Moment } from './moment.js'
 
-/** The first pauses are short, so that a node that has just started has something to show. */
+/** The pauses between measurements. They start short, so that a new node soon has data for its charts. */
 const PAUSES = doubling(1000, 10_000)
 const PAUSE_MS_MAX: Millis = 40_000
 /** A pause is at least this many times as long as the measurement before it, up to PAUSE_MS_MAX. */
 const PAUSE_FACTOR = 100
-/** The rates and lags of all moments. Each takes about 30 bytes. If there are more, the history is shorter. */
+/** The limit on stored rate and lag values, at about 30 bytes each. Above it, the oldest measurements are dropped. */
 const ENTRIES_MAX = 300_000
 
 export interface HistoryOptions {
-  /** The current run of the node. */
+  /** Returns the current broker instance, which changes when the node restarts. */
   readonly broker: () => Broker | null
   readonly clock: Clock
   readonly logger: Logger
@@ -23,27 +23,27 @@ export interface HistoryOptions {
 }
 
 /**
- * The rates and lags of the last minutes, which the node of a console measures whether or not a page is open. It has
- * all topics and groups, so that each user can get the part which they may see.
+ * Measures message rates and consumer lags in the background, and keeps those of the last minutes. It covers all topics
+ * and groups. The routes filter the result by the permissions of each user.
  */
 export class History {
   readonly #options: HistoryOptions
   readonly #end = new AbortController()
   #timer: Timer | null = null
   #rounds = 0
-  /** The run of the node to which the fields below belong. After a reset, the earlier offsets mean nothing. */
+  /** The broker instance that was measured. The history is cleared when a restart or reset replaces it. */
   #node: Broker | null = null
   #moments: readonly Moment[] = []
-  /** The sum of the end offsets of each topic, by its id. */
+  /** The previous measurement: its time, and the sum of the end offsets by topic id. */
   #last: { readonly at: Millis; readonly totals: ReadonlyMap<string, number> } | null = null
-  /** All moments share one copy of the name of a group. */
+  /** Interns group names, so that all measurements share one string for each group. */
   #groups = new Map<string, string>()
 
   constructor(options: HistoryOptions) {
     this.#options = options
   }
 
-  /** Oldest first. */
+  /** The stored measurements, oldest first. */
   get moments(): readonly Moment[] {
     return this.#node === this.#options.broker() ? this.#moments : []
   }
@@ -58,7 +58,7 @@ export class History {
     this.#timer?.cancel()
   }
 
-  /** Adds a moment, except at the first call for a run of the node, which has no rates yet. Calls must not overlap. */
+  /** Takes a measurement. The first one after a start is only the baseline for rates. Calls must not overlap. */
   async measure(): Promise<void> {
     const { broker, clock } = this.#options
     const node = broker()
@@ -74,7 +74,7 @@ export class History {
     for (const [topicId, partitions] of ends) {
       const total = sum(partitions)
       totals.set(topicId, total)
-      // All messages of a new topic are new. An unclean election can move the end of a log back.
+      // A new topic counts from 0. Clamp at 0, because an unclean election can move the log end back.
       const added = Math.max(0, total - (last?.totals.get(topicId) ?? 0))
       if (last !== null && added !== 0) {
         rates.topicIds.push(topicId)
@@ -106,7 +106,7 @@ export class History {
 
   #add(moment: Moment): void {
     const { entriesMax = ENTRIES_MAX } = this.#options
-    // The clock of the machine may have been set back.
+    // Drop expired measurements, and those in the future in case the clock was set back.
     const moments = [
       ...this.#moments.filter(({ time }) => time < moment.time && time >= moment.time - HISTORY_MS),
       moment,

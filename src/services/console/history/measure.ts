@@ -37,7 +37,7 @@ export class Measurement {
     this.#pace = pace
   }
 
-  /** An in-sync replica on this node is close enough to its leader, so only the other partitions cost requests. */
+  /** Reads all end offsets. Uses the high watermark of a local in-sync replica if possible, or else asks the leader. */
   async ends(): Promise<Ends> {
     const { nodeId, parts } = this.#node
     const ends = new Map<string, number[]>()
@@ -65,7 +65,7 @@ export class Measurement {
     return ends
   }
 
-  /** Resolves with false if some groups are missing. */
+  /** Reports the lag of each group in each topic. Returns false if some groups could not be read. */
   async lags(ends: Ends, report: LagReport): Promise<boolean> {
     const partitions = this.#node.parts!.image().topics.byName(GROUP_TOPIC)?.partitions ?? []
     const leaders = unique(partitions.map(({ leader }) => leader))
@@ -117,7 +117,7 @@ export class Measurement {
     }))
   }
 
-  /** Asks several brokers at once, each until its first failure. Resolves with false if one of them has failed. */
+  /** Calls `ask` for all brokers in parallel. Returns false if a request to any of them failed. */
   async #fromEach<T>(brokers: readonly T[], ask: (broker: T) => Promise<void>): Promise<boolean> {
     let hasFailed = false
     const note = (error: unknown) => {

@@ -4,13 +4,13 @@ import type { HistoryPoint } from '../api/topics/types.js'
 export const HISTORY_MS: Millis = 600_000
 
 /**
- * One measurement of the cluster. Its lists are the columns of two tables. They leave out what is 0, so that idle
- * topics and groups without lag take no memory. NaN stands for a number that is unknown.
+ * One measurement of the cluster. `rates` and `lags` are each stored as parallel arrays. Zero values are omitted, so
+ * idle topics and groups without lag take no memory. NaN means unknown.
  */
 export interface Moment {
   /** Milliseconds since 1970. */
   readonly time: Millis
-  /** Messages per second since the moment before. */
+  /** Messages per second since the previous measurement. */
   readonly rates: { readonly topicIds: readonly string[]; readonly values: readonly number[] }
   readonly lags: {
     readonly groups: readonly string[]
@@ -21,7 +21,7 @@ export interface Moment {
   readonly hasAllGroups: boolean
 }
 
-/** What brokers have just shown to a user: the ids of topics, each with the groups whose offsets the user may read. */
+/** Maps the id of each topic that a user may see to the groups whose offsets that user may read. */
 export type Visible = ReadonlyMap<string, ReadonlySet<string>>
 
 /** The total rate and the highest lag of the topics and groups that a user may see. */
@@ -48,7 +48,7 @@ export function pointOf(
   return { time, rate: isRateKnown ? roundedRate(rate) : null, lag: isLagKnown || lag > 0 ? lag : null }
 }
 
-/** The rate of a topic at a moment, by its id. */
+/** Returns a function that looks up the measured rate of a topic by its id. */
 export function ratesAt({ rates }: Moment): (topicId: string) => number | null {
   const byTopic = new Map(rates.topicIds.map((topicId, at) => [topicId, rates.values[at]!]))
   return topicId => {

@@ -22,9 +22,7 @@ import type { AclListing } from './types.js'
 
 const CREATED_MAX = 100
 
-/**
- * Checks one ACL. Every field is required, and 'any' and 'match' are refused, so as a filter it matches only that ACL.
- */
+/** Validates one ACL. Wildcards ('any', 'match') are refused, so the result is a filter for exactly that ACL. */
 const exactAcl: Check<Acl> = (value, place) => {
   const { name, pattern, permission, ...rest } = object({
     principal: nonEmpty,
@@ -53,8 +51,8 @@ export async function listAcls(_request: HttpRequest, { client }: ConsoleContext
 }
 
 /**
- * Kafka's protocol cannot change an ACL in place. The new ACLs are created before the old one is deleted, so that a
- * refusal leaves the old one in place.
+ * Creates ACLs, and then deletes the ACL that they replace, because Kafka's protocol cannot edit an ACL. In this order,
+ * the old ACL stays if the broker refuses the new ones.
  */
 export async function saveAcls(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
   const body = await bodyOf(request, { acls: setOf(exactAcl, CREATED_MAX), replaces: optional(exactAcl) })

@@ -13,7 +13,7 @@ const positive: Check<number> = (value, place) => {
   throw place.error('expected a positive number')
 }
 
-/** An object with at least one of the keys. Its values may be null. */
+/** Validates an object that has at least one of `keys`, and returns its entries. Values may be null. */
 function someOf<T>(keys: readonly string[], check: Check<T>): Check<[string, T | null][]> {
   const all = object(Object.fromEntries(keys.map(key => [key, optional(nullable(check))])))
   return (value, place) => {
@@ -27,7 +27,7 @@ export function listQuotas(_request: HttpRequest, { client }: ConsoleContext): P
   return allQuotas(client)
 }
 
-/** A null value removes that limit. Limits that the request does not name stay. */
+/** Sets the limits of a quota. A null value removes a limit. Limits that the request omits are unchanged. */
 export async function saveQuota(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
   const { entity: parts, values } = await bodyOf(request, {
     entity: someOf(['user', 'client-id', 'ip'], nonEmpty),

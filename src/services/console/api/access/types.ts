@@ -3,7 +3,7 @@ export interface ScramUser {
   readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[]
 }
 
-/** Codes are words, as in `ottla acls list`: 'transactional-id', 'prefixed', 'allow', 'describe-configs'. */
+/** An ACL with words instead of numeric codes, as in `ottla acls list`: 'prefixed', 'allow', 'describe-configs'. */
 export interface AclRow {
   readonly principal: string
   readonly resourceType: string
@@ -20,7 +20,7 @@ export interface AclListing {
 }
 
 export interface Quota {
-  /** The names by entity type: 'user', 'client-id' or 'ip'. Null stands for every entity without a quota of its own. */
+  /** Maps an entity type ('user', 'client-id' or 'ip') to a name. A null name means the default quota. */
   readonly entity: Readonly<Record<string, string | null>>
   readonly values: Readonly<Record<string, number>>
 }

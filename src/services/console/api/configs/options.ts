@@ -24,7 +24,7 @@ export async function readOptions(client: Client, type: ConfigType, name: string
 }
 
 async function expectResource(client: Client, type: ConfigType, name: string): Promise<void> {
-  // In the protocol, only the empty name tells the cluster from a broker.
+  // The protocol addresses cluster defaults as a broker with an empty name, so only the cluster may lack a name.
   if ((type === 'cluster') !== (name === '')) {
     throw new HttpError(400, type === 'cluster' ? 'name: the cluster has none' : `name: expected that of a ${type}`)
   }
@@ -67,7 +67,7 @@ function withUnset(set: readonly ConfigOption[], ofBroker: readonly ConfigOption
   return sortedBy(options.values(), ({ name }) => name)
 }
 
-/** Apache Kafka describes its options in HTML. Placeholders such as <host> stay. */
+/** Removes the HTML from Apache Kafka's description of an option. Keeps placeholders such as <host>. */
 export function plainText(html: string): string {
   return html
     .replace(/<\/?(?:p|br|ul|ol|li)\s?\/?>/g, ' ')

@@ -2,18 +2,18 @@ export type ConfigType = 'topic' | 'broker' | 'cluster' | 'group'
 
 export interface Setting {
   readonly name: string
-  /** Null if there is none, and for secrets. */
+  /** Null if the option is unset or secret. */
   readonly value: string | null
-  /** A ConfigType, 'file' or 'default'. */
+  /** Where the value is set: a ConfigType, 'file' or 'default'. */
   readonly source: string
 }
 
 export interface ConfigOption extends Setting {
   readonly sensitive: boolean
   readonly isReadOnly: boolean
-  /** Plain text. */
+  /** The documentation of the option, without HTML. */
   readonly description: string | null
-  /** The strongest comes first. */
+  /** The settings that this value overrides, highest precedence first. */
   readonly overridden: readonly Setting[]
 }
 
@@ -25,6 +25,6 @@ export interface ConfigListing {
 export interface ConfigOutcome {
   /** False if the change may delete records, and the request lacked `mayDeleteRecords`. */
   readonly isChanged: boolean
-  /** What else such a change would destroy. */
+  /** Describes what the refused change would destroy besides records. */
   readonly warning?: string
 }

@@ -7,10 +7,10 @@ import { BrowsedTopic, existingTopic } from '../messages/browsed-topic.js'
 import type { NextMessage, Skipped } from './types.js'
 
 const FETCH_BYTES = 256 * 1024
-/** An aborted transaction may be very long. */
+/** The time limit of the search, which may have to skip a very long aborted transaction. */
 const SEARCH_MS_MAX = 2000
 
-/** The first message that a consumer of committed records gets from an offset on. The offset itself may have none. */
+/** Finds the first message at or after an offset that a read_committed consumer would receive. */
 export async function nextMessage(
   client: Client,
   { topic, partition, offset: from }: TopicPartition & { readonly offset: number },
@@ -26,7 +26,7 @@ export async function nextMessage(
   while (offset < bounds.end) {
     if (deadline.leftMs <= 0) return { outcome: 'unfinished', offset, skipped: [...skipped] }
     const batches = await log.fetch(bounds, offset, FETCH_BYTES)
-    // If retention has just deleted the offset, the page asks again.
+    // Retention may have deleted the offset just now. Status 503 makes the page retry.
     if (batches === null || batches === 'deleted') throw unavailable()
     for (const batch of batches) {
       const { baseOffset, lastOffset, isControl } = batch.header
@@ -48,7 +48,7 @@ function firstOffsetOf(batch: Batch, from: number): number | undefined {
     const [record] = batchRecords(batch, from, Infinity)
     return record?.offset
   } catch (error) {
-    // A consumer stops at a damaged batch, too.
+    // Report a damaged batch instead of skipping it, because a consumer would also stop there.
     throw new HttpError(422, unreadable(batch, error))
   }
 }

@@ -16,7 +16,7 @@ interface ResetQuestion {
   readonly topic: string | undefined
   readonly partitions: readonly number[] | undefined
   readonly to: ResetKind
-  /** The time in ms, the offset or the shift. */
+  /** Depending on `to`: a timestamp in ms, an offset, or the number of offsets to shift by. */
   readonly value: number | undefined
 }
 
@@ -63,7 +63,7 @@ export async function applyReset(client: Client, { group, offsets }: ResetPlan):
   })
 }
 
-/** The coordinator decides for each topic, so a reset that failed may have changed some offsets. */
+/** Says how many offsets a failed reset has changed. The coordinator may accept some topics and refuse others. */
 async function effectOf(stored: GroupOffsetStore, offsets: readonly ResetRow[]): Promise<string> {
   const committed = await readByName(stored).catch(() => null)
   if (committed === null) return 'Some offsets may have changed.'

@@ -32,7 +32,7 @@ const PLAN = {
   offsets: partitionsWith({ previous: nullable(integer(0)), offset: integer(0), lag: integer(0) }, PARTITIONS_MAX),
 }
 
-/** The name of a group is never part of a path: it may be '..'. */
+/** The routes for groups. Names go in the query or body, because browsers would remove a name '..' from a path. */
 export function groupRoutes(): ConsoleRoute[] {
   return [
     {

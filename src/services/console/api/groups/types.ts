@@ -1,13 +1,13 @@
-/** Numbers that could not be read are null. `gaps` has sentences that say why. */
+/** The JSON of the group routes. A number that could not be read is null, and `gaps` lists the reasons. */
 
 export interface GroupRow {
   readonly group: string
   readonly type: string
   readonly state: string
   readonly members: number | null
-  /** In a list for one topic: the lag in that topic. */
+  /** The total lag of the group. If the list is filtered by a topic, only the lag in that topic. */
   readonly lag: number | null
-  /** The first few of `topicCount` topics with offsets. */
+  /** The first few topics in which the group has offsets. `topicCount` is their total number. */
   readonly topics: readonly string[]
   readonly topicCount: number
 }
@@ -52,23 +52,23 @@ export interface ResetRow {
   readonly lag: number
 }
 
-/** The response of the preview, and the request that applies it. */
+/** The offsets of a reset. The preview returns this plan, and the page sends it back to apply it. */
 export interface ResetPlan {
   readonly group: string
   readonly offsets: readonly ResetRow[]
 }
 
-/** Why offsets have no message for a consumer. */
+/** The reason why a consumer skips an offset. */
 export type Skipped = 'deleted' | 'compacted' | 'marker' | 'aborted'
 
-/** What follows the offset of a group in a partition. */
+/** The result of searching a partition for the next message that a group will consume. */
 export interface NextMessage {
   /**
-   * 'found': `offset` has the message. 'held': it has one, but an open transaction holds it back. 'end': no message
-   * follows, and `offset` is the end of the partition. 'unfinished': the search gave up at `offset`.
+   * 'found': the message is at `offset`. 'held': the message is at `offset`, but an open transaction blocks it. 'end':
+   * there is no message, and `offset` is the log end. 'unfinished': the search timed out at `offset`.
    */
   readonly outcome: 'found' | 'held' | 'end' | 'unfinished'
   readonly offset: number
-  /** What lies between the offset of the group and `offset`. */
+  /** Why the offsets between the committed offset and `offset` were skipped. */
   readonly skipped: readonly Skipped[]
 }

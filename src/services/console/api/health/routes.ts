@@ -26,14 +26,13 @@ export function healthRoutes(): ConsoleRoute[] {
   ]
 }
 
-/** The checks of `ottla doctor`, with the connection and the permissions of the user. */
+/** Runs the checks of `ottla doctor` with the connection and the permissions of the user. */
 async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
   const client = {
     ...settings,
     signal,
     options: new Map(),
-    // Names are passed on, because the network resolves them. A node's network needs the name to recognize the node's
-    // own address.
+    // Leave host names unresolved: the network resolves them, and recognizes the node's own address by its name.
     resolve: async (host: string) => [host],
     wallTime,
   }

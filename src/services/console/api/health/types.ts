@@ -5,7 +5,7 @@ export type { CheckResult as Check, DoctorReport as Report, Finding } from '../.
 
 export type { RecordedBackup }
 
-/** What the user may see of the cluster, without internal topics. */
+/** Totals for the health page. They cover only what the user may see, and exclude internal topics. */
 export interface Overview {
   readonly brokers: number
   readonly topics: number

@@ -10,7 +10,7 @@ export const HEADERS_MAX = 10_000
 export interface Batch {
   readonly topic: string
   readonly partition: number
-  /** The records of the whole response. */
+  /** All fetched bytes of the partition. This batch starts at `header.position`. */
   readonly bytes: Uint8Array
   readonly header: BatchDescription
   readonly transaction: Message['transaction']
@@ -19,7 +19,7 @@ export interface Batch {
 export interface BatchRecord extends Omit<StoredRecord, 'sequence'> {
   readonly topic: string
   readonly partition: number
-  /** `headers` has only the first HEADERS_MAX: a small compressed batch can hold millions. */
+  /** The total number of headers. `headers` is cut to HEADERS_MAX, because a record can have millions. */
   readonly headerCount: number
 }
 
@@ -56,7 +56,7 @@ export function* batchRecords(batch: Batch, from: number, to: number): Generator
   }
 }
 
-/** Explains an error of `batchRecords`, and throws any other. */
+/** Returns the text that the user sees for an InvalidRecordError. Rethrows other errors. */
 export function unreadable({ header }: Batch, error: unknown): string {
   if (!(error instanceof InvalidRecordError)) throw error
   return `The batch with offsets ${header.baseOffset} to ${header.lastOffset} cannot be shown. ${error.message}.`

@@ -20,7 +20,7 @@ import type { PartitionWithLeader, Transport } from '../../../../kafka-client/tr
 import { bufferOf } from '../../../../serde/plain.js'
 import type { Batch } from './batch-records.js'
 
-/** Some partitions are unavailable although they have a leader. */
+/** Thrown to trigger a retry when a partition has a leader but could not be read. */
 const INCOMPLETE = Symbol('incomplete')
 /** Few retries, so that one failed broker does not hold back the messages of the others. */
 const RETRIES: RetryPolicy = {
@@ -54,14 +54,14 @@ export async function existingTopic(
   return topic
 }
 
-/** The current leaders of a topic that is being read. Its offsets mean nothing in a later topic of the same name. */
+/** Reloads the metadata of a topic. Fails if the topic was recreated, because its old offsets are then invalid. */
 export async function sameTopic(client: Transport, name: string, id: string): Promise<Topic> {
   const topic = await existingTopic(client, name)
   if (topic.id !== id) throw new HttpError(409, `topic '${name}' was deleted and created again`)
   return topic
 }
 
-/** Reads any place of a topic during one HTTP request. A partition that fails does not fail the others. */
+/** Reads a topic at arbitrary offsets for one HTTP request. If a partition fails, the others are still read. */
 export class BrowsedTopic {
   /** Why each unavailable partition cannot be read. */
   readonly unavailable = new Map<number, string>()
@@ -73,7 +73,7 @@ export class BrowsedTopic {
     this.#topic = topic
   }
 
-  /** Leaves out unavailable partitions. */
+  /** Lists the start, stable and end offsets of the partitions. Unavailable partitions are omitted. */
   async bounds(partitions: readonly number[], timeMs?: number): Promise<Bounds[]> {
     const found: Bounds[] = []
     await this.#withLeaders(partitions, async led => {
@@ -99,8 +99,8 @@ export class BrowsedTopic {
   }
 
   /**
-   * At least one batch from `offset` on, which must be below the end. Null if the partition is unavailable. A request
-   * names one partition, because only the first one may exceed `maxBytes` with a large batch.
+   * Fetches at least one batch from `offset`, which must be below the log end. Returns null if the partition is
+   * unavailable. Each request has one partition, because brokers return an oversized batch only for the first.
    */
   async fetch({ partition, stable }: Bounds, offset: number, maxBytes: number): Promise<Batch[] | 'deleted' | null> {
     let result: Batch[] | 'deleted' | null = null
@@ -113,7 +113,7 @@ export class BrowsedTopic {
         result = 'deleted'
         return
       }
-      // Bytes from another thread are no Buffer, and each key and value would need a conversion.
+      // Bytes from another thread arrive as a Uint8Array. Wrap them in a Buffer once, not for each key and value.
       const bytes = bufferOf(checked(fetched, name).records)
       const batches: Batch[] = []
       for (const { batch: header, isVisible } of fetchedBatches(bytes, fetched.abortedTransactions)) {
@@ -134,7 +134,7 @@ export class BrowsedTopic {
     return result
   }
 
-  /** While a leader waits for its object store, it responds with neither records nor an error. */
+  /** Fetches, and repeats the request while the leader returns nothing because it waits for its object store. */
   async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<LeaderFetch> {
     const deadline = new Deadline(REMOTE_MS_MAX)
     for (;;) {

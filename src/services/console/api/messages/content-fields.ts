@@ -1,7 +1,7 @@
 /** Checks for requests that carry records and schemas. */
 import type { Check } from '../fields.js'
 
-/** A text whose length is limited only by the size of the request. */
+/** Validates text of any length, such as a record value or a schema. */
 export const longText: Check<string> = (value, place) => (value === '' ? value : place.text(value))
 
 export function listOf<T>(item: Check<T>, max: number): Check<T[]> {
@@ -12,7 +12,7 @@ export function listOf<T>(item: Check<T>, max: number): Check<T[]> {
   }
 }
 
-/** A number or a flag in a query, where everything is text. */
+/** Parses a query parameter as a number or a boolean, and then validates it with `parsed`. */
 export function literal<T>(parsed: Check<T>): Check<T> {
   return (value, place) =>
     parsed(/^(0|[1-9]\d*|true|false)$/.test(String(value)) ? JSON.parse(String(value)) : value, place)

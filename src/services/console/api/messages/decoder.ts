@@ -13,7 +13,7 @@ const FIELD_LENGTH = 200
 const DETAIL_LENGTH = 2 * 1024 * 1024
 const HEADERS_SHOWN_MAX = 500
 const HEADERS_LENGTH = 1024 * 1024
-/** The fields that are offered as columns come from the first messages of a step that have this many bytes together. */
+/** Each scan request collects field paths, for the column chooser, from this many bytes of messages. */
 const SAMPLED_BYTES = 256 * 1024
 const PATHS_MAX = 300
 
@@ -22,7 +22,7 @@ export type DecoderRequest = Pick<ScanRequest, 'keyAs' | 'valueAs' | 'columns'> 
 /** Turns the records of a topic into the messages of the page. */
 export class Decoder {
   readonly codec: RecordCodec
-  /** The fields that the previews had. */
+  /** The paths of the fields found in the previewed messages. */
   readonly paths = new Set<string>()
   readonly #columns: readonly FieldPath[]
   #sampledBytes = 0

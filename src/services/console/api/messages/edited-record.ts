@@ -1,4 +1,4 @@
-/** The key, value and headers of a message that is produced, or that is sent again with changes. */
+/** Builds the key, value and headers of a new message, or of a message that is edited and resent. */
 import type { RecordHeader } from '#protocol/records/record.js'
 import { HttpError } from '../../../../base/http.js'
 import { idHeaderOf, storedBytes } from '../../../../serde/files/stored-schema.js'
@@ -12,7 +12,7 @@ import type { ContentInput, Part, ProduceRequest } from './types.js'
 const NOTHING: RecordBytes = { key: null, value: null, headers: [] }
 const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
 
-/** What `request` leaves out is taken from `source`. */
+/** Encodes the key, value and headers of `request`. Omitted parts are copied from `source`. */
 export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
   const record = { key: source.key, value: source.value, headers: await headersOf(request, codec, source) }
   for (const part of ['key', 'value'] as const) {
@@ -28,7 +28,7 @@ export async function editedRecord(request: ProduceRequest, codec: RecordCodec, 
       }
       return prefix === undefined ? input && codec.encode(input, part) : withId(prefix, input!, part, codec, header)
     })
-    // A deserializer prefers the id in a header, so that must not outlive the content which it describes.
+    // Remove a schema id header that no longer matches the content, because deserializers would trust it.
     const isInherited = header !== undefined && oldHeader !== undefined && bufferOf(header).equals(oldHeader)
     const isStale = input?.format === 'schema' || (isInherited && !BINARY_FORMATS.includes(input?.format))
     if (isStale && prefix === undefined) record.headers = record.headers.filter(({ key }) => key !== ID_HEADERS[part])
@@ -36,7 +36,7 @@ export async function editedRecord(request: ProduceRequest, codec: RecordCodec, 
   return record
 }
 
-/** A header that is given as it was shown keeps its bytes, such as the escapes in its JSON. */
+/** Encodes the headers. A JSON header that the user did not edit keeps its original bytes, including escapes. */
 async function headersOf(
   { headers }: ProduceRequest,
   codec: RecordCodec,
@@ -61,7 +61,7 @@ function guidPrefixOf(bytes: Uint8Array | null): Uint8Array | undefined {
   return bytes !== null && typeof readSchemaId(bytes) === 'string' ? bytes : undefined
 }
 
-/** Encodes with the schema whose id `prefix` begins with. Without a `header`, the id precedes the payload. */
+/** Encodes `input` with the schema whose id starts `prefix`. Prepends that id, unless `header` carries it. */
 async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec: RecordCodec, header?: Uint8Array) {
   const id = readSchemaId(prefix)!
   const schema = await codec.schemaById(id, part)
@@ -70,7 +70,7 @@ async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec
   return Buffer.concat([prefix.subarray(0, prefixBytesOf(id)), schema.encode(text, message)])
 }
 
-/** Puts the name of the part before the message of an error. */
+/** Runs `encode`, and prefixes its error message with `what`, such as "key" or "header 2". */
 async function naming<T>(what: string, encode: () => Promise<T>): Promise<T> {
   try {
     return await encode()

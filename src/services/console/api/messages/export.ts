@@ -20,7 +20,7 @@ import type { ExportCounts, ExportRequest } from './types.js'
 const FETCH_BYTES = 1024 * 1024
 const PIECE_LENGTH = 256 * 1024
 
-/** The offsets of an export. They are fixed at its start, so that it ends although producers continue. */
+/** The offset ranges of an export. They are fixed at the start, so the export ends even if producers keep writing. */
 export interface ExportPlan {
   readonly request: ExportRequest & { readonly topic: string }
   readonly topicId: string
@@ -29,7 +29,7 @@ export interface ExportPlan {
   readonly heldBack: number
 }
 
-/** Rejects if the export cannot succeed, so that no download starts. */
+/** Validates an export and determines its offset ranges, so that errors appear before the download starts. */
 export async function planExport(
   client: Transport,
   request: ExportPlan['request'],
@@ -46,16 +46,16 @@ export async function planExport(
     return request.direction === 'newer' ? { bounds, from: origin, to: high } : { bounds, from: low, to: origin }
   })
   const first = ranges.find(({ from, to }) => from < to)
-  // Offsets need only the permission to describe the topic.
+  // Fetch once to check the Read permission. Listing the offsets needed only Describe.
   if (first !== undefined) await log.fetch(first.bounds, first.from, 1)
   const heldBack = request.uncommitted ? 0 : sum(all.map(({ stable, end }) => end - stable))
   return { request, topicId: topic.id, ranges, total: sum(ranges.map(({ from, to }) => to - from)), heldBack }
 }
 
-/** Rejects if a message would be missing without notice. */
+/** Writes the planned ranges to the download. Rejects rather than silently omitting a message. */
 export async function writeExport(plan: ExportPlan, tools: TaskContext & { lookup: SchemaLookup }): Promise<void> {
   const { request } = plan
-  // Fetches name the topic, so they would also read a later one of that name.
+  // A fetch by topic name would also read a recreated topic, so compare the topic id before and after.
   const expectSameTopic = () => sameTopic(tools.client, request.topic, plan.topicId)
   const topic = await expectSameTopic()
   const { codec } = new Decoder(request, tools.lookup)
@@ -72,7 +72,7 @@ export async function writeExport(plan: ExportPlan, tools: TaskContext & { looku
       const { scanned } = file.counts
       if (isDeleted) file.counts.deleted += next - offset
       else for (const batch of batches!) await file.add(batch, offset, to)
-      // Markers, aborted messages and gaps count too.
+      // Progress counts all offsets, including transaction markers, aborted messages and compaction gaps.
       file.counts.scanned = scanned + next - offset
       offset = next
       await file.flush()
@@ -146,7 +146,7 @@ class ExportFile {
 
   async flush(): Promise<void> {
     this.#context.signal.throwIfAborted()
-    // Without its schemas, the search would miss messages, and the file would have Base64 in place of values.
+    // Fail if the registry is down: the search would miss messages, and values would be written as Base64.
     if (this.#codec.outage !== null && this.#codec.problem !== undefined) throw this.#codec.outage
     const bytes = new TextEncoder().encode(this.#text)
     this.#text = ''

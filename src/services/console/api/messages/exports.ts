@@ -30,7 +30,7 @@ interface Export {
 
 export class Exports {
   readonly #thread: MessageThread
-  /** By ticket, oldest first. */
+  /** The current and recent exports by ticket, oldest first. */
   readonly #exports = new Map<string, Export>()
 
   /** `closed` is aborted when the console closes. */
@@ -44,7 +44,7 @@ export class Exports {
     })
   }
 
-  /** Returns the ticket. */
+  /** Registers an export, and returns the ticket for its download. */
   open(plan: ExportPlan, context: ConsoleContext): string {
     context.signal.throwIfAborted()
     const all = [...this.#exports]
@@ -82,13 +82,13 @@ export class Exports {
     const headers = {
       'content-type': CONTENT_TYPES[format],
       'content-disposition': `attachment; filename="${topic.replace(/[^\w.-]/g, '_')}.${format}"`,
-      // Otherwise nginx keeps the file on its own disk.
+      // Tells an nginx proxy to stream the file instead of buffering it on disk.
       'x-accel-buffering': 'no',
     }
     return { status: 200, headers, stream: write => this.#send(ticket, signal, write) }
   }
 
-  /** Resolves with false after a failure. The connection is then cut, so that the browser keeps no partial file. */
+  /** Streams the file. Returns false on failure, which cuts the connection so that the browser drops the file. */
   async #send(ticket: string, gone: AbortSignal, write: WriteBody): Promise<boolean> {
     const one = this.#exports.get(ticket)
     if (!one?.plan) return false
@@ -119,7 +119,7 @@ export class Exports {
     return one.progress.state === 'done'
   }
 
-  /** Only the first call counts. */
+  /** Marks an export as done, or as failed with `error`. Does nothing if it has already ended. */
   #end(ticket: string, error?: string): void {
     const one = this.#exports.get(ticket)
     if (one === undefined || !isActive(one)) return

@@ -7,8 +7,8 @@ import type { RegistryAccess } from '../../../../serde/registry/registry-calls.j
 const WAIT_MS: Millis = 5000
 
 /**
- * Gives up on a silent registry early. A view is useful without schemas, and while it waits, it holds one of the few
- * places for reads. Exports and writes need their schemas, so they wait longer.
+ * Adds a short timeout to registry requests. A view is useful without schemas, and a waiting view blocks one of the few
+ * slots for reads. Exports and writes need their schemas, so they do not use this timeout.
  */
 export function impatient(registry: RegistryAccess): RegistryAccess {
   const clock = createNodeClock()

@@ -4,7 +4,7 @@ import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-
 import { BrowsedTopic, existingTopic } from './browsed-topic.js'
 import type { Position } from './types.js'
 
-/** The record at an offset, whatever became of its transaction. Rejects with the reason if there is none. */
+/** Reads the record at an offset, even if it is aborted or uncommitted. Rejects with the reason if there is none. */
 export async function recordAt(
   client: Transport,
   topic: string,

@@ -8,7 +8,7 @@ import type { Message } from './types.js'
 const FETCH_BYTES_MIN = 64 * 1024
 const FETCH_BYTES_MAX = 1024 * 1024
 const SPAN_GROWTH_MAX = 16
-/** The part of a response that a window should fill. The rest is for records that are larger than expected. */
+/** A backward fetch aims to fill this fraction of the response, which leaves room for unexpectedly large records. */
 const FILL = 0.7
 
 export interface ScanTools {
@@ -38,9 +38,9 @@ export class PartitionScan {
   readonly origin: number
   readonly #bounds: Bounds
   readonly #tools: ScanTools
-  /** The messages that were found, each with the boundary from which a later scan finds it again. */
+  /** The matches not yet taken. A later scan that starts at `position` finds that message again. */
   readonly #found: { readonly message: Message; readonly position: number }[] = []
-  /** By offset, why the filter could not tell whether a record matches. */
+  /** Maps the offset of each record on which the filter failed to the reason. */
   readonly #undecided = new Map<number, string>()
   #goal: number
   #frontier: number
@@ -50,7 +50,7 @@ export class PartitionScan {
   /** How many offsets to go back for the next window. */
   #span: number
 
-  /** `share`: how many messages to find at first. */
+  /** `share` is the number of matches after which the first read stops. */
   constructor(tools: ScanTools, bounds: Bounds, origin: number, goal: number, share: number) {
     this.partition = bounds.partition
     this.origin = origin
@@ -71,12 +71,12 @@ export class PartitionScan {
     return Math.abs(this.#goal - this.position)
   }
 
-  /** The time of the next message. If none is found yet, the time that the scan has reached. */
+  /** The timestamp of the next match or, if there is none yet, of the last record scanned. */
   get timeMs(): number {
     return this.#found[0]?.message.timestamp ?? this.#frontierTimeMs
   }
 
-  /** The reason for each record before `position` that the filter could not judge. Later steps count the others. */
+  /** The filter errors of the records between `origin` and `position`. The next request reports later errors. */
   get undecided(): string[] {
     const { isBackward } = this.#tools
     return [...this.#undecided].flatMap(([offset, reason]) => (offset >= this.position === isBackward ? [reason] : []))
@@ -86,16 +86,16 @@ export class PartitionScan {
     return this.#found.shift()?.message
   }
 
-  /** The next window. Null if the partition is unavailable or the offsets were removed. */
+  /** Fetches the next batches to scan. Returns null if the partition is unavailable or the offsets were deleted. */
   async fetch(): Promise<Window | null> {
     if (this.#tools.isBackward) return this.#fetchBackward()
     const batches = await this.#batchesAt(this.#frontier)
     return batches && windowOf(batches, this.#frontier, Math.min(endOf(batches), this.#goal))
   }
 
-  /** Fetch reads only forward, so this looks for an offset from which one response reaches the frontier. */
+  /** Fetches the batches just below the frontier. Fetch reads only forward, so the start offset is found by trial. */
   async #fetchBackward(): Promise<Window | null> {
-    /** Where the last response that was too short ended. A gap begins there at the earliest. */
+    /** The end of the last response that did not reach the frontier. A compaction gap cannot start below it. */
     let shortEnd = this.#goal
     while (this.#frontier > this.#goal) {
       const frontier = this.#frontier
@@ -107,7 +107,7 @@ export class PartitionScan {
         shortEnd = endOf(batches)
         this.#span = Math.min(frontier - shortEnd, Math.ceil((frontier - offset) / 2))
       } else if (baseOffset >= frontier) {
-        // Compaction left a gap. Cross it now: the next step would begin with a short span again.
+        // The range is a compaction gap. Keep widening the span now, because the next request would reset it.
         this.#frontier = offset
         this.#span = Math.max(1, Math.min(this.#span * SPAN_GROWTH_MAX, offset - shortEnd))
       } else {
@@ -130,7 +130,7 @@ export class PartitionScan {
     return null
   }
 
-  /** Moves the frontier through the window, until enough is found or the step is over. It always moves. */
+  /** Scans a window until there are enough matches or the time is up. Always advances the frontier. */
   async read(window: Window | null): Promise<void> {
     if (window === null) return
     const { isBackward, uncommitted, step, limit } = this.#tools

@@ -31,7 +31,7 @@ export async function produce(
   }
   const codec = new RecordCodec(request.source?.topic ?? name, lookup)
   const record = { ...(await editedRecord(request, codec, source?.record)), timestamp: Math.floor(wallTime()) }
-  // A large message may fit into max.message.bytes only with its compression.
+  // Reuse the compression of a resent message. Uncompressed, it might exceed max.message.bytes.
   const producer = await Producer.open(client, topic, source?.batch.header.compressionType ?? 'none')
   producer.add(record, request.partition)
   await producer.flush().catch(error => {
@@ -41,7 +41,7 @@ export async function produce(
   return producer.lastWritten!
 }
 
-/** The key, the value and the headers share one size limit, because they are parsed without a pause. */
+/** Limits the total size of the key, value and headers that need parsing, because parsing blocks the thread. */
 function expectParsable({ key, value, headers = [] }: ProduceRequest): void {
   const inputs = [key, value, ...headers.map(header => header.value)]
   if (sum(inputs.map(input => (input && input.format !== 'text' ? input.text.length : 0))) > PARSED_BYTES_MAX) {

@@ -27,7 +27,7 @@ import { MessageThread } from './thread/message-thread.js'
 const REQUESTS_AT_ONCE = 6
 const LIMIT_MAX = 200
 const PARTITIONS_MAX = 100_000
-/** The page shows fewer columns. Its export of them adds the position, the time and the key. */
+/** Higher than the page's limit of 12 columns, because a CSV export adds partition, offset, time and key. */
 const COLUMNS_MAX = 20
 /** Up to this length, V8 finds a substring in linear time. */
 const SEARCH_LENGTH_MAX = 250
@@ -89,7 +89,7 @@ function run<Name extends TaskName>(name: Name, input: InputOf<Name>, request: H
   return thread!.run(name, input, { client, registry, signal: request.signal, emit: async () => {} })
 }
 
-/** The registry of a node answers from its memory. Another one may hang. */
+/** Adds a short timeout to an external registry, which may hang. A node's own registry needs none. */
 function forViews(context: ConsoleContext): ConsoleContext {
   return context.node === null && context.registry ? { ...context, registry: impatient(context.registry) } : context
 }
@@ -138,7 +138,7 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
   return [...routes, ...formatRoutes(read), ...exportRoutes(new Exports(thread, closed), read)]
 }
 
-/** What the dialog for producing asks before a message is sent. */
+/** The routes from which the Produce dialog gets the formats of a topic and the templates of schemas. */
 function formatRoutes(read: typeof run): ConsoleRoute[] {
   const template = (request: HttpRequest, context: ConsoleContext) =>
     read('template', queryOf(request, TEMPLATE), request, context)

@@ -1,4 +1,4 @@
-/** One step through a topic. Partitions are merged by time, and each keeps the order of its offsets. */
+/** Serves one scan request. Messages of different partitions are merged by timestamp, keeping their offset order. */
 
 import { allFinished } from '../../../../base/concurrency.js'
 import { sortedBy, sum, unique } from '../../../../base/lists.js'
@@ -61,11 +61,11 @@ export async function scan(
   }
 }
 
-/** The offsets that a request may read, and the boundary at which it starts. */
+/** Returns the range of offsets that a request may read in a partition, and the offset at which it starts. */
 export function rangeOf({ partition, start, stable, end, atTime }: Bounds, request: ScanRequest) {
   const high = request.uncommitted ? end : stable
   const since = request.since?.[partition] ?? start
-  // A boundary beyond the end belongs to an earlier topic of this name.
+  // If `since` is beyond the log end, the topic was recreated, so read from the log start.
   const low = since > end ? start : Math.min(Math.max(start, since), high)
   const edge = request.direction === 'newer' ? low : high
   const wanted = request.cursor?.[partition] ?? (request.timeMs === undefined ? (request.offset ?? edge) : atTime)
@@ -73,7 +73,7 @@ export function rangeOf({ partition, start, stable, end, atTime }: Bounds, reque
 }
 
 async function merge(scans: readonly PartitionScan[], { step, isBackward, limit }: ScanTools): Promise<Message[]> {
-  // No message can be placed before each partition was read once.
+  // Read each partition once first: merging by timestamp needs the next timestamp of every partition.
   const unread = scans.filter(({ ahead }) => ahead > 0)
   for (let at = 0; at < unread.length; at += FETCHES_MAX) {
     await step.pace.pause()
@@ -95,7 +95,7 @@ async function merge(scans: readonly PartitionScan[], { step, isBackward, limit 
   return messages
 }
 
-/** At equal times the higher partition counts as newer, so that both directions give the same order. */
+/** Picks the partition whose message comes next. With equal timestamps, the higher partition counts as newer. */
 function nextOf(scans: readonly PartitionScan[], isBackward: boolean): PartitionScan | undefined {
   let next: PartitionScan | undefined
   for (const one of scans) {

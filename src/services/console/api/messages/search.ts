@@ -7,7 +7,7 @@ import type { Decoding, Part, SearchScope } from './types.js'
 /** Finds text in records as the page shows them, ignoring case. */
 export class Search {
   readonly #texts: readonly string[]
-  /** Set if the text can be read as hexadecimal. */
+  /** The search text parsed as hexadecimal bytes, or null if it is not hexadecimal. */
   readonly #bytes: Buffer | null
   readonly #parts: readonly Part[]
   readonly #hasHeaders: boolean
@@ -16,7 +16,7 @@ export class Search {
   constructor(text: string, scope: SearchScope, codec: RecordCodec) {
     const lower = text.toLowerCase()
     const digits = lower.replaceAll(' ', '')
-    // People copy from indented JSON, and most stored JSON is compact. They also copy escapes from logs.
+    // Also search with JSON escapes decoded, and with and without a space after colons, so that pasted JSON matches.
     const spellings = [lower, plainText(Buffer.from(text), 'json').toLowerCase()]
     this.#texts = unique(spellings.flatMap(one => [one, one.replaceAll('": ', '":'), one.replace(/": ?/g, '": ')]))
     this.#bytes = /^([\da-f]{2})+$/.test(digits) ? Buffer.from(digits, 'hex') : null
@@ -25,7 +25,7 @@ export class Search {
     this.#codec = codec
   }
 
-  /** Call `codec.load` first. */
+  /** Whether the record contains the search text. Call `codec.load(record)` first. */
   matches(record: BatchRecord): boolean {
     return (
       this.#parts.some(part => this.#isInPart(record, part)) ||
@@ -44,7 +44,7 @@ export class Search {
     return this.#isIn(`${name}=${text}`) || this.#isInBinary(value, text, 'auto')
   }
 
-  /** The text of a schema or of a number is not binary, so only bytes that the page shows as digits are searched. */
+  /** Searches for the hexadecimal bytes, but only in content that the page shows as hexadecimal. */
   #isInBinary(content: Uint8Array, text: string, decoding: Decoding): boolean {
     if (this.#bytes === null || decoding === 'text') return false
     const bytes = bufferOf(content)

@@ -6,7 +6,7 @@ import type { BatchRecord } from './batch-records.js'
 import { Search } from './search.js'
 import type { ScanRequest } from './types.js'
 
-/** Whether a record matches. A text is the reason why the filter cannot tell. */
+/** Whether a record matches, or an error message if the filter could not be evaluated. */
 export type Verdict = boolean | string
 
 /** The text search and the filter of a request. */
@@ -15,7 +15,7 @@ export class MessageSelection {
   readonly #search: Search | null
   readonly #filter: RecordFilter | null
 
-  /** Null if the request selects all messages. */
+  /** Compiles the search and the filter of a request. Returns null if the request has neither. */
   static async of(
     { search, scope = 'all', filter }: ScanRequest,
     codec: RecordCodec,
@@ -32,7 +32,7 @@ export class MessageSelection {
     this.#filter = filter
   }
 
-  /** Returns a promise only when a schema is used for the first time, which keeps a scan fast. */
+  /** Tests whether a record matches. For speed, it returns a promise only if a schema must be loaded first. */
   test(record: BatchRecord): Verdict | Promise<Verdict> {
     const loading = this.#codec.load(record)
     return loading === undefined ? this.#verdict(record) : loading.then(() => this.#verdict(record))

@@ -3,9 +3,9 @@ import { now, soon } from '../../../../runtime/node/real-time.js'
 
 const STEP_MS = 300
 
-/** The time of one request of a scan. When it is over, the page gets what was found, and asks for the next step. */
+/** The time budget of one scan request. When it runs out, the page gets the matches so far and requests more. */
 export class StepTime {
-  /** Lets the broker work during the step. */
+  /** Yields to the event loop regularly during the scan. */
   readonly pace: Pace
   readonly #stepMs: number
   #end: number
@@ -20,7 +20,7 @@ export class StepTime {
     return now() >= this.#end
   }
 
-  /** Gives the step as much time again as it has used, so that its preparation is at most half of the work. */
+  /** Moves the deadline so that at least as much time remains as was used. A slow start then cannot stall a scan. */
   extend(): void {
     const usedMs = now() - (this.#end - this.#stepMs)
     if (this.#stepMs > 0) this.#end = Math.max(this.#end, now() + usedMs)

@@ -1,4 +1,4 @@
-/** The work of the routes for messages. Inputs and results are plain data, because they travel between threads. */
+/** The tasks behind the message routes. Inputs and results are plain data, because they are sent between threads. */
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { bufferOf } from '../../../../serde/plain.js'
 import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'

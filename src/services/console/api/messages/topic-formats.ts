@@ -1,4 +1,4 @@
-/** What a new message of a topic should look like, judged by the topic's subjects and by its newest messages. */
+/** Suggests the formats for a new message, based on the subjects of the topic and its newest messages. */
 
 import { HttpError } from '../../../../base/http.js'
 import { Failure } from '../../../../kafka-client/failure.js'
@@ -12,7 +12,7 @@ import { scan } from './scan.js'
 import { StepTime } from './step-time.js'
 import type { Content, Message, Part } from './types.js'
 
-/** More than one, because the newest may be a tombstone. */
+/** Several messages are sampled, because the newest may be a tombstone. */
 const SAMPLED_MESSAGES = 5
 const RECORD_SUBJECTS_MAX = 20
 
@@ -38,7 +38,7 @@ export async function topicFormats(
       return choiceFor(part, subjects, newest, newest?.message ?? schema?.recordName)
     }
     const choices = { key: await choice('key', key!), value: await choice('value', value!) }
-    // Without a registry, or without the permission to read it, only the schema id of a message shows that it has one.
+    // Warn if the newest message has a schema id that could not be resolved, as when there is no registry.
     const doubt = (part: Part, newest: Content | null) => (choices[part].format === 'schema' ? null : newest?.problem)
     const reason = doubt('value', value!) ?? doubt('key', key!)
     return reason ? { ...choices, problem: `The newest message seems to have one. ${reason}` } : choices
@@ -48,7 +48,7 @@ export async function topicFormats(
   }
 }
 
-/** A user who may write to a topic need not be allowed to read it. */
+/** Reads the newest messages. Returns none on failure, because a producer may lack the Read permission. */
 async function newestMessages(client: Transport, topic: string, lookup: SchemaLookup, signal: AbortSignal) {
   try {
     const request = { topic, limit: SAMPLED_MESSAGES }
@@ -59,7 +59,7 @@ async function newestMessages(client: Transport, topic: string, lookup: SchemaLo
   }
 }
 
-/** The subjects by TopicNameStrategy and by TopicRecordNameStrategy. */
+/** Finds the subjects of a topic, as named by TopicNameStrategy or TopicRecordNameStrategy. */
 async function subjectsOf(topic: string, lookup: SchemaLookup): Promise<Subject[]> {
   const listed = (await lookup.subjectsWith(`${topic}-`)).map(name => name.slice(topic.length + 1))
   const recordNames = listed.filter(suffix => !/^(key|value)$|-(key|value)$/.test(suffix)).slice(0, RECORD_SUBJECTS_MAX)
@@ -74,10 +74,10 @@ async function subjectsOf(topic: string, lookup: SchemaLookup): Promise<Subject[
   return subjects
 }
 
-/** `recordName` is that of the schema of `newest`. */
+/** Chooses the format of a new key or value. `recordName` is the record name in the schema of `newest`. */
 function choiceFor(part: Part, subjects: readonly Subject[], newest: Content | null, recordName?: string): InputChoice {
   const withSuffix = (suffix: string | undefined) => subjects.find(one => one.suffix === suffix)
-  // Without a message, only its name tells whether a record is a key.
+  // With no message to go by, assume that record names ending in "key" are for keys, and all others for values.
   const isLikely = ({ suffix }: Subject) => !/^(key|value)$/.test(suffix) && /key$/i.test(suffix) === (part === 'key')
   const isUndecided = newest === null || (part === 'value' && newest.schemaId === undefined)
   const subject = withSuffix(part) ?? withSuffix(recordName) ?? (isUndecided ? subjects.find(isLikely) : undefined)

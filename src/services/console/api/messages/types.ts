@@ -1,4 +1,4 @@
-/** What the routes for messages and the page send each other. */
+/** The JSON that the message routes and the page exchange. */
 
 import type { Content, ContentInput, Decoding, Part } from '../../../../serde/types.js'
 
@@ -6,7 +6,7 @@ export type { Content, ContentInput, Decoding, Part }
 export type Direction = 'older' | 'newer'
 export type SearchScope = 'all' | Part | 'headers'
 
-/** For each partition, the offset that follows a boundary between messages. Null if it is not known. */
+/** A position in a topic: one offset per partition, or null if unknown. It lies just before those offsets. */
 export type Cursor = readonly (number | null)[]
 
 export interface Decodings {
@@ -14,7 +14,7 @@ export interface Decodings {
   readonly valueAs?: Decoding | undefined
 }
 
-/** Starts at `cursor`, `timeMs` or `offset`. Without them, at the end from which `direction` covers everything. */
+/** A scan starts at `cursor`, `timeMs` or `offset`. The default is the log end, or the log start for 'newer'. */
 export interface ScanRequest extends Decodings {
   readonly direction?: Direction | undefined
   readonly cursor?: Cursor | undefined
@@ -34,13 +34,13 @@ export interface ScanRequest extends Decodings {
   readonly uncommitted?: boolean | undefined
 }
 
-/** One bounded step. While it has fewer messages than wanted and `ahead` is not 0, the caller continues at `to`. */
+/** The result of one scan request. While `ahead` is not 0, the caller can get more by passing `to` as the cursor. */
 export interface ScanStep {
-  /** In the order of the direction. */
+  /** Newest first for the direction 'older', oldest first for 'newer'. */
   readonly messages: readonly Message[]
   readonly from: Cursor
   readonly to: Cursor
-  /** The number of offsets on the other side of `from`, between `from` and `to`, and beyond `to`. */
+  /** Counts of offsets in scan order: `behind` before `from`, `scanned` from `from` to `to`, `ahead` after `to`. */
   readonly behind: number
   readonly scanned: number
   readonly ahead: number
@@ -49,9 +49,9 @@ export interface ScanStep {
   readonly unavailable: readonly { readonly partition: number; readonly reason: string }[]
   /** Why the search had to use the raw bytes of a message that seems to have a schema. */
   readonly searchProblem?: string
-  /** For how many messages of this step the filter could not be evaluated, and the first reason. They do not match. */
+  /** The number of messages omitted because the filter could not be evaluated, and the first error. */
   readonly undecided?: { readonly count: number; readonly reason: string }
-  /** The paths of the fields that the messages of this step have, from which the user can choose columns. */
+  /** The field paths found in these messages. The page offers them as columns. */
   readonly paths?: readonly string[]
 }
 
@@ -67,7 +67,7 @@ export interface Message extends Position {
   readonly headerCount: number
   /** For each of the `columns`, the beginning of the field as JSON. Null if the message has no such field. */
   readonly fields?: readonly (string | null)[]
-  /** 'pending': at or after the start of the oldest open transaction, where brokers do not tell the outcome. */
+  /** The state of the message's transaction. 'pending' means unknown: it is at or above the last stable offset. */
   readonly transaction?: 'committed' | 'aborted' | 'pending'
   /** Set if this entry stands for a whole batch that cannot be read. */
   readonly problem?: string
@@ -75,15 +75,15 @@ export interface Message extends Position {
 
 export interface MessageDetails extends Message {
   readonly headers: readonly { readonly name: string; readonly value: Content | null }[]
-  /** Nothing is cut or left out. */
+  /** True if the key, the value and all headers are included in full. */
   readonly isComplete: boolean
   readonly compression: string
   readonly timestampType: string
 }
 
-/** A part that is left out is null, or has the exact bytes of `source`. */
+/** A message to produce. An omitted key, value or header list is copied from `source`, or else is null or empty. */
 export interface ProduceRequest {
-  /** `timestamp` is that of the message which the user saw. A topic that is created again reuses its offsets. */
+  /** The message to resend. Its `timestamp` is compared, because a recreated topic reuses offsets. */
   readonly source?: (Position & { readonly topic: string; readonly timestamp?: number | undefined }) | undefined
   readonly partition?: number | undefined
   readonly key?: ContentInput | null | undefined
@@ -93,19 +93,19 @@ export interface ProduceRequest {
 
 export type ExportFormat = 'jsonl' | 'csv'
 
-/** All results of a search, whatever its `limit`. For CSV, `columns` replace the default ones. */
+/** Exports all results of a search, ignoring `limit`. For CSV, `columns` replaces the default columns. */
 export interface ExportRequest extends ScanRequest {
   readonly format: ExportFormat
 }
 
 export interface ExportCounts {
-  /** The number of offsets that were passed, and of those that retention removed before they were read. */
+  /** `scanned` counts the offsets processed. `deleted` counts those that retention removed before they were read. */
   readonly scanned: number
   readonly deleted: number
   /** The number of messages in the file. */
   readonly written: number
   readonly undecided?: ScanStep['undecided']
-  /** The first reason why a message that seems to have a schema was written or searched without it. */
+  /** The first error that prevented decoding a message with its schema. */
   readonly problem?: string | undefined
 }
 
@@ -116,7 +116,7 @@ export interface ExportPiece {
 
 export interface ExportProgress extends ExportCounts {
   readonly state: 'waiting' | 'running' | 'done' | 'failed'
-  /** The number of offsets to scan, and of those that open transactions hide. */
+  /** `total` counts the offsets to scan. `heldBack` counts the offsets excluded because of open transactions. */
   readonly total: number
   readonly heldBack: number
   readonly bytes: number

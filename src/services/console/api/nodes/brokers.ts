@@ -42,7 +42,7 @@ export function isElectable(partition: PartitionInfo): boolean {
   return lacksPreferredLeader(partition) && partition.isr.includes(partition.replicas[0]!)
 }
 
-/** `topics`: null for all. */
+/** Lists the partitions of the topics, or of all topics if `topics` is null. */
 export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<PartitionInfo[]> {
   return (await findTopics(client, topics)).flatMap(({ partitions }) => partitions)
 }

@@ -31,7 +31,7 @@ export async function moveListing(client: Client): Promise<MoveListing> {
   return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
 }
 
-/** Spreads the partitions evenly over the brokers, whatever else those have. */
+/** Plans an even spread of the chosen partitions over the chosen brokers, ignoring their other partitions. */
 export async function previewMoves(client: Client, question: MoveQuestion, signal: AbortSignal): Promise<MovePlan> {
   const { topic, brokers } = question
   const chosen = await getPartitions(client, [topic], question.partitions)
@@ -59,7 +59,7 @@ export async function previewMoves(client: Client, question: MoveQuestion, signa
   }
 }
 
-/** The user may have edited the plan, and the cluster may have changed since its preview. */
+/** Throws if the replicas have changed since the preview, or if the plan would violate min.insync.replicas. */
 export async function expectStartable(client: Client, { partitions }: MovePlan): Promise<void> {
   const current = byName(
     await partitionsOf(

@@ -61,7 +61,7 @@ async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Pr
   expectNoFailure(await reassign(client, cancellations), partitions.length)
 }
 
-/** The controller decides for each partition, so the message says how many it did change. */
+/** Throws the first failure. The message also says how many partitions were changed successfully. */
 function expectNoFailure(failures: ReadonlyMap<string, ApiOutcome>, count: number): void {
   for (const [name, failure] of failures) {
     checked(failure, count === 1 ? name : `Changed ${count - failures.size} of ${count} partitions. ${name}`)

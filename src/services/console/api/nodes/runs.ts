@@ -1,4 +1,4 @@
-/** The one run of a console. It outlives the request that starts it, so that a page may be closed and reloaded. */
+/** Runs one balance or drain at a time. A run continues in the background, so the user can close the page. */
 
 import { HttpError } from '../../../../base/http.js'
 import { sum } from '../../../../base/lists.js'
@@ -18,7 +18,7 @@ import { expectOnCluster } from '../permissions.js'
 import { carryTask, describeLastingBlockers, planTask, previewTask } from './tasks.js'
 import type { Run, RunRequest, RunStatus, Task, TaskPreview } from './types.js'
 
-/** A run has the timeout of a command, so that it outlasts the election of a controller. */
+/** The request timeout during a run. It is long enough to survive a controller election. */
 const TIMEOUT_MS: Millis = 30_000
 const NOTES_MAX = 5
 /** How long the page shows a run that has ended. */
@@ -26,7 +26,7 @@ const SHOWN_MS = { running: Infinity, done: 3_600_000, cancelled: 3_600_000, sto
 
 export class Runs {
   readonly #closed: AbortSignal
-  /** One plan at a time bounds the memory, and the share of a node's time that planning takes. */
+  /** Only one plan is computed at a time, to bound the memory and CPU time of planning. */
   readonly #planning = limiter(1)
   readonly #changing = limiter(1)
   #run: Run | null = null
@@ -76,12 +76,12 @@ export class Runs {
     })
   }
 
-  /** Also cancels the moves and the throttles of a run that was interrupted, or that runs elsewhere. */
+  /** Stops the run, cancels all moves and removes the throttles, even those left by another console or a command. */
   async cancel({ client }: ConsoleContext): Promise<void> {
     await expectOnCluster(client, 'Cancelling a run', 'Alter')
     await this.#changing(async () => {
       this.#stop.abort(new Error('It was cancelled, but not all of its moves have ended.'))
-      // The run may be starting a move, which must be cancelled too.
+      // Wait for the run to stop first, so that a move that it is just starting is cancelled too.
       await this.#ended
       const failed = (await cancelAll(client)).filter(({ error }) => error !== null)
       if (failed.length > 0)
@@ -93,12 +93,12 @@ export class Runs {
     })
   }
 
-  /** Never rejects. Its own client has the user's permissions, and can still clean up when their login has ended. */
+  /** Executes a run, and never rejects. It uses a separate client, so that it can clean up after the user logs out. */
   async #carry(context: ConsoleContext, { task, throttle, parallel }: Run, agreed: Plan): Promise<void> {
     const client = new Client({ ...context.settings, timeoutMs: TIMEOUT_MS }, () => {})
     const stop = this.#stop
     const onLogOut = () => stop.abort(new Error('The login that started it has ended, or the node has restarted.'))
-    // A console that closes must not wait for a cluster that may be stopping too. The next run cleans up.
+    // On shutdown, close the client at once, because the cluster may be stopping too. The next run cleans up.
     const onClose = () => {
       stop.abort(new Error('The console has closed.'))
       client.close()

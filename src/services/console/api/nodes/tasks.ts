@@ -1,4 +1,4 @@
-/** Balancing and draining, with the planner and the moves of the commands. */
+/** Plans and executes balancing and draining with the same code as the command line. */
 
 import { sum } from '../../../../base/lists.js'
 import type { Client } from '../../../../kafka-client/client.js'
@@ -44,7 +44,7 @@ export async function carryTask(client: Client, task: Task, given: CarryOptions)
   return carryOut(client, planOf, { ...given, ...options })
 }
 
-/** A partition that is moving is no obstacle, because a run waits for it. */
+/** Describes what blocks a plan. Partitions that are already moving are omitted, because a run waits for them. */
 export function describeLastingBlockers({ blockers }: Plan): string[] {
   return describeBlockers(blockers.filter(({ reason }) => reason !== 'moving'))
 }
@@ -69,7 +69,7 @@ export async function previewTask(client: Client, task: Task, signal: AbortSigna
 function loadChanges(before: Layout, after: Layout): LoadChange[] {
   const nextLoads = new Map(computeLoads(after).map(load => [load.node, load]))
   return computeLoads(before).flatMap(({ node: broker, directories, ...load }) => {
-    // A node that is no longer registered leaves the layout with its last replica.
+    // An unregistered node is missing from `after` once all its replicas have moved away.
     const { replicas = 0, leaders = 0, bytes = 0, directories: next = [] } = nextLoads.get(broker) ?? {}
     const disks = directories.map(({ path, ...old }, at) => ({
       broker,

@@ -1,4 +1,4 @@
-/** What could not be read is null. `gaps` has sentences that say why. */
+/** The JSON of the node routes. A value that could not be read is null, and `gaps` lists the reasons. */
 
 import type { MoveProgress } from '../../../../tools/balance/progress.js'
 
@@ -78,12 +78,12 @@ export interface PlannedMove {
   readonly replicas: readonly number[]
 }
 
-/** The response of the preview, and the request that starts it. */
+/** A reassignment. The preview returns this plan, and the page sends it back to start it. */
 export interface MovePlan {
   readonly partitions: readonly PlannedMove[]
 }
 
-/** What a run is to achieve. `leaders` evens out only the preferred leaders. */
+/** The goal of a run. 'leaders' balances only the preferred leaders. */
 export type Task =
   | { readonly kind: 'balance' | 'leaders' }
   | { readonly kind: 'drain'; readonly broker: number; readonly directory?: string | undefined }
@@ -97,7 +97,7 @@ export interface Load {
 
 export interface LoadChange {
   readonly broker: number
-  /** Null for the whole broker. Only brokers with several directories have rows for them. */
+  /** The log directory, or null in the row of the whole broker. A broker with one directory has only that row. */
   readonly directory: string | null
   readonly before: Load
   readonly after: Load
@@ -112,7 +112,7 @@ export interface Pace {
 
 export interface TaskPreview {
   readonly loads: readonly LoadChange[]
-  /** The first of `moveCount` moves. `directories` has those that are chosen, in the order of `replicas`. */
+  /** The moves, cut to a limit; `moveCount` is the total. `directories[i]` is the target directory of `replicas[i]`. */
   readonly moves: readonly (PlannedMove & {
     readonly directories: readonly (string | null)[]
     readonly bytes: number
@@ -121,39 +121,39 @@ export interface TaskPreview {
   readonly copiedBytes: number
   /** The number of partitions that are moving already. A run waits for them. */
   readonly movingCount: number
-  /** Sentences on why the task cannot start. */
+  /** The reasons why the task cannot start, as text for the user. */
   readonly obstacles: readonly string[]
-  /** Sentences on why the cluster stays uneven after the plan. */
+  /** The reasons why the cluster will still be unbalanced afterwards, as text for the user. */
   readonly shortfalls: readonly string[]
-  /** Whether another run has throttles in the cluster. It stops when this one starts. */
+  /** Whether another run has set throttles in the cluster. Starting this task stops that run. */
   readonly takesOver: boolean
-  /** The most bytes that pass through one throttle. They decide how long the run takes. */
+  /** The largest number of bytes that any one throttle must let through. The page estimates the duration from it. */
   readonly busiestBytes: number
   readonly defaults: Pace
 }
 
 export interface RunRequest extends Pace {
   readonly task: Task
-  /** The `copiedBytes` of the preview. A plan that copies much more by now is refused. */
+  /** The `copiedBytes` that the user saw in the preview. The run is refused if it would now copy much more. */
   readonly previewedBytes: number
 }
 
 export interface Run extends Pace {
   readonly task: Task
-  /** Who started it; null if people share an identity. */
+  /** The user who started the run. Null if the console has no personal logins. */
   readonly user: string | null
   readonly state: 'running' | 'done' | 'cancelled' | 'stopped'
-  /** Why it has stopped. */
+  /** Why the run has stopped. */
   readonly reason: string | null
   /** Null until the first plan is made. */
   readonly progress: MoveProgress | null
-  /** The latest sentences about what the user should know. */
+  /** The latest notices and warnings for the user. */
   readonly notes: readonly string[]
 }
 
 export interface RunStatus {
   /** The latest run of this console. */
   readonly run: Run | null
-  /** The cluster has the throttles of a run that is not running here: it was interrupted, or runs elsewhere. */
+  /** True if the cluster has throttles from an interrupted run, or from a run of another console or command. */
   readonly hasOtherRun: boolean
 }

@@ -1,4 +1,4 @@
-/** Each change has its own path, so that a missing parameter cannot widen it to a whole subject or registry. */
+/** The schema routes. Version, subject and registry have separate paths, so a lost parameter cannot widen a change. */
 
 import { HttpError, type Method } from '../../../../base/http.js'
 import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'

@@ -75,7 +75,7 @@ function connectionsById({ server }: NodeParts): Map<string, ServerConnection[]>
   return byId
 }
 
-/** Nodes use the client id `ottla` only to log in. After the login, that id belongs to the command line. */
+/** Whether a client id belongs to a node. The id `ottla` does not count, because the command line also uses it. */
 function isNode(clientId: string): boolean {
   return clientId !== 'ottla' && isFromNode(ApiVersions, 0, clientId)
 }

@@ -1,6 +1,6 @@
 /**
- * Kafka's protocol has no rates and no history. Both come from the samples that open pages cause.
- * The console of a node fills the times between them from its own measurements.
+ * Computes message rates and their history, which Kafka's protocol lacks, from samples taken while a page is open. The
+ * console of a node fills the gaps between the samples from its background measurements.
  */
 import { sum } from '../../../../base/lists.js'
 import type { Pace } from '../../../../base/pace.js'
@@ -13,11 +13,11 @@ import type { HistoryPoint, TopicRow } from './types.js'
 
 /** Samples that are further apart than this give no rate, because their average is not the current rate. */
 const RATE_MS_MAX: Millis = 60_000
-/** Open pages cause samples more often than this. */
+/** A longer gap between two samples means that no page was open. */
 const GAP_MS_MIN: Millis = 15_000
 
 export interface Activity extends Sample {
-  /** In the order of `topics`. */
+  /** One row for each item of `topics`, in the same order. */
   readonly rows: readonly TopicRow[]
   /** The total rate and the highest lag of the topics. */
   readonly history: readonly HistoryPoint[]
@@ -29,7 +29,7 @@ export interface Missed {
   readonly latest: Moment | undefined
 }
 
-/** The moments between two samples. They count only the topics and groups that the brokers have put into `sample`. */
+/** Returns the node's measurements between two samples, limited to the topics and groups that appear in `sample`. */
 export async function missedBefore(
   sample: Sample,
   previous: Activity | null,
@@ -52,7 +52,7 @@ export async function missedBefore(
   return { points, latest: missed.at(-1) }
 }
 
-/** `countsInternal`: whether the history includes internal topics. */
+/** Computes rates from two samples, and extends the history. With `countsInternal`, it includes internal topics. */
 export function activityOf(
   sample: Sample,
   previous: Activity | null,
@@ -98,12 +98,12 @@ function rateOf(topic: SampledTopic, before: SampledTopic | undefined, elapsedMs
   return added === null ? null : roundedRate((added * 1000) / elapsedMs)
 }
 
-/** The result is never negative, although an unclean election can move the end of a log back. */
+/** Returns `to - from`, but at least 0, because an unclean election can move the log end back. */
 function distance(from: number | null, to: number | null): number | null {
   return from === null || to === null ? null : Math.max(0, to - from)
 }
 
-/** Null if any part is unknown. */
+/** Sums the parts. Returns null if any part is unknown. */
 function total(parts: readonly (number | null)[]): number | null {
   return parts.includes(null) ? null : knownTotal(parts)
 }

@@ -58,7 +58,7 @@ async function describe(request: HttpRequest, context: ConsoleContext): Promise<
   return { id, topic: rows[0]!, partitions, groups, history, gaps }
 }
 
-/** `configs` is the text of a properties file. */
+/** Creates a topic. The field `configs` has the syntax of a properties file. */
 async function create(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const {
     topic,
@@ -84,7 +84,7 @@ async function addPartitions(request: HttpRequest, context: ConsoleContext): Pro
   return untilUsable(context, topic, partitions)
 }
 
-/** `localRetention` is a time such as 1h, or a size such as 10GiB. */
+/** Turns on tiered storage for a topic. `localRetention` is a time such as 1h, or a size such as 10GiB. */
 async function tier(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const { client } = context
   const { topic, id, localRetention } = await bodyOf(request, {
@@ -132,7 +132,7 @@ async function empty(request: HttpRequest, context: ConsoleContext): Promise<Top
   return { warning: null }
 }
 
-/** `id` is that of the topic which the user saw. */
+/** Returns the topic. Throws if it is internal, or if it was recreated since the user saw it with this `id`. */
 async function expectChangeable(context: ConsoleContext, name: string, id: string): Promise<Topic> {
   const topics = await topicsNamed(context, name)
   expectNotInternal(topics)

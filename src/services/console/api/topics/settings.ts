@@ -1,4 +1,4 @@
-/** How a topic keeps its messages, and which schemas they have. */
+/** Reads the retention settings and the schemas of a topic. */
 import { ErrorCode } from '#protocol/errors.js'
 import { HttpError } from '../../../../base/http.js'
 import { configResource, parseRetentionLimit } from '../../../../kafka-client/admin/configs.js'
@@ -9,7 +9,7 @@ import type { RegistryAccess } from '../../../../serde/registry/registry-calls.j
 import { getSchema, segment } from '../../../../serde/registry/registry-calls.js'
 import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 
-/** Null if the user may not read the options of the topic. */
+/** Reads the retention settings. Returns null if the user may not describe the configs of the topic. */
 export async function retentionOf(client: Client, topic: string): Promise<TopicRetention | null> {
   try {
     const values = new Map((await configResource(client, 'topic', topic).read()).map(one => [one.name, one.value]))

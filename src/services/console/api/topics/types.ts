@@ -20,7 +20,7 @@ export interface TopicRow {
   readonly rate: number | null
   /** The lag of the slowest group. It is also null if no group has offsets. */
   readonly lag: number | null
-  /** Only a tiered topic has this. */
+  /** The totals of tiered storage. Absent unless the topic is tiered. */
   readonly tiers?: TierTotals
 }
 
@@ -33,7 +33,7 @@ export interface PartitionRow {
   readonly start: number | null
   readonly end: number | null
   readonly bytes: number | null
-  /** Only a partition of a tiered topic has this. */
+  /** The state of tiered storage. Absent unless the topic is tiered. */
   readonly tiers?: Tiers
 }
 
@@ -66,11 +66,11 @@ export interface TopicDetail {
 }
 
 export interface TopicChange {
-  /** The change was made, but clients cannot use it yet. */
+  /** Set if the change succeeded but clients cannot use it yet. */
   readonly warning: string | null
 }
 
-/** The response of the preview, and the request that empties the topic. Messages that arrive between them stay. */
+/** The new start offsets that empty a topic. They are fixed by the preview, so later messages are kept. */
 export interface EmptyingPlan {
   readonly topic: string
   readonly id: string
@@ -80,7 +80,7 @@ export interface EmptyingPlan {
 export interface EmptyingPreview {
   readonly plan: EmptyingPlan
   readonly deleted: number
-  /** The number of offsets from the oldest open transaction of each partition on. They stay. */
+  /** The number of offsets that are not deleted because they are at or after the start of an open transaction. */
   readonly kept: number
 }
 
@@ -88,14 +88,14 @@ export interface TopicRetention {
   /** The two parts of cleanup.policy. The limits apply only if `isDeleted` is set. */
   readonly isCompacted: boolean
   readonly isDeleted: boolean
-  /** Here, null stands for no limit. `bytes` applies to each partition. */
+  /** retention.ms and retention.bytes (per partition). Null means no limit. */
   readonly ms: number | null
   readonly bytes: number | null
-  /** Only a tiered topic has this. The limits above then cover both tiers. */
+  /** The local retention of a tiered topic. `ms` and `bytes` then cover local and remote data together. */
   readonly local?: RetentionLimits
 }
 
-/** 'hidden': the user may not read the subject. */
+/** The latest schema of a topic's keys or values. 'hidden' means that the user may not read the subject. */
 export type TopicSchema =
   | { readonly subject: string; readonly version: number; readonly type: string }
   | 'none'

@@ -24,7 +24,7 @@ export function watchesOf(context: ConsoleContext): Watches {
   return byUser.get(context)!
 }
 
-/** `name`: null for all. The topic of the registry counts as internal, because a change of it destroys the registry. */
+/** Finds one topic, or all if `name` is null. Marks the registry's topic as internal, to protect it from changes. */
 export async function topicsNamed({ client, node }: ConsoleContext, name: string | null): Promise<Topic[]> {
   const topics = await findTopics(client, name === null ? null : [name])
   if (name !== null && topics.length === 0) throw new HttpError(404, `The topic ${name} does not exist.`)
@@ -34,7 +34,7 @@ export async function topicsNamed({ client, node }: ConsoleContext, name: string
 
 class Watches {
   readonly #context: ConsoleContext
-  /** By topic, least recently used first. */
+  /** The cached readings by topic name (null for all topics), least recently used first. */
   readonly #watches = new Map<string | null, Watch>()
 
   constructor(context: ConsoleContext) {
@@ -44,7 +44,7 @@ class Watches {
     })
   }
 
-  /** `name`: null for all topics. */
+  /** Returns the recent activity of one topic, or of all topics if `name` is null. */
   read(name: string | null): Promise<Activity> {
     const reading = this.#watches.get(name)?.reading ?? this.#readingOf(name)
     this.#remove(name)
@@ -55,7 +55,7 @@ class Watches {
     return reading.get()
   }
 
-  /** Call this after a change of the topic. */
+  /** Drops the cached readings that include a topic. Call it after changing the topic. */
   expire(name: string): void {
     for (const key of [name, null]) this.#watches.get(key)?.reading.expire()
   }

@@ -1,4 +1,4 @@
-/** What the two ends of the channel offer each other. `task` is the number of a task in progress. */
+/** The functions that the main thread and the worker thread call on each other. `task` identifies a running task. */
 
 import type { Method } from '../../../../../base/http.js'
 import type { Topic } from '../../../../../kafka-client/partitions.js'
@@ -19,7 +19,7 @@ export type ThreadCalls = {
   abort(task: number): void
 }
 
-/** The event loop keeps the connections, so a task has exactly the permissions of its user. */
+/** The worker sends its requests through the main thread, which has the connections of the task's user. */
 export type LoopCalls = {
   topics(task: number, names: readonly string[] | null): Promise<Topic[]>
   toAny(task: number, apiKey: number, request: unknown): Promise<unknown>

@@ -1,4 +1,4 @@
-/** Calls between the event loop and the thread of the messages, in both directions. */
+/** Remote calls between the main thread and the worker thread, in both directions. */
 
 import { HttpError } from '../../../../../base/http.js'
 import { Failure } from '../../../../../kafka-client/failure.js'
@@ -11,7 +11,7 @@ interface Port {
 // biome-ignore lint/suspicious/noExplicitAny: each side declares the types of its own functions
 type Functions = Record<string, (...args: any[]) => unknown>
 
-/** A message keeps only the text of an error, so its kind and numbers travel as fields. */
+/** An error as plain data, because `postMessage` drops the class and the custom fields of an Error. */
 interface SentError {
   readonly name: string
   readonly message: string
@@ -25,7 +25,7 @@ type Message =
   | { readonly id: number; readonly result: unknown }
   | { readonly id: number; readonly error: SentError }
 
-/** One end. It serves `own` to the other end, which has the functions `Remote`. */
+/** One end of the channel. It serves the functions in `own`, and calls the `Remote` functions of the other end. */
 export class Channel<Remote extends Functions> {
   readonly #port: Port
   readonly #own: Functions

@@ -10,7 +10,7 @@ import { Channel } from './channel.js'
 
 /** A thread without tasks ends after this time, which frees its memory. */
 const IDLE_MS: Millis = 60_000
-/** A task that needs more ends the thread, and not the node. */
+/** The heap limits of the thread. A task that exceeds them crashes only the thread, not the node. */
 const LIMITS = { maxOldGenerationSizeMb: 512, maxYoungGenerationSizeMb: 16 }
 
 interface Started {
@@ -21,8 +21,8 @@ interface Started {
 }
 
 /**
- * Runs the tasks of the message views on a thread. One batch may inflate to 32 MiB, and one record may take a second to
- * decode, so slices of the event loop would not be short enough. The thread starts with the first task.
+ * Runs the tasks of the message views on a worker thread, which starts with the first task. They would block the event
+ * loop for too long: one batch may inflate to 32 MiB, and one record may take a second to decode.
  */
 export class MessageThread {
   readonly #script: URL
@@ -30,7 +30,7 @@ export class MessageThread {
   #started: Started | null = null
   /** Runs the tasks on the event loop, if a thread has failed to start. */
   #inline: Promise<Tasks> | null = null
-  /** The cause of such a failure may pass, such as a limit on threads. */
+  /** When to try starting a thread again after a failure, whose cause may be temporary. */
   #inlineUntil: Millis = -Infinity
   #nextTask = 0
   #consoles = 0
@@ -40,7 +40,7 @@ export class MessageThread {
     this.#script = script
   }
 
-  /** Keeps the thread between tasks for a console. When the last console closes, the thread ends with its tasks. */
+  /** Registers a console that uses the thread. When the last console closes, the thread is stopped. */
   keepUntil(closed: AbortSignal): void {
     this.#consoles++
     closed.addEventListener('abort', () => --this.#consoles === 0 && this.#stop())
@@ -57,7 +57,7 @@ export class MessageThread {
       if (started !== null && (await started.isReady)) {
         return (await this.#runOn(started, task, name, input, context)) as ResultOf<Name>
       }
-      // The thread may have been stopped on purpose while it started.
+      // Do not fall back to the event loop if the request was aborted while the thread was starting.
       context.signal.throwIfAborted()
       return await (await this.#onEventLoop()).run(name, input, context)
     } finally {

@@ -10,13 +10,13 @@ import { Channel } from './channel.js'
 const NICENESS = 5
 const NICENESS_MAX = 19
 
-// With few cores, the event loop would wait for a core while an export runs. Only Linux has a priority for each thread,
-// and Deno would ask for a permission.
+// Lower this thread's priority, so that an export cannot starve the broker on a machine with few cores. Only Linux has
+// per-thread priorities. Deno is skipped because it would prompt for a permission.
 if (process.platform === 'linux' && process.versions.deno === undefined) {
   try {
     setPriority(Math.min(getPriority() + NICENESS, NICENESS_MAX))
   } catch {
-    // A sandbox may refuse it. The thread works without it.
+    // A sandbox may forbid changing the priority, which is only an optimization.
   }
 }
 
