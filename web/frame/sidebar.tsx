@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { SESSION_PATH } from '../ui/api.js'
-import { focusHeading } from '../ui/focus.js'
 import { api, Badge, Button, Icon, useSession } from '../ui/index.js'
+import { focusHeading } from '../ui/layout.js'
 import { setKey } from '../ui/session.js'
 import { useStore } from '../ui/store.js'
 import { switchTheme, theme } from '../ui/theme.js'

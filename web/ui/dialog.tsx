@@ -1,8 +1,8 @@
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
 import { messageOf } from './api.js'
 import { refreshAll } from './data.js'
-import { restoreFocus } from './focus.js'
 import { Button, Form, type FormProps } from './form.js'
+import { restoreFocus } from './layout.js'
 import { notify } from './notice.js'
 
 interface DialogProps extends Partial<FormProps> {

@@ -1,5 +1,4 @@
-import { links } from './links.js'
-import { urlWith, useParams } from './router.js'
+import { links, urlWith, useParams } from './router.js'
 
 interface Tab<Id extends string = string> {
   readonly id: Id

@@ -1,5 +1,10 @@
-import type { InputChoice, SchemaTemplate } from '#src/services/console/api/messages/produce-types.js'
-import type { Content, ContentInput, Part } from '#src/services/console/api/messages/types.js'
+import type {
+  Content,
+  ContentInput,
+  InputChoice,
+  Part,
+  SchemaTemplate,
+} from '#src/services/console/api/messages/types.js'
 import { Button, Notice, Select, TextArea, TextField, url, useData, useSession } from '../../ui/index.js'
 import { TYPE_NAMES } from './code.js'
 import { optionsOf } from './filters.js'

@@ -1,6 +1,5 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Message, MessageDetails, Part } from '#src/services/console/api/messages/types.js'
-import { restoreFocus } from '../../ui/focus.js'
 import {
   Badge,
   Button,
@@ -17,6 +16,7 @@ import {
   useData,
   useParams,
 } from '../../ui/index.js'
+import { restoreFocus } from '../../ui/layout.js'
 import { TYPE_NAMES } from './code.js'
 import type { Columns } from './columns.js'
 import { jsonOf } from './conditions.js'

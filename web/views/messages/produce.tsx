@@ -1,6 +1,12 @@
 import { useState } from 'preact/hooks'
-import type { InputChoice, TopicFormats } from '#src/services/console/api/messages/produce-types.js'
-import type { MessageDetails, Part, Position, ProduceRequest } from '#src/services/console/api/messages/types.js'
+import type {
+  InputChoice,
+  MessageDetails,
+  Part,
+  Position,
+  ProduceRequest,
+  TopicFormats,
+} from '#src/services/console/api/messages/types.js'
 import { api, Checkbox, Dialog, Notice, notify, TextField, url, useData } from '../../ui/index.js'
 import {
   ContentEditor,

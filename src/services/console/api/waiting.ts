@@ -1,5 +1,6 @@
-/** How long routes wait for the cluster. */
+/** Bounds how long requests wait for the cluster, and how many wait for each other. */
 
+import { Limiter } from '#storage/queue/limiter.js'
 import { HttpError } from '../../../base/http.js'
 import { poll } from '../../../base/retry.js'
 import { Survey } from '../../../kafka-client/admin/survey.js'
@@ -20,4 +21,16 @@ export async function promptly<T>(client: Client, reading: Promise<T>, reason: s
  */
 export async function untilVisible(isVisible: () => Promise<boolean>): Promise<void> {
   await poll(VISIBLE_WITHIN_MS, POLL_MS, () => isVisible().catch(() => true))
+}
+
+
+const WAITING_MAX = 200
+
+/** Returns a function that runs at most `runningMax` tasks at a time, and fails with 503 if its queue is full. */
+export function limiter(runningMax: number): <T>(task: () => Promise<T>) => Promise<T> {
+  const slots = new Limiter(runningMax)
+  return async task => {
+    if (slots.waiting >= WAITING_MAX) throw new HttpError(503, 'too many requests are waiting: try again')
+    return await slots.run(task)
+  }
 }

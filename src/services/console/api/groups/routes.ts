@@ -4,6 +4,7 @@ import {
   bodyOf,
   index,
   integer,
+  literal,
   nonEmpty,
   nullable,
   oneOf,
@@ -13,7 +14,6 @@ import {
   setOf,
   text,
 } from '../fields.js'
-import { literal } from '../messages/content-fields.js'
 import { getGroup, groupDetail, groupListing } from './describe.js'
 import { nextMessage } from './next-message.js'
 import { applyReset, previewReset } from './reset.js'

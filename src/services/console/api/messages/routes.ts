@@ -7,6 +7,9 @@ import {
   flag,
   index,
   integer,
+  listOf,
+  literal,
+  longText,
   nonEmpty,
   nullable,
   object,
@@ -16,9 +19,8 @@ import {
   setOf,
   text,
 } from '../fields.js'
-import { limiter } from '../limiter.js'
+import { limiter } from '../waiting.js'
 import { HEADERS_MAX } from './batch-records.js'
-import { listOf, literal, longText } from './content-fields.js'
 import { Exports } from './exports.js'
 import { impatient } from './impatient-registry.js'
 import type { InputOf, TaskName } from './tasks.js'

@@ -7,11 +7,19 @@ import { Decoder } from './decoder.js'
 import { type ExportPlan, planExport, writeExport } from './export.js'
 import { recordAt } from './one-record.js'
 import { produce } from './produce.js'
-import type { TemplateRequest } from './produce-types.js'
 import { scan } from './scan.js'
 import { StepTime } from './step-time.js'
 import { schemaTemplate, topicFormats } from './topic-formats.js'
-import type { Decodings, ExportPiece, ExportRequest, Part, Position, ProduceRequest, ScanRequest } from './types.js'
+import type {
+  Decodings,
+  ExportPiece,
+  ExportRequest,
+  Part,
+  Position,
+  ProduceRequest,
+  ScanRequest,
+  TemplateRequest,
+} from './types.js'
 
 const DOWNLOAD_PIECE_BYTES = 4 * 1024 * 1024
 

@@ -7,10 +7,9 @@ import { FormatError, type ParsedSchema, unlessInvalid } from '../../../../serde
 import { nullFor } from '../../../../serde/registry/registry-calls.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { Decoder } from './decoder.js'
-import type { InputChoice, SchemaTemplate, TemplateRequest, TopicFormats } from './produce-types.js'
 import { scan } from './scan.js'
 import { StepTime } from './step-time.js'
-import type { Content, Message, Part } from './types.js'
+import type { Content, InputChoice, Message, Part, SchemaTemplate, TemplateRequest, TopicFormats } from './types.js'
 
 /** Several messages are sampled, because the newest may be a tombstone. */
 const SAMPLED_MESSAGES = 5

@@ -18,8 +18,21 @@ import {
 } from '../../../../serde/registry/subjects.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleRoute } from '../../route.js'
-import { bodyOf, flag, index, integer, nonEmpty, object, oneOf, optional, queryOf, text } from '../fields.js'
-import { listOf, literal, longText } from '../messages/content-fields.js'
+import {
+  bodyOf,
+  flag,
+  index,
+  integer,
+  listOf,
+  literal,
+  longText,
+  nonEmpty,
+  object,
+  oneOf,
+  optional,
+  queryOf,
+  text,
+} from '../fields.js'
 
 const LIMIT_MAX = 100
 const REFERENCES_MAX = 1000

@@ -6,11 +6,11 @@ import { lastOffset } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
-import { limiter } from '#src/services/console/api/limiter.js'
 import { Decoder } from '#src/services/console/api/messages/decoder.js'
 import { scan } from '#src/services/console/api/messages/scan.js'
 import { StepTime } from '#src/services/console/api/messages/step-time.js'
 import type { Message, ScanRequest } from '#src/services/console/api/messages/types.js'
+import { limiter } from '#src/services/console/api/waiting.js'
 import { SeededRandom, testSeed } from '../../../../../support/random.js'
 
 interface Log {
