@@ -6,7 +6,7 @@ import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { printable } from '../runtime/text.js'
 import { remoteRegistry } from '../serde/registry/remote-registry.js'
 import { CLIENT, startConsole } from '../services/console/server.js'
-import { type Identity, User } from '../services/console/user.js'
+import { type ConsoleIdentity, User } from '../services/console/user.js'
 import { isLoopback, parseAddress } from '../services/http/address.js'
 import { resolveTarget, withoutVariablesIfNamed } from './connection/target.js'
 import { createLogger } from './node/logger.js'
@@ -49,7 +49,12 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
   const remote = await target.registry()
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }
-  const identity: Identity = { name: null, isValid: async () => true, node: () => null, connect: async () => access }
+  const identity: ConsoleIdentity = {
+    name: null,
+    isValid: async () => true,
+    node: () => null,
+    connect: async () => access,
+  }
   await expectCluster(identity)
   // With credentials from a file or AWS, require a token even on loopback, which other local users can reach.
   const needsToken = !isLoopback(address.host) || commandConfig !== undefined || flags.mskIam !== undefined
@@ -66,7 +71,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
 }
 
 /** Connects once, so that a wrong address or login ends the command instead of failing in every view. */
-async function expectCluster(identity: Identity): Promise<void> {
+async function expectCluster(identity: ConsoleIdentity): Promise<void> {
   const user = new User(identity)
   const { client } = await user.context()
   await client.metadata([]).finally(() => user.close())

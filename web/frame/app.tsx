@@ -2,7 +2,7 @@ import { SESSION_PATH } from '../ui/api.js'
 import { ErrorNotice, Page, useData } from '../ui/index.js'
 import { Toasts } from '../ui/notice.js'
 import { usePath } from '../ui/router.js'
-import { credentials, type Session, SessionContext } from '../ui/session.js'
+import { credentials, SessionContext, type SessionInfo } from '../ui/session.js'
 import { useStore } from '../ui/store.js'
 import { AreaView, areaAt } from './areas.js'
 import { Login } from './login.js'
@@ -15,7 +15,7 @@ export function App() {
 }
 
 function Frame({ hasExpired }: { hasExpired: boolean }) {
-  const { data: session, error, reload } = useData<Session>(SESSION_PATH)
+  const { data: session, error, reload } = useData<SessionInfo>(SESSION_PATH)
   const area = areaAt(usePath())
   if (session === undefined) {
     if (error === undefined) return <p class="splash">Ottla</p>

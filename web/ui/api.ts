@@ -2,7 +2,7 @@ import { credentials, setKey } from './session.js'
 
 export const SESSION_PATH = '/api/session'
 
-export class ApiError extends Error {
+export class RequestError extends Error {
   /** The HTTP status, or 0 if there was no response. */
   readonly status: number
 
@@ -14,7 +14,7 @@ export class ApiError extends Error {
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
-/** Sends and receives JSON. Rejects with ApiError, or with the reason of the signal. Status 401 opens the login form. */
+/** Sends and receives JSON. Rejects with RequestError, or with the reason of the signal. Status 401 opens the login form. */
 export async function api<T = unknown>(method: Method, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
   const { key } = credentials.value
   const headers = new Headers()
@@ -22,7 +22,7 @@ export async function api<T = unknown>(method: Method, path: string, body?: unkn
   if (method !== 'GET') headers.set('content-type', 'application/json')
   const unreachable = (): never => {
     signal?.throwIfAborted()
-    throw new ApiError(0, 'Cannot reach the server of the console.')
+    throw new RequestError(0, 'Cannot reach the server of the console.')
   }
   const response = await fetch(path, { method, headers, body: JSON.stringify(body), signal }).catch(unreachable)
   const text = await response.text().catch(unreachable)
@@ -33,9 +33,9 @@ export async function api<T = unknown>(method: Method, path: string, body?: unkn
   try {
     value = text === '' ? null : JSON.parse(text)
   } catch {
-    throw new ApiError(status, unexpected)
+    throw new RequestError(status, unexpected)
   }
-  if (!response.ok) throw new ApiError(status, value?.error ?? unexpected)
+  if (!response.ok) throw new RequestError(status, value?.error ?? unexpected)
   return value as T
 }
 

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useCallback, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { ApiError } from './api.js'
+import type { RequestError } from './api.js'
 import { Loading } from './layout.js'
 import { ErrorNotice, Notice } from './notice.js'
 import { isTemporary, Poller } from './poller.js'
@@ -8,7 +8,7 @@ import { isTemporary, Poller } from './poller.js'
 export interface Resource<T> {
   /** The latest response, or undefined before the first. A temporary error does not clear it. */
   readonly data: T | undefined
-  readonly error: ApiError | undefined
+  readonly error: RequestError | undefined
   /** No response for this path has arrived yet. */
   readonly isLoading: boolean
   reload(): void
@@ -29,7 +29,7 @@ export function refreshAll(): void {
 
 /** Loads `path` with a GET request, and retries after temporary errors. Sends nothing while `path` is null. */
 export function useData<T>(path: string | null, { pollMs, keepsPrevious = false }: DataOptions = {}): Resource<T> {
-  const [state, setState] = useState<{ path?: string; data?: T; error?: ApiError }>({})
+  const [state, setState] = useState<{ path?: string; data?: T; error?: RequestError }>({})
   const active = useRef<Poller<T>>(null)
   useLayoutEffect(() => {
     if (path === null) return

@@ -1,5 +1,5 @@
 /** The components and helpers that views import. web/README.md has an example. */
-export { ApiError, api, get, messageOf } from './api.js'
+export { api, get, messageOf, RequestError } from './api.js'
 export { Chart, type Series } from './chart.js'
 export { Loaded, type Resource, refreshAll, useData } from './data.js'
 export { Dialog } from './dialog.js'

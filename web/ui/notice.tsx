@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact'
-import { ApiError, messageOf } from './api.js'
+import { messageOf, RequestError } from './api.js'
 import { Icon } from './icon.js'
 import type { Tone } from './layout.js'
-import { Store, useStore } from './store.js'
+import { SharedState, useStore } from './store.js'
 
 const TOAST_MS = 6000
 const TOASTS_MAX = 3
@@ -37,13 +37,13 @@ export function ErrorNotice({ error, onRetry }: { error: unknown; onRetry?: () =
     </button>
   )
   return (
-    <Notice tone="bad" title={error instanceof ApiError ? ERROR_TITLES[error.status] : undefined} action={retry}>
+    <Notice tone="bad" title={error instanceof RequestError ? ERROR_TITLES[error.status] : undefined} action={retry}>
       {messageOf(error)}
     </Notice>
   )
 }
 
-const toasts = new Store<readonly { readonly text: string; readonly tone: NoticeTone }[]>([])
+const toasts = new SharedState<readonly { readonly text: string; readonly tone: NoticeTone }[]>([])
 
 /** Shows the result of an action for a few seconds. */
 export function notify(text: string, tone: NoticeTone = 'good'): void {

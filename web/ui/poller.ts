@@ -1,4 +1,4 @@
-import { ApiError, get } from './api.js'
+import { get, RequestError } from './api.js'
 
 const RETRY_MS_MIN = 500
 const RETRY_MS_MAX = 5000
@@ -13,11 +13,11 @@ export interface PollerOptions<T> {
   /** The polling interval. If undefined, polling stops after the first success or permanent error. */
   readonly pollMs: number | undefined
   onData(data: T): void
-  onError(error: ApiError): void
+  onError(error: RequestError): void
 }
 
 /** Whether the same request may succeed later. */
-export function isTemporary({ status }: ApiError): boolean {
+export function isTemporary({ status }: RequestError): boolean {
   return status === 0 || status === 408 || status === 429 || (status >= 500 && status !== 501)
 }
 
@@ -48,7 +48,8 @@ export class Poller<T> {
       if (pollMs !== undefined) this.#requestAfter(Math.max(pollMs, pauseMs))
     } catch (thrown) {
       if (signal.aborted) return
-      const error = thrown instanceof ApiError ? thrown : new ApiError(0, 'The server of the console does not respond.')
+      const error =
+        thrown instanceof RequestError ? thrown : new RequestError(0, 'The server of the console does not respond.')
       onError(error)
       if (pollMs === undefined && !isTemporary(error)) return
       this.#requestAfter(Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++))

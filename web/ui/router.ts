@@ -2,12 +2,12 @@
  * The path names the area, and the query holds everything else. Names are never part of the path: a group or a subject
  * may be called "..", which browsers remove from paths.
  */
-import { Store, useStore } from './store.js'
+import { SharedState, useStore } from './store.js'
 
 /** Null, undefined and false leave a parameter out. */
 export type Params = Readonly<Record<string, string | number | boolean | null | undefined>>
 
-const current = new Store(new URL(location.href))
+const current = new SharedState(new URL(location.href))
 
 /** Builds a URL with a query, for links and API calls: url('/api/topic', { topic }). */
 export function url(path: string, params: Params = {}): string {

@@ -1,8 +1,8 @@
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
-import { recall, remember, Store } from './store.js'
+import { recall, remember, SharedState } from './store.js'
 
-export interface Session {
+export interface SessionInfo {
   readonly login: 'none' | 'password' | 'token'
   readonly isLoggedIn: boolean
   readonly user: string | null
@@ -13,11 +13,11 @@ export interface Session {
 }
 
 /** The session key. It is kept in localStorage, because browsers would send a cookie to every port of the host. */
-export const credentials = new Store({ key: recall('key'), hasExpired: false })
+export const credentials = new SharedState({ key: recall('key'), hasExpired: false })
 
-export const SessionContext = createContext<Session | null>(null)
+export const SessionContext = createContext<SessionInfo | null>(null)
 
-export function useSession(): Session {
+export function useSession(): SessionInfo {
   return useContext(SessionContext)!
 }
 

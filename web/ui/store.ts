@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
 /** An observable value that components share. `useStore` renders a component again when the value changes. */
-export class Store<T> {
+export class SharedState<T> {
   #value: T
   readonly #listeners = new Set<() => void>()
 
@@ -25,7 +25,7 @@ export class Store<T> {
   }
 }
 
-export function useStore<T>(store: Store<T>): T {
+export function useStore<T>(store: SharedState<T>): T {
   const [, setSeen] = useState(store.value)
   useLayoutEffect(() => {
     setSeen(store.value)

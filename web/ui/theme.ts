@@ -1,8 +1,8 @@
-import { recall, remember, Store } from './store.js'
+import { recall, remember, SharedState } from './store.js'
 
 type Theme = 'light' | 'dark'
 
-export const theme = new Store<Theme>('light')
+export const theme = new SharedState<Theme>('light')
 const prefersDark = matchMedia('(prefers-color-scheme: dark)')
 
 function systemTheme(): Theme {

@@ -43,7 +43,7 @@ export function assetRoutes(folder: URL = builtFolder()): Route[] {
       files = undefined
       throw error.code === 'ENOENT' ? new HttpError(503, 'the console is not built: run npm run build') : error
     })
-    return responseOf(await files, name, request.header('accept-encoding') ?? '')
+    return buildResponse(await files, name, request.header('accept-encoding') ?? '')
   }
   const route = (path: string, handle: Route['handle']): Route => ({ method: 'GET', path, isPublic: true, handle })
   return [
@@ -62,7 +62,7 @@ async function readAll(folder: URL): Promise<Map<string, Buffer>> {
   return new Map(await Promise.all(names.map(async name => [name, await readFile(new URL(name, folder))] as const)))
 }
 
-function responseOf(files: ReadonlyMap<string, Buffer>, name: string, acceptEncoding: string): HttpResponse {
+function buildResponse(files: ReadonlyMap<string, Buffer>, name: string, acceptEncoding: string): HttpResponse {
   const accepted = acceptEncoding
     .toLowerCase()
     .split(',')

@@ -5,15 +5,15 @@ import { isSameToken } from '../http/access.js'
 import { parseCredentials } from '../http/credentials.js'
 import type { HttpRequest } from '../http/route.js'
 import { Sessions } from './sessions.js'
-import { type Identity, User } from './user.js'
+import { type ConsoleIdentity, User } from './user.js'
 
 const REFUSAL_DELAY_MS: Millis = 100
 /** The size limit of a login request. It is large enough for any OAuth token. */
-const LOGIN_BYTES_MAX = 65536
+const LOGIN_BYTES_MAX = 64 * 1024
 
 /** All users share one Kafka identity. If `token` is set, they must enter it to log in. */
 export interface SharedLogin {
-  readonly identity: Identity
+  readonly identity: ConsoleIdentity
   readonly token: string | null
 }
 
@@ -21,7 +21,7 @@ export interface SharedLogin {
 export interface PersonalLogin {
   takesPasswords(): boolean
   /** Null if the credentials are wrong. */
-  logIn(credentials: Credentials, clientAddress: string): Promise<Identity | null>
+  logIn(credentials: Credentials, clientAddress: string): Promise<ConsoleIdentity | null>
 }
 
 /** Logs people in and out, and finds the user of a request. */
@@ -62,13 +62,13 @@ export class ConsoleLogins {
   }
 
   logOut(request: HttpRequest): void {
-    this.#sessions.end(keyOf(request))
+    this.#sessions.end(readSessionKey(request))
   }
 
   /** Returns the user of a request, or null if the sender must log in. */
   async userOf(request: HttpRequest): Promise<User | null> {
     if (!this.isRequired) return this.#shared
-    const key = keyOf(request)
+    const key = readSessionKey(request)
     if (!(await this.#sessions.use(key)?.user.identity.isValid())) this.#sessions.end(key)
     // Look the session up again, because it may have ended during the await.
     return this.#sessions.use(key)?.user ?? null
@@ -80,7 +80,7 @@ export class ConsoleLogins {
   }
 }
 
-function keyOf(request: HttpRequest): string {
+function readSessionKey(request: HttpRequest): string {
   const credentials = parseCredentials(request.header('authorization'))
   return credentials !== null && 'token' in credentials ? credentials.token : ''
 }

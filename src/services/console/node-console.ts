@@ -17,7 +17,7 @@ import type { RegistryServer } from '../registry/server.js'
 import { History } from './history/history.js'
 import type { PersonalLogin } from './logins.js'
 import { CLIENT, startConsole } from './server.js'
-import type { Identity } from './user.js'
+import type { ConsoleIdentity } from './user.js'
 
 /** Starts the console of a node. On failure, it rejects with a message meant for the user. */
 export async function startNodeConsole(parts: ServiceParts, registry: RegistryServer | null): Promise<HttpServer> {
@@ -25,7 +25,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
   const token = config.get('console.token') || null
   const network = createNodeNetwork({ keepAlive: false })
   const history = new History({ broker: parts.broker, clock: createNodeClock(), logger })
-  const identityOf = (login: HttpLogin | null, clientAddress: string): Identity => {
+  const identityOf = (login: HttpLogin | null, clientAddress: string): ConsoleIdentity => {
     const request: RegistryAccess['request'] = async (method, path, body) =>
       registry!.call(logins.callerOf(login?.principal ?? ANONYMOUS, clientAddress), method, path, body)
     return {
@@ -33,7 +33,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
       isValid: async () => true,
       node: () => servingNode(parts.broker()),
       connect: async node => ({
-        settings: await clientSettingsOf(node!, listener, network, login),
+        settings: await buildClientSettings(node!, listener, network, login),
         registry: registry && { request },
         history,
       }),
@@ -87,7 +87,7 @@ function expectProtection(host: string, { name, hasSasl, tls }: LoginListener, t
 }
 
 /** Builds the client settings. They use the node's bound address: a container may not reach its advertised one. */
-async function clientSettingsOf(
+async function buildClientSettings(
   node: Broker,
   listener: LoginListener,
   network: Network,
@@ -99,13 +99,13 @@ async function clientSettingsOf(
   const bound = { host: reachableHost(listener.host ?? ''), port }
   const connect: Network['connect'] = to =>
     network.connect(to.host === own.host && to.port === own.port ? { ...to, ...bound } : to)
-  const tls = listener.tls && (await clientTlsOf(node, listener, network))
+  const tls = listener.tls && (await createClientTls(node, listener, network))
   const security = { tls, mechanism: login?.mechanism ?? null }
   return { ...CLIENT, bootstrap: [own], security, network: { ...network, connect } }
 }
 
 /** Returns a TLS context that uses the listener's current key store and trust store for each new connection. */
-async function clientTlsOf(node: Broker, { name, hasSasl }: LoginListener, network: Network): Promise<TlsContext> {
+async function createClientTls(node: Broker, { name, hasSasl }: LoginListener, network: Network): Promise<TlsContext> {
   const engine = await network.loadTls!()
   const { rootCertificates } = await import('node:tls')
   const context = (): TlsContext => {

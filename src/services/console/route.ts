@@ -35,7 +35,7 @@ export interface ConsoleContext {
   /** The node that serves the console; null for `ottla console`. Using it bypasses the user's permissions. */
   readonly node: Broker | null
   /** The node's rates and lags; absent for `ottla console`. They are not filtered by the user's permissions. */
-  readonly history?: Pick<History, 'moments'>
+  readonly history?: Pick<History, 'snapshots'>
   /** Aborted when the context ends. */
   readonly signal: AbortSignal
 }

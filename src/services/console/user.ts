@@ -4,7 +4,7 @@ import { Client } from '../../kafka-client/client.js'
 import type { ConsoleContext } from './route.js'
 
 /** A Kafka identity on whose behalf the console connects to the cluster. */
-export interface Identity {
+export interface ConsoleIdentity {
   /** The user name, or null if all users share this identity. */
   readonly name: string | null
   /** False after the password has changed or the token has expired. */
@@ -16,10 +16,10 @@ export interface Identity {
 
 /** The connections and caches of one identity. A restart or a reset of the node replaces them. */
 export class User {
-  readonly identity: Identity
+  readonly identity: ConsoleIdentity
   #current: { node: Broker | null; context: Promise<ConsoleContext>; end: AbortController } | null = null
 
-  constructor(identity: Identity) {
+  constructor(identity: ConsoleIdentity) {
     this.identity = identity
   }
 

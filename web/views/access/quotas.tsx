@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Quota } from '#src/services/console/api/access/types.js'
+import type { QuotaRow } from '#src/services/console/api/access/types.js'
 import { api, Dialog, formatBytes, Loaded, notify, Select, TextField, useData } from '../../ui/index.js'
 import { EditableTable, type EditorProps, type Kind } from './editable-table.js'
 
@@ -23,16 +23,16 @@ const LIMITS: readonly { key: string; label: string; isOfIp?: boolean; format(va
   { key: 'connection_creation_rate', label: 'Connections/s', format: value => `${value} connections/s`, isOfIp: true },
 ]
 
-function ownerOf({ entity }: Quota): string {
+function ownerOf({ entity }: QuotaRow): string {
   const parts = Object.entries(PARTS).filter(([type]) => type in entity)
   return parts
     .map(([type, { noun }]) => (entity[type] === null ? `default ${noun}` : `${noun} ${entity[type]}`))
     .join(' with ')
 }
 
-const limitsOf = ({ values }: Quota) => LIMITS.filter(({ key }) => key in values)
+const limitsOf = ({ values }: QuotaRow) => LIMITS.filter(({ key }) => key in values)
 
-const QUOTAS: Kind<Quota> = {
+const QUOTAS: Kind<QuotaRow> = {
   noun: 'quota',
   label: 'Quotas',
   columns: [
@@ -53,11 +53,11 @@ const QUOTAS: Kind<Quota> = {
 }
 
 export function Quotas() {
-  const quotas = useData<Quota[]>(PATH, { pollMs: 5000 })
+  const quotas = useData<QuotaRow[]>(PATH, { pollMs: 5000 })
   return <Loaded of={quotas}>{rows => <EditableTable kind={QUOTAS} rows={rows} />}</Loaded>
 }
 
-function QuotaDialog({ row, onClose }: EditorProps<Quota>) {
+function QuotaDialog({ row, onClose }: EditorProps<QuotaRow>) {
   const [owner, setOwner] = useState('user')
   /** The text of the edited fields, keyed by entity type or quota name. */
   const [typed, setTyped] = useState<Record<string, string>>({})

@@ -5,7 +5,7 @@ import { Choices } from '../shared/choices.js'
 import { EditableTable, type EditorProps, type Kind } from './editable-table.js'
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512']
-const ITERATIONS = { min: 4096, max: 16384 }
+const ITERATIONS = { min: 4096, max: 16_384 }
 
 const mechanismsOf = (row: ScramUser) => row.credentials.map(({ mechanism }) => mechanism)
 const iterationsOf = (row: ScramUser) => Math.max(...row.credentials.map(({ iterations }) => iterations))

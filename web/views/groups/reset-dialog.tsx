@@ -13,7 +13,7 @@ import {
   Table,
   TextField,
 } from '../../ui/index.js'
-import { numbersOf, partitionName } from '../shared/lists.js'
+import { parseNumbers, partitionName } from '../shared/lists.js'
 
 interface Props {
   group: GroupDetail
@@ -66,7 +66,7 @@ export function ResetDialog({ group, onClose }: Props) {
   const text = values[to] ?? ''
   const preview = async () => {
     const value = to === 'time' ? new Date(text).getTime() : Number(text)
-    const scope = { topic: topic.trim() || undefined, partitions: numbersOf(partitions, 'Partitions') }
+    const scope = { topic: topic.trim() || undefined, partitions: parseNumbers(partitions, 'Partitions') }
     setPlan(await api<ResetPlan>('POST', '/api/groups/preview-reset', { group: group.group, ...scope, to, value }))
     return false
   }

@@ -1,7 +1,7 @@
 /** Syntax highlighting for JSON, and highlighting of search matches. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import { tokensOf } from './json-text.js'
+import { tokenize } from './json-text.js'
 
 /** Longer text is not colored, because it would need too many elements. */
 const COLORED_LENGTH_MAX = 50_000
@@ -51,7 +51,7 @@ export function Code({ text, isJson }: { text: string; isJson: boolean }) {
 export function colored(text: string, match: Range | null = null): ComponentChildren {
   if (text.length > COLORED_LENGTH_MAX) return marked(text, match)
   let end = 0
-  return [...tokensOf(text)].map((token, index, tokens) => {
+  return [...tokenize(text)].map((token, index, tokens) => {
     const content = marked(token, match, end)
     end += token.length
     const kind = kindOf(token, tokens[index + 1]?.trim() || tokens[index + 2])

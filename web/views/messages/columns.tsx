@@ -10,7 +10,7 @@ const TOO_MANY = `The list can show ${COLUMNS_MAX} fields at most.`
 /** Commas separate the paths, except in a quoted name. */
 const PATH = new RegExp(`(?:${QUOTED.source}|[^,])+`, 'g')
 
-export interface Columns {
+export interface ChosenColumns {
   readonly paths: readonly string[]
   set(paths: readonly string[]): void
   toggle(path: string): void
@@ -21,7 +21,7 @@ function rememberedLines(): string[] {
   return recall('columns')?.split('\n') ?? []
 }
 
-export function useColumns(topic: string): Columns {
+export function useColumns(topic: string): ChosenColumns {
   const inUrl = useParams().get('columns')
   const isOwn = (line: string) => line.startsWith(`${topic} `)
   const remembered = () =>
@@ -53,7 +53,7 @@ function toggled(paths: readonly string[], path: string): readonly string[] {
 
 interface ColumnsProps {
   topic: string
-  columns: Columns
+  columns: ChosenColumns
   /** The field paths that the dialog offers as columns. */
   known: readonly string[]
 }

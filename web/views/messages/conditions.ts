@@ -2,7 +2,7 @@
 import type { Content } from '#src/services/console/api/messages/types.js'
 import { visible } from '../../ui/index.js'
 import { isJsonFormat } from './code.js'
-import type { Steps } from './json-text.js'
+import type { JsonPath } from './json-text.js'
 
 const IDENTIFIER = /^(?!(in|null|true|false)$)[A-Za-z_]\w*$/
 /** Matches the string literals in a filter or a path. */
@@ -13,14 +13,14 @@ const LONG_MAX = 2n ** 63n - 1n
 const LITERAL_LENGTH_MAX = 1000
 
 /** Formats a field path in the server's notation, such as `value.items[0].price` or `headers["trace-id"]`. */
-export function pathOf(root: string, steps: Steps): string {
+export function formatPath(root: string, steps: JsonPath): string {
   const stepText = (step: string | number) =>
     typeof step === 'string' && IDENTIFIER.test(step) ? `.${step}` : `[${JSON.stringify(step)}]`
   return root + steps.map(stepText).join('')
 }
 
 /** Converts a key, value or header to a JSON scalar. Returns undefined for objects, lists and long content. */
-export function jsonOf(content: Content | null): string | undefined {
+export function toJsonScalar(content: Content | null): string | undefined {
   if (content === null) return 'null'
   if (content.isCut || content.text.length > LITERAL_LENGTH_MAX) return undefined
   if (!isJsonFormat(content.format)) return JSON.stringify(content.text)
@@ -28,19 +28,19 @@ export function jsonOf(content: Content | null): string | undefined {
 }
 
 /** Builds a filter that matches messages whose field equals `json`. A list item matches at any index. */
-export function conditionOf(root: string, steps: Steps, json: string | undefined): string | undefined {
-  const literal = json === undefined ? undefined : literalOf(json)
+export function buildCondition(root: string, steps: JsonPath, json: string | undefined): string | undefined {
+  const literal = json === undefined ? undefined : toFilterLiteral(json)
   return literal && visible(comparison(root, steps, literal))
 }
 
-function comparison(root: string, steps: Steps, literal: string): string {
+function comparison(root: string, steps: JsonPath, literal: string): string {
   const at = steps.findIndex(step => typeof step === 'number')
-  if (at < 0) return `${pathOf(root, steps)} == ${literal}`
-  return `${pathOf(root, steps.slice(0, at))}.exists(item, ${comparison('item', steps.slice(at + 1), literal)})`
+  if (at < 0) return `${formatPath(root, steps)} == ${literal}`
+  return `${formatPath(root, steps.slice(0, at))}.exists(item, ${comparison('item', steps.slice(at + 1), literal)})`
 }
 
 /** Converts a JSON scalar to a filter literal without rounding. Huge integers, NaN and Infinity are quoted. */
-function literalOf(json: string): string | undefined {
+function toFilterLiteral(json: string): string | undefined {
   if (json.length > LITERAL_LENGTH_MAX) return undefined
   if (/^-?\d+$/.test(json) && BigInt(json.replace('-', '')) > LONG_MAX) return `"${json}"`
   if (NUMBER.test(json) || /^(null|true|false)$/.test(json)) return json

@@ -11,16 +11,16 @@ import { optionsOf } from './filters.js'
 import { indented } from './json-text.js'
 
 /** A key or value being edited. The format 'schema' without a subject or id reuses the original message's schema. */
-export interface Draft extends Omit<ContentInput, 'format'> {
+export interface ContentDraft extends Omit<ContentInput, 'format'> {
   readonly format: Exclude<ContentInput['format'], 'bytes'> | 'null'
 }
 
 export interface HeaderDraft {
   readonly name: string
-  readonly value: Draft
+  readonly value: ContentDraft
 }
 
-const FORMATS: Readonly<Record<Draft['format'], string>> = {
+const FORMATS: Readonly<Record<ContentDraft['format'], string>> = {
   text: 'Text',
   json: 'JSON',
   schema: 'With a schema',
@@ -36,7 +36,7 @@ const FORMATS: Readonly<Record<Draft['format'], string>> = {
 }
 const OPTIONS = optionsOf(FORMATS)
 const PLAIN_OPTIONS = OPTIONS.filter(({ value }) => value !== 'schema')
-const PLACEHOLDERS: Readonly<Partial<Record<Draft['format'], string>>> = {
+const PLACEHOLDERS: Readonly<Partial<Record<ContentDraft['format'], string>>> = {
   null: 'null',
   text: 'empty',
   hex: 'empty',
@@ -50,7 +50,7 @@ const ROWS_MAX = 16
 const LINE_WIDTH = 50
 
 /** Converts the decoded content of a message to a draft that encodes to the same value. */
-export function draftOf(content: Content | null): Draft {
+export function draftOf(content: Content | null): ContentDraft {
   if (content === null) return { format: 'null', text: '' }
   const { format, text, schemaId, message } = content
   if (format === 'AVRO' || format === 'JSON' || format === 'PROTOBUF') {
@@ -59,12 +59,16 @@ export function draftOf(content: Content | null): Draft {
   return { format: format === 'bytes' ? 'hex' : format, text }
 }
 
-export function inputOf({ format, ...rest }: Draft): ContentInput | null {
+export function inputOf({ format, ...rest }: ContentDraft): ContentInput | null {
   return format === 'null' ? null : { format, ...rest }
 }
 
 /** Returns the props of a draft's text field. Typing into a null draft changes its format to `typed`. */
-function textProps(draft: Draft, onChange: (changes: Partial<Draft>) => void, typed: Draft['format'] = 'text') {
+function textProps(
+  draft: ContentDraft,
+  onChange: (changes: Partial<ContentDraft>) => void,
+  typed: ContentDraft['format'] = 'text',
+) {
   const isNull = draft.format === 'null'
   return {
     value: isNull ? '' : draft.text,
@@ -76,18 +80,18 @@ function textProps(draft: Draft, onChange: (changes: Partial<Draft>) => void, ty
 interface EditorProps {
   part: Part
   topic: string
-  draft: Draft
+  draft: ContentDraft
   /** The format that the topic's existing keys or values use. Undefined until it is loaded. */
   usual: InputChoice | undefined
   /** True while a new message waits for the topic's formats to load. */
   isLoading: boolean
-  onChange(changes: Partial<Draft>): void
+  onChange(changes: Partial<ContentDraft>): void
 }
 
 const LABELS = { key: 'Key', value: 'Value' }
 
 /** Returns the topic's schema for keys or values. Defaults to the subject TOPIC-key or TOPIC-value. */
-function usualSchema({ part, topic, usual }: EditorProps): Partial<Draft> {
+function usualSchema({ part, topic, usual }: EditorProps): Partial<ContentDraft> {
   const { subject, schemaId, message } = usual?.format === 'schema' ? usual : ({} as Partial<InputChoice>)
   return { format: 'schema', subject: subject ?? (schemaId ? undefined : `${topic}-${part}`), schemaId, message }
 }
@@ -95,19 +99,20 @@ function usualSchema({ part, topic, usual }: EditorProps): Partial<Draft> {
 export function ContentEditor(props: EditorProps) {
   const { part, draft, usual, onChange } = props
   const label = LABELS[part]
-  const choose = (changes: Partial<Draft>) => {
+  const choose = (changes: Partial<ContentDraft>) => {
     const isNewSchema = changes.format === 'schema' && draft.subject === undefined && draft.schemaId === undefined
     onChange(isNewSchema ? { ...usualSchema(props), ...changes } : changes)
   }
   // While the topic's formats load, typing changes only the text, so that the loaded format still applies.
-  const type = (changes: Partial<Draft>) => (props.isLoading ? onChange({ text: changes.text! }) : choose(changes))
+  const type = (changes: Partial<ContentDraft>) =>
+    props.isLoading ? onChange({ text: changes.text! }) : choose(changes)
   const lines = draft.text.split('\n', ROWS_MAX).length
   return (
     <div class="message-editor">
       <TextArea
         label={label}
         rows={Math.max(part === 'value' ? 9 : draft.format === 'schema' ? 6 : 1, lines)}
-        {...textProps(draft, type, usual?.format as Draft['format'] | undefined)}
+        {...textProps(draft, type, usual?.format as ContentDraft['format'] | undefined)}
       />
       <div class="stack">
         <Select
@@ -174,7 +179,7 @@ function isLonger(name: string, start: string): boolean {
 }
 
 /** Whether the topic has a schema that the draft does not use. Hex and Base64 pass: they may contain a schema id. */
-export function ignoresSchema(draft: Draft, usual: InputChoice | undefined): boolean {
+export function ignoresSchema(draft: ContentDraft, usual: InputChoice | undefined): boolean {
   return usual?.format === 'schema' && !['schema', 'null', 'hex', 'base64'].includes(draft.format)
 }
 

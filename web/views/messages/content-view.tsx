@@ -2,10 +2,10 @@ import { useMemo, useState } from 'preact/hooks'
 import type { Content, Part } from '#src/services/console/api/messages/types.js'
 import { Button, useParams } from '../../ui/index.js'
 import { colored, isJsonFormat, marked, matchIn } from './code.js'
-import type { Columns } from './columns.js'
-import { jsonOf } from './conditions.js'
+import type { ChosenColumns } from './columns.js'
+import { toJsonScalar } from './conditions.js'
 import { FieldActions } from './field-actions.js'
-import { indented, linesOf } from './json-text.js'
+import { indented, parseLines } from './json-text.js'
 
 /** At first only this much text is shown, because browsers need seconds to lay out megabytes of text. */
 const SHOWN_LENGTH = 50_000
@@ -15,7 +15,7 @@ const LINES_MAX = 500
 interface ContentProps {
   part: Part
   content: Content
-  columns: Columns
+  columns: ChosenColumns
 }
 
 /** Shows a key or a value. JSON is shown with one field per line, each with its filter and column buttons. */
@@ -30,12 +30,12 @@ export function ContentView({ part, content, columns }: ContentProps) {
     const start = text.slice(0, length)
     if (!isJson) {
       const plain = format === 'bytes' ? hexDump(start) : start
-      return { lines: [{ text: plain, steps: [], literal: jsonOf(content) }], rest: false }
+      return { lines: [{ text: plain, steps: [], literal: toJsonScalar(content) }], rest: false }
     }
     const all = indented(start).split('\n')
     // The last line of truncated text gets no buttons, because its value may be incomplete.
     const count = Math.min(LINES_MAX, isWhole ? all.length : all.length - 1)
-    return { lines: linesOf(all.slice(0, count)), rest: count < all.length && colored(all.slice(count).join('\n')) }
+    return { lines: parseLines(all.slice(0, count)), rest: count < all.length && colored(all.slice(count).join('\n')) }
   }, [content, length])
   return (
     <>

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Message, MessageDetails, Part } from '#src/services/console/api/messages/types.js'
+import type { MessageDetails, MessageRow, Part } from '#src/services/console/api/messages/types.js'
 import {
   Badge,
   Button,
@@ -18,8 +18,8 @@ import {
 } from '../../ui/index.js'
 import { restoreFocus } from '../../ui/layout.js'
 import { TYPE_NAMES } from './code.js'
-import type { Columns } from './columns.js'
-import { jsonOf } from './conditions.js'
+import type { ChosenColumns } from './columns.js'
+import { toJsonScalar } from './conditions.js'
 import { ContentView } from './content-view.js'
 import { FieldActions } from './field-actions.js'
 import { decodingsOf, idOf, linkTo } from './query.js'
@@ -36,8 +36,8 @@ interface DetailsProps {
   topic: string
   id: string
   /** The messages of the list. */
-  rows: readonly Message[]
-  columns: Columns
+  rows: readonly MessageRow[]
+  columns: ChosenColumns
   onResend(message: MessageDetails): void
 }
 
@@ -103,7 +103,7 @@ export function Details({ topic, id, rows, columns, onResend }: DetailsProps) {
 /** The buttons for the previous and next message. They use `aria-disabled`, because `disabled` drops the focus. */
 function Neighbours({ id, rows }: Pick<DetailsProps, 'id' | 'rows'>) {
   const at = rows.findIndex(row => idOf(row) === id)
-  const button = (label: string, icon: 'up' | 'down', row: Message | undefined) => (
+  const button = (label: string, icon: 'up' | 'down', row: MessageRow | undefined) => (
     <Button
       kind="quiet"
       icon={icon}
@@ -126,7 +126,7 @@ interface PartProps {
   topic: string
   message: MessageDetails
   part: Part
-  columns: Columns
+  columns: ChosenColumns
 }
 
 function PartView({ topic, message, part, columns }: PartProps) {
@@ -155,7 +155,7 @@ function PartView({ topic, message, part, columns }: PartProps) {
             />
           </>
         )}
-        {!content?.text && <FieldActions root={part} steps={[]} json={jsonOf(content)} columns={columns} />}
+        {!content?.text && <FieldActions root={part} steps={[]} json={toJsonScalar(content)} columns={columns} />}
       </div>
       {content?.message && <p class="hint">{content.message}</p>}
       {content?.problem && (
@@ -181,7 +181,7 @@ function Headers({ message: { headers, headerCount }, columns }: Pick<PartProps,
                 {value?.text || <i class="muted">{value ? 'empty' : 'null'}</i>}
                 {value?.isCut && '…'} {value && value.format !== 'text' && <Badge>{formatName(value.format)}</Badge>}
               </span>
-              <FieldActions root="headers" steps={[name]} json={jsonOf(value)} columns={columns}>
+              <FieldActions root="headers" steps={[name]} json={toJsonScalar(value)} columns={columns}>
                 {value?.text && !value.isCut && <CopyButton text={value.text} label={`Copy header ${name}`} />}
               </FieldActions>
             </dd>

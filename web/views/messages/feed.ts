@@ -1,5 +1,5 @@
-import type { Cursor, Message, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
-import { ApiError, api, url } from '../../ui/index.js'
+import type { Cursor, MessageRow, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
+import { api, RequestError, url } from '../../ui/index.js'
 import { isTemporary } from '../../ui/poller.js'
 import { joinedPaths } from './known-paths.js'
 import { PAGE_SIZE, type Query } from './query.js'
@@ -52,7 +52,7 @@ export class Feed {
       } catch (error) {
         if (signal.aborted) return
         this.error = error
-        if (!(error instanceof ApiError && isTemporary(error))) return this.stop()
+        if (!(error instanceof RequestError && isTemporary(error))) return this.stop()
         this.#onChange()
       }
       const pauseMs = this.error ? RETRY_MS : Math.min(RETRY_MS, Math.max(POLL_MS, performance.now() - startMs))
@@ -86,7 +86,7 @@ export class Feed {
     let fresh: ScanStep | null = null
     do fresh = await this.#extended(fresh, { since: old.from }, signal)
     while (!isComplete(fresh))
-    const page = onTopOf(old, fresh)
+    const page = prependFresh(old, fresh)
     return isComplete(page) ? page : this.#extended(page, {}, signal)
   }
 
@@ -107,7 +107,7 @@ export class Feed {
       from: step.from.map((offset, partition) => page.from[partition] ?? offset),
       behind: page.behind,
       scanned: page.scanned + step.scanned,
-      ...remarksOf(page, step),
+      ...mergeRemarks(page, step),
     }
   }
 }
@@ -117,7 +117,7 @@ function isComplete({ messages, ahead }: ScanStep): boolean {
 }
 
 /** Merges the warnings and the field paths of two scan results. */
-function remarksOf(first: ScanStep, second: ScanStep): Pick<ScanStep, 'searchProblem' | 'undecided' | 'paths'> {
+function mergeRemarks(first: ScanStep, second: ScanStep): Pick<ScanStep, 'searchProblem' | 'undecided' | 'paths'> {
   const undecided = first.undecided ?? second.undecided
   const count = (first.undecided?.count ?? 0) + (second.undecided?.count ?? 0)
   return {
@@ -128,7 +128,7 @@ function remarksOf(first: ScanStep, second: ScanStep): Pick<ScanStep, 'searchPro
 }
 
 /** Puts fresh messages on top of the page. Moves `to` past the messages that drop off, so that "Older" shows them. */
-function onTopOf(old: ScanStep, fresh: ScanStep): ScanStep {
+function prependFresh(old: ScanStep, fresh: ScanStep): ScanStep {
   // An unavailable partition keeps its old cursor, so that a later poll reads the messages missed now.
   const failed = new Set(fresh.unavailable.map(({ partition }) => partition))
   const from = fresh.from.map((offset, partition) => (failed.has(partition) ? (old.from[partition] ?? null) : offset))
@@ -144,10 +144,10 @@ function onTopOf(old: ScanStep, fresh: ScanStep): ScanStep {
   const to = above(lower, all.slice(PAGE_SIZE))
   const scanned = from.reduce<number>((total, top, partition) => total + (top ?? 0) - (to[partition] ?? 0), 0)
   const ahead = old.scanned + old.ahead + fresh.scanned + fresh.ahead - scanned
-  return { ...fresh, messages: all.slice(0, PAGE_SIZE), from, to, scanned, ahead, ...remarksOf(old, fresh) }
+  return { ...fresh, messages: all.slice(0, PAGE_SIZE), from, to, scanned, ahead, ...mergeRemarks(old, fresh) }
 }
 
-function above(cursor: Cursor, messages: readonly Message[]): Cursor {
+function above(cursor: Cursor, messages: readonly MessageRow[]): Cursor {
   const moved = [...cursor]
   for (const { partition, offset } of messages) moved[partition] = Math.max(moved[partition] ?? 0, offset + 1)
   return moved

@@ -1,16 +1,16 @@
 import type { ComponentChildren } from 'preact'
 import { Button, setParams, useParams } from '../../ui/index.js'
-import type { Columns } from './columns.js'
-import { conditionOf, narrowed, pathOf } from './conditions.js'
-import type { Steps } from './json-text.js'
+import type { ChosenColumns } from './columns.js'
+import { buildCondition, formatPath, narrowed } from './conditions.js'
+import type { JsonPath } from './json-text.js'
 import { FIRST_PAGE } from './query.js'
 
 interface FieldActionsProps {
   root: 'key' | 'value' | 'headers'
-  steps: Steps
+  steps: JsonPath
   /** The value as JSON, unless it is an object or a list. */
   json: string | undefined
-  columns: Columns
+  columns: ChosenColumns
   /** Extra buttons, shown before the filter button. */
   children?: ComponentChildren
 }
@@ -18,8 +18,8 @@ interface FieldActionsProps {
 /** The filter and column buttons of a field. A whole key or value gets no column button: it is always a column. */
 export function FieldActions({ root, steps, json, columns, children }: FieldActionsProps) {
   const filter = useParams().get('filter') ?? ''
-  const path = pathOf(root, steps)
-  const condition = conditionOf(root, steps, json)
+  const path = formatPath(root, steps)
+  const condition = buildCondition(root, steps, json)
   const narrow = () => {
     // On a small screen the open message hides the list, so close the message to show the filtered results.
     const hidesList = document.querySelector<HTMLElement>('.message-list')!.offsetParent === null

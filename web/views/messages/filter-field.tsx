@@ -1,5 +1,5 @@
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { ApiError, Icon } from '../../ui/index.js'
+import { Icon, RequestError } from '../../ui/index.js'
 import { QUOTED } from './conditions.js'
 import { FilterHelp } from './filter-help.js'
 
@@ -8,7 +8,7 @@ const VARIABLES = ['key', 'value', 'headers', 'timestamp', 'partition', 'offset'
 
 /** Returns the server's message if `error` reports an invalid filter, otherwise undefined. */
 export function filterProblemOf(error: unknown): string | undefined {
-  if (!(error instanceof ApiError) || error.status !== 400) return undefined
+  if (!(error instanceof RequestError) || error.status !== 400) return undefined
   return /^filter: (.*)/s.exec(error.message)?.[1]
 }
 

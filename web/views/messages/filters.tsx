@@ -4,7 +4,7 @@ import type { Decoding } from '#src/services/console/api/messages/types.js'
 import { Button, Checkbox, type Params, Select, setParams, TextField, useParams } from '../../ui/index.js'
 import { FilterField } from './filter-field.js'
 import { FIRST_PAGE } from './query.js'
-import { chooseZone, epochMsOf, offsetText, timeInputOf, useZone } from './times.js'
+import { chooseZone, formatTimeInput, offsetText, parseTimeInput, useZone } from './times.js'
 
 const HOUR_MS = 3_600_000
 const STARTS = { newest: 'Newest', oldest: 'Oldest', time: 'A time', offset: 'An offset' }
@@ -43,9 +43,9 @@ function useDrafts() {
   const isTime = params.get('from') === 'time'
   const search = useDraft(params.get('search') ?? '')
   const filter = useDraft(params.get('filter') ?? '')
-  const at = useDraft(isTime ? timeInputOf(Number(params.get('at')), zone) : (params.get('at') ?? ''))
+  const at = useDraft(isTime ? formatTimeInput(Number(params.get('at')), zone) : (params.get('at') ?? ''))
   const apply = (changes: Params) => {
-    const edited = at.isEdited && at.value !== '' && { at: isTime ? epochMsOf(at.value, zone) : at.value }
+    const edited = at.isEdited && at.value !== '' && { at: isTime ? parseTimeInput(at.value, zone) : at.value }
     const texts = { search: search.value || null, filter: filter.value.trim() || null }
     setParams({ ...FIRST_PAGE, ...texts, ...edited, ...changes }, { push: true })
   }
@@ -129,7 +129,7 @@ function Start({ at: { value, onChange }, apply }: ReturnType<typeof useDrafts>)
             <TextField
               type="datetime-local"
               label={zone === 'utc' ? 'Time in UTC' : 'Local time'}
-              hint={offsetText(epochMsOf(value, zone) || Date.now(), zone)}
+              hint={offsetText(parseTimeInput(value, zone) || Date.now(), zone)}
               step={1}
               {...input}
             />

@@ -10,7 +10,7 @@ import { Filters } from './filters.js'
 import { useKnownPaths } from './known-paths.js'
 import { MessageList, Paging, rowsOf, Status } from './list.js'
 import { ProduceDialog } from './produce.js'
-import { FIRST_PAGE, isSearch, type Query, queryOf, requestOf } from './query.js'
+import { FIRST_PAGE, isSearch, parseQuery, type Query, requestOf } from './query.js'
 
 export function View() {
   const topic = useParams().get('topic')
@@ -64,7 +64,7 @@ function useFeed(query: Query, isLive: boolean) {
 function Messages({ topic }: { topic: string }) {
   const params = useParams()
   const columns = useColumns(topic)
-  const query = queryOf(params, columns.paths)
+  const query = parseQuery(params, columns.paths)
   const isLive = params.has('live') && query.isNewestFirst && query.start.cursor === undefined
   const { feed, shown, reload } = useFeed(query, isLive)
   const paths = useKnownPaths(query, feed.page?.paths, feed.state !== 'scanning' && isSearch(query))

@@ -7,7 +7,7 @@ const INDENT_MAX = 24
 const LITERAL = /[^\s"{}[\],:]+|\s+|./y
 
 /** Splits JSON into strings, literals, punctuation and white space. No character is lost, even in invalid JSON. */
-export function* tokensOf(text: string): Generator<string> {
+export function* tokenize(text: string): Generator<string> {
   for (let start = 0, end = 0; start < text.length; start = end) {
     if (text[start] === '"') {
       for (end = start + 1; end < text.length && text[end] !== '"'; end++) if (text[end] === '\\') end++
@@ -22,7 +22,7 @@ export function* tokensOf(text: string): Generator<string> {
 
 /** Indents JSON. A nested list or object stays on one line if it has at most `width` characters. */
 export function indented(text: string, width = 0): string {
-  const tokens = [...tokensOf(text)].filter(token => token.trim() !== '')
+  const tokens = [...tokenize(text)].filter(token => token.trim() !== '')
   const parts: string[] = []
   let depth = 0
   const newLine = () => `\n${'  '.repeat(Math.max(0, Math.min(depth, INDENT_MAX)))}`
@@ -42,21 +42,21 @@ export function indented(text: string, width = 0): string {
 }
 
 /** The names and indexes that lead to a value. */
-export type Steps = readonly (string | number)[]
+export type JsonPath = readonly (string | number)[]
 
 export interface Line {
   readonly text: string
   /** The path of the value that begins in this line, if any. */
-  readonly steps?: Steps
+  readonly steps?: JsonPath
   /** The value as JSON, unless it is an object or a list. */
   readonly literal?: string | undefined
 }
 
 /** Finds the path and the value of each line. The lines must come from `indented` without a width. */
-export function linesOf(lines: readonly string[]): Line[] {
-  const open: { readonly steps: Steps; length: number }[] = []
+export function parseLines(lines: readonly string[]): Line[] {
+  const open: { readonly steps: JsonPath; length: number }[] = []
   return lines.map(line => {
-    const tokens = [...tokensOf(line)].filter(token => token.trim() !== '')
+    const tokens = [...tokenize(line)].filter(token => token.trim() !== '')
     const [name, value = ''] = tokens[1] === ':' ? [tokens[0], tokens[2]] : [undefined, tokens[0]]
     if (stepOf(value) < 0) {
       open.pop()

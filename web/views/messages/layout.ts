@@ -2,29 +2,29 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 /** A message takes one line, two lines (the value in the second), or a card of labelled cells. */
-export type Layout = 'line' | 'two-lines' | 'cards'
+export type RowLayout = 'line' | 'two-lines' | 'cards'
 
 /** From this width on, each message takes one line, and the list scrolls sideways if needed. */
-const WIDE = 900
-const PHONE = 460
+const WIDE_PX = 900
+const PHONE_PX = 460
 /** The total width of the time, partition and offset columns. */
-const FIXED_WIDTH = 310
-const CHARACTER_WIDTH = 7.6
-const CELL_PADDING = 14
+const FIXED_WIDTH_PX = 310
+const CHARACTER_WIDTH_PX = 7.6
+const CELL_PADDING_PX = 14
 const CELL_LENGTH_MAX = 24
 
 /** Chooses the layout that fits `width`. `columns` holds the cell texts of each variable-width column. */
-export function layoutOf(width: number, columns: readonly (readonly string[])[]): Layout {
-  if (width >= WIDE) return 'line'
+export function chooseLayout(width: number, columns: readonly (readonly string[])[]): RowLayout {
+  if (width >= WIDE_PX) return 'line'
   const lengths = columns.map(texts => Math.min(CELL_LENGTH_MAX, Math.max(...texts.map(text => text.length))))
-  const needed = lengths.reduce((sum, length) => sum + length * CHARACTER_WIDTH + CELL_PADDING, FIXED_WIDTH)
-  return width >= Math.max(PHONE, needed) ? 'two-lines' : 'cards'
+  const needed = lengths.reduce((sum, length) => sum + length * CHARACTER_WIDTH_PX + CELL_PADDING_PX, FIXED_WIDTH_PX)
+  return width >= Math.max(PHONE_PX, needed) ? 'two-lines' : 'cards'
 }
 
 /** The width of the parent of an element, including its scroll bar. A hidden parent keeps its last width. */
 export function useParentWidth<T extends HTMLElement>() {
   const element = useRef<T>(null)
-  const [width, setWidth] = useState(WIDE)
+  const [width, setWidth] = useState(WIDE_PX)
   useLayoutEffect(() => {
     const parent = element.current!.parentElement!
     const measure = () => setWidth(old => parent.offsetWidth || old)

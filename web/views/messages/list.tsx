@@ -1,4 +1,4 @@
-import type { Message, ScanStep } from '#src/services/console/api/messages/types.js'
+import type { MessageRow, ScanStep } from '#src/services/console/api/messages/types.js'
 import {
   Badge,
   Button,
@@ -19,7 +19,7 @@ import { MessageTable } from './rows.js'
 const LISTED_MAX = 5
 
 /** The messages of the page, from top to bottom. */
-export function rowsOf({ page, query }: Feed): readonly Message[] {
+export function rowsOf({ page, query }: Feed): readonly MessageRow[] {
   const isInOrder = query.isNewestFirst === (query.start.direction === 'older')
   return (isInOrder ? page?.messages : page?.messages.toReversed()) ?? []
 }

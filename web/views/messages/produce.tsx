@@ -9,8 +9,8 @@ import type {
 } from '#src/services/console/api/messages/types.js'
 import { api, Checkbox, Dialog, Notice, notify, TextField, url, useData } from '../../ui/index.js'
 import {
+  type ContentDraft,
   ContentEditor,
-  type Draft,
   draftOf,
   type HeaderDraft,
   HeadersEditor,
@@ -22,7 +22,7 @@ import {
 const PARTS = ['key', 'value'] as const
 
 /** The user's changes. Unchanged fields come from the resent message, or from the topic's usual formats. */
-interface Edits extends Partial<Record<Part, Partial<Draft>>> {
+interface Edits extends Partial<Record<Part, Partial<ContentDraft>>> {
   readonly headers?: readonly HeaderDraft[]
 }
 
@@ -35,12 +35,17 @@ interface ProduceProps {
 }
 
 /** Returns the empty draft of a key or value. A key without a schema is null until the user types one. */
-function firstDraft(part: Part, usual: InputChoice = { format: 'text' }, isTyped = false): Draft {
+function firstDraft(part: Part, usual: InputChoice = { format: 'text' }, isTyped = false): ContentDraft {
   const isNull = part === 'key' && usual.format !== 'schema' && !isTyped
-  return { ...usual, format: isNull ? 'null' : (usual.format as Draft['format']), text: '' }
+  return { ...usual, format: isNull ? 'null' : (usual.format as ContentDraft['format']), text: '' }
 }
 
-function requestOf(topic: string, source: MessageDetails | undefined, drafts: Record<Part, Draft>, edits: Edits) {
+function requestOf(
+  topic: string,
+  source: MessageDetails | undefined,
+  drafts: Record<Part, ContentDraft>,
+  edits: Edits,
+) {
   const input = (part: Part) => {
     if (source !== undefined && edits[part] === undefined) return undefined
     const draft = drafts[part]
@@ -83,7 +88,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
     draft: drafts[part],
     usual: formats.data?.[part],
     isLoading: formats.isLoading && source === undefined,
-    onChange: (changes: Partial<Draft>) => setEdits(old => ({ ...old, [part]: { ...old[part], ...changes } })),
+    onChange: (changes: Partial<ContentDraft>) => setEdits(old => ({ ...old, [part]: { ...old[part], ...changes } })),
   })
   const isWarned = PARTS.some(part => ignoresSchema(drafts[part], formats.data?.[part]))
   const problem = formats.data?.problem ?? formats.error?.message

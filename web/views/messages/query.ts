@@ -27,7 +27,7 @@ export interface Query {
   readonly selection: ScanRequest
 }
 
-export function queryOf(params: URLSearchParams, columns: readonly string[]): Query {
+export function parseQuery(params: URLSearchParams, columns: readonly string[]): Query {
   const from = params.get('from') ?? 'newest'
   const origin = originOf(from, Number(params.get('at')))
   return {

@@ -1,9 +1,9 @@
 import { useLayoutEffect } from 'preact/hooks'
-import type { Content, Message, ScanRequest } from '#src/services/console/api/messages/types.js'
+import type { Content, MessageRow, ScanRequest } from '#src/services/console/api/messages/types.js'
 import { Badge, formatBytes, NONE, urlWith, useParams, visible } from '../../ui/index.js'
 import { colored, isJsonFormat, marked, matchIn } from './code.js'
-import { tokensOf } from './json-text.js'
-import { layoutOf, useParentWidth } from './layout.js'
+import { tokenize } from './json-text.js'
+import { chooseLayout, useParentWidth } from './layout.js'
 import { idOf } from './query.js'
 import { Time } from './times.js'
 
@@ -13,14 +13,14 @@ const LEAD_LENGTH = 24
 const PREVIEW_LENGTH = 320
 const NUMBER = /^-?\d[\d.e+-]*$/i
 
-export function MessageTable({ rows, selection }: { rows: readonly Message[]; selection: ScanRequest }) {
+export function MessageTable({ rows, selection }: { rows: readonly MessageRow[]; selection: ScanRequest }) {
   const selected = useParams().get('message')
   const { columns = [] } = selection
   const classes = columns.map((_, at) => (hasNumbers(rows, at) ? 'field-cell numeric' : 'field-cell'))
   const [table, width] = useParentWidth<HTMLTableElement>()
   const keys = rows.map(({ key }) => (key ? lineOf(key) : 'null'))
   const fields = columns.map((path, at) => [titleOf(path), ...rows.map(row => row.fields?.[at] ?? '')])
-  const layout = layoutOf(width, [keys, ...fields])
+  const layout = chooseLayout(width, [keys, ...fields])
   // Keep the selected row in view when opening a message or adding a column makes the rows taller.
   useLayoutEffect(() => {
     table.current!.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest' })
@@ -59,7 +59,7 @@ export function MessageTable({ rows, selection }: { rows: readonly Message[]; se
   )
 }
 
-function hasNumbers(rows: readonly Message[], column: number): boolean {
+function hasNumbers(rows: readonly MessageRow[], column: number): boolean {
   const fields = rows.map(row => row.fields?.[column] ?? 'null').filter(field => field !== 'null')
   return fields.length > 0 && fields.every(field => NUMBER.test(field))
 }
@@ -70,7 +70,7 @@ function titleOf(path: string): string {
 }
 
 interface RowProps {
-  row: Message
+  row: MessageRow
   selection: ScanRequest
   /** The CSS class of each chosen column. */
   classes: readonly string[]
@@ -110,7 +110,7 @@ function Row({ row, selection: { columns = [], search = '', scope }, classes, is
   )
 }
 
-function Value({ row: { value, transaction, problem }, search }: { row: Message; search: string }) {
+function Value({ row: { value, transaction, problem }, search }: { row: MessageRow; search: string }) {
   return (
     <div class="message-value">
       {transaction === 'aborted' && <Badge tone="bad">aborted</Badge>}
@@ -156,7 +156,7 @@ function lineOf({ format, text }: Content): string {
 /** Cuts off the JSON before about `start`. A cut string keeps its opening quote, so that highlighting still works. */
 function jsonFrom(text: string, start: number): string {
   let at = 0
-  for (const token of tokensOf(text)) {
+  for (const token of tokenize(text)) {
     if (at + token.length > start) {
       const isFarInString = token[0] === '"' && start - at > LEAD_LENGTH
       return isFarInString ? `"…${text.slice(start).replace(/^[\\"]+(?=.*")/, '')}` : text.slice(at)

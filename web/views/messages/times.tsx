@@ -1,10 +1,10 @@
 /** The message view uses either local time or UTC, for both display and input. The browser remembers the choice. */
 import { formatTime } from '../../ui/index.js'
-import { recall, remember, Store, useStore } from '../../ui/store.js'
+import { recall, remember, SharedState, useStore } from '../../ui/store.js'
 
 export type Zone = 'local' | 'utc'
 
-const chosen = new Store<Zone>(recall('zone') === 'utc' ? 'utc' : 'local')
+const chosen = new SharedState<Zone>(recall('zone') === 'utc' ? 'utc' : 'local')
 
 export function useZone(): Zone {
   return useStore(chosen)
@@ -37,10 +37,10 @@ export function Time({ epochMs }: { epochMs: number }) {
 }
 
 /** Formats a timestamp for an input of type datetime-local. */
-export function timeInputOf(epochMs: number, zone: Zone): string {
+export function formatTimeInput(epochMs: number, zone: Zone): string {
   return formatTime(epochMs, { isUtc: zone === 'utc' }).replace(' ', 'T')
 }
 
-export function epochMsOf(input: string, zone: Zone): number {
+export function parseTimeInput(input: string, zone: Zone): number {
   return Math.max(0, new Date(zone === 'utc' ? `${input}Z` : input).getTime())
 }

@@ -1,4 +1,4 @@
-import type { BrokerRow, Disk } from '#src/services/console/api/nodes/types.js'
+import type { BrokerRow, LogDirRow } from '#src/services/console/api/nodes/types.js'
 import {
   Badge,
   Card,
@@ -27,7 +27,7 @@ const PROBLEMS = {
   down: 'This broker is not running, but partitions have replicas on it. Start it, or drain it.',
 }
 
-const COLUMNS: readonly Column<Disk>[] = [
+const COLUMNS: readonly Column<LogDirRow>[] = [
   { title: 'Directory', value: row => row.directory, cell: row => <code>{row.directory}</code> },
   { title: 'State', cell: stateOf },
   { title: 'Replicas', value: row => row.replicas, isNumeric: true, isOptional: true },
@@ -35,12 +35,12 @@ const COLUMNS: readonly Column<Disk>[] = [
   { title: 'Disk', cell: usageOf },
 ]
 
-function stateOf({ state, isCordoned }: Disk) {
+function stateOf({ state, isCordoned }: LogDirRow) {
   if (state !== 'online') return <Badge tone="bad">{state}</Badge>
   return isCordoned ? <Badge tone="warning">cordoned</Badge> : <Badge tone="good">online</Badge>
 }
 
-function usageOf({ directory, freeBytes, totalBytes }: Disk) {
+function usageOf({ directory, freeBytes, totalBytes }: LogDirRow) {
   if (freeBytes === null || totalBytes === null) return NONE
   return (
     <>
@@ -91,7 +91,7 @@ export function BrokerPage({ id }: { id: string }) {
 }
 
 function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
-  const actions: Column<Disk> = {
+  const actions: Column<LogDirRow> = {
     title: 'Actions',
     cell: disk => <DrainButtons of={row} disk={disk} isSmall />,
     isActions: true,

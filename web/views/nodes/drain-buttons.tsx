@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { BrokerRow, Disk } from '#src/services/console/api/nodes/types.js'
+import type { BrokerRow, LogDirRow } from '#src/services/console/api/nodes/types.js'
 import { api, Button, Dialog, Loaded, notify, Select } from '../../ui/index.js'
 import { useBrokers } from './brokers.js'
 import { placeName, TaskButton, TaskDialog } from './task-dialog.js'
@@ -47,7 +47,7 @@ function BrokerChoice({ onChoose, onClose }: { onChoose(broker: number): void; o
 }
 
 /** The Drain and Uncordon buttons of a broker, or of one of its disks. */
-export function DrainButtons({ of: row, disk, isSmall }: { of: BrokerRow; disk?: Disk; isSmall?: boolean }) {
+export function DrainButtons({ of: row, disk, isSmall }: { of: BrokerRow; disk?: LogDirRow; isSmall?: boolean }) {
   const [isOpen, setOpen] = useState(false)
   const place = { broker: row.broker, directory: disk?.directory }
   const name = placeName(place)

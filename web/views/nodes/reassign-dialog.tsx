@@ -15,7 +15,7 @@ import {
   useData,
 } from '../../ui/index.js'
 import { Choices } from '../shared/choices.js'
-import { numbersOf, partitionName } from '../shared/lists.js'
+import { parseNumbers, partitionName } from '../shared/lists.js'
 
 export function ReassignDialog({ onClose }: { onClose(): void }) {
   const topics = useData<string[]>('/api/topic-names')
@@ -30,7 +30,7 @@ export function ReassignDialog({ onClose }: { onClose(): void }) {
   const preview = async () => {
     const question = {
       topic: topic.trim(),
-      partitions: numbersOf(partitions, 'Partitions'),
+      partitions: parseNumbers(partitions, 'Partitions'),
       brokers: brokers.map(Number),
       replicationFactor: factor === '' ? undefined : Number(factor),
     }
@@ -80,7 +80,7 @@ function Preview({ plan, onBack, onClose }: { plan: MovePlan; onBack(): void; on
   const changed = plan.partitions.filter(isChanged)
   const count = formatCount(changed.length, 'partition')
   const start = async () => {
-    const partitions = changed.map(row => ({ ...row, replicas: numbersOf(textOf(row), partitionName(row)) }))
+    const partitions = changed.map(row => ({ ...row, replicas: parseNumbers(textOf(row), partitionName(row)) }))
     await api('POST', '/api/nodes/reassignments', { partitions })
     notify(`Started to reassign ${count}.`)
   }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Move, MoveListing } from '#src/services/console/api/nodes/types.js'
+import type { MoveListing, MoveRow } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Button,
@@ -22,7 +22,7 @@ import { ReassignDialog } from './reassign-dialog.js'
 
 const without = (ids: readonly number[], others: readonly number[]) => ids.filter(id => !others.includes(id)).join(', ')
 
-const COLUMNS: readonly Column<Move>[] = [
+const COLUMNS: readonly Column<MoveRow>[] = [
   { title: 'Partition', value: partitionName, cell: row => <a href={links.topic(row.topic)}>{partitionName(row)}</a> },
   { title: 'From', value: row => without(row.replicas, row.adding), isOptional: true },
   { title: 'To', value: row => without(row.replicas, row.removing) },
@@ -30,7 +30,7 @@ const COLUMNS: readonly Column<Move>[] = [
   { title: 'Progress', cell: progressOf },
 ]
 
-function progressOf(row: Move) {
+function progressOf(row: MoveRow) {
   if (row.copiedBytes === null || row.totalBytes === null) return NONE
   return (
     <>
@@ -45,8 +45,8 @@ function progressOf(row: Move) {
 export function Reassignments() {
   const listing = useData<MoveListing>('/api/nodes/reassignments', { pollMs: 1000 })
   const [isStarting, setStarting] = useState(false)
-  const [cancelled, setCancelled] = useState<readonly Move[] | null>(null)
-  const cancelCell = (row: Move) => (
+  const [cancelled, setCancelled] = useState<readonly MoveRow[] | null>(null)
+  const cancelCell = (row: MoveRow) => (
     <Button writes isSmall aria-label={`Cancel ${partitionName(row)}`} onClick={() => setCancelled([row])}>
       Cancel
     </Button>
@@ -88,7 +88,7 @@ export function Reassignments() {
   )
 }
 
-function CancelDialog({ moves, onClose }: { moves: readonly Move[]; onClose(): void }) {
+function CancelDialog({ moves, onClose }: { moves: readonly MoveRow[]; onClose(): void }) {
   const count = formatCount(moves.length, 'reassignment')
   const cancel = async () => {
     const partitions = moves.map(({ topic, partition }) => ({ topic, partition }))

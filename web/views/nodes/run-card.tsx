@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Run, RunStatus, Task } from '#src/services/console/api/nodes/types.js'
+import type { BalanceRun, BalanceTask, RunStatus } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Button,
@@ -15,7 +15,7 @@ import {
 } from '../../ui/index.js'
 import { placeName, TaskButton } from './task-dialog.js'
 
-function titleOf(task: Task): string {
+function titleOf(task: BalanceTask): string {
   if (task.kind === 'drain') return `Draining ${placeName(task)}`
   return task.kind === 'leaders' ? 'Balancing the leaders' : 'Balancing the cluster'
 }
@@ -63,7 +63,7 @@ export function RunCard() {
   )
 }
 
-function Notes({ of: { notes } }: { of: Run }) {
+function Notes({ of: { notes } }: { of: BalanceRun }) {
   return (
     <>
       {notes.map(note => (
@@ -75,7 +75,7 @@ function Notes({ of: { notes } }: { of: Run }) {
   )
 }
 
-function Running({ run, problem }: { run: Run; problem: string | undefined }) {
+function Running({ run, problem }: { run: BalanceRun; problem: string | undefined }) {
   const { task, progress, throttle, user } = run
   const { doneMoves = 0, totalMoves = 0, copiedBytes = 0, totalBytes = 0, remainingMs = null } = progress ?? {}
   return (

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Pace, Task, TaskPreview } from '#src/services/console/api/nodes/types.js'
+import type { BalanceTask, MoveLimits, TaskPreview } from '#src/services/console/api/nodes/types.js'
 import { api, Button, Dialog, formatDuration, Loaded, Select, TextField, useData } from '../../ui/index.js'
 import { PlanView } from './plan-view.js'
 
@@ -15,9 +15,9 @@ export function placeName({ broker, directory }: { broker: number; directory?: s
 }
 
 interface TaskButtonProps {
-  task: Task
+  task: BalanceTask
   /** The throttle and parallelism of an earlier run, used as defaults when continuing it. */
-  pace?: Pace
+  pace?: MoveLimits
   isSmall?: boolean
   /** For screen readers, if the text does not name the task. */
   label?: string
@@ -37,9 +37,9 @@ export function TaskButton({ task, pace, isSmall, label, children }: TaskButtonP
 }
 
 /** The text of the throttle and parallelism fields. */
-type PaceTexts = Readonly<Record<keyof Pace, string>>
+type PaceTexts = Readonly<Record<keyof MoveLimits, string>>
 
-export function TaskDialog({ first, pace, onClose }: { first: Task; pace?: Pace; onClose(): void }) {
+export function TaskDialog({ first, pace, onClose }: { first: BalanceTask; pace?: MoveLimits; onClose(): void }) {
   const [task, setTask] = useState(first)
   const preview = useData<TaskPreview>(`/api/nodes/run/preview?task=${encodeURIComponent(JSON.stringify(task))}`)
   const [typed, setTyped] = useState<PaceTexts | null>(null)

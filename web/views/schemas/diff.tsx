@@ -15,7 +15,7 @@ interface Run {
   readonly lines: readonly string[]
 }
 
-function runsOf(before: string[], after: string[]): Run[] {
+function diffLines(before: string[], after: string[]): Run[] {
   // Ignore trailing commas, so that appending an item does not mark the previous line as changed.
   const bare = (lines: string[]) => lines.map(line => line.replace(/,$/, ''))
   const changes = diffArrays(bare(before), bare(after), { maxEditLength: EDITS_MAX })
@@ -34,7 +34,7 @@ function runsOf(before: string[], after: string[]): Run[] {
 }
 
 export function Diff({ before, after }: { before: Version; after: Version }) {
-  const runs = useMemo(() => runsOf(comparedLines(before), comparedLines(after)), [before, after])
+  const runs = useMemo(() => diffLines(comparedLines(before), comparedLines(after)), [before, after])
   const countOf = (kind: Run['kind']) =>
     runs.reduce((total, run) => total + (run.kind === kind ? run.lines.length : 0), 0)
   if (runs.every(({ kind }) => kind === 'same')) return <Empty title="No differences" />

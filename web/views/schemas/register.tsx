@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { NewVersion, Registered, SchemaVerdict, Version } from '#src/serde/registry/types.js'
 import {
-  ApiError,
   api,
   Button,
   Checkbox,
@@ -11,6 +10,7 @@ import {
   Notice,
   navigate,
   notify,
+  RequestError,
   Select,
   TextArea,
   TextField,
@@ -54,7 +54,7 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
       return true
     } catch (error) {
       // On a conflict, run the compatibility check, which shows the reasons as a readable list.
-      if (error instanceof ApiError && error.status === 409 && !(await check().catch(() => true))) return false
+      if (error instanceof RequestError && error.status === 409 && !(await check().catch(() => true))) return false
       throw error
     }
   }

@@ -10,13 +10,13 @@ type Shape = Readonly<Record<string, Check<unknown>>>
 type Checked<S extends Shape> = { readonly [Name in keyof S]: ReturnType<S[Name]> }
 
 /** The longest string of Kafka's protocol. */
-const TEXT_BYTES_MAX = 32767
+const TEXT_BYTES_MAX = 32_767
 
-export async function bodyOf<S extends Shape>(request: HttpRequest, shape: S): Promise<Checked<S>> {
+export async function parseBody<S extends Shape>(request: HttpRequest, shape: S): Promise<Checked<S>> {
   return check(await request.json(), shape)
 }
 
-export function queryOf<S extends Shape>(request: HttpRequest, shape: S): Checked<S> {
+export function parseQuery<S extends Shape>(request: HttpRequest, shape: S): Checked<S> {
   return check(Object.fromEntries(request.query), shape)
 }
 
@@ -68,12 +68,12 @@ export function nullable<T>(present: Check<T>): Check<T | null> {
 }
 
 /** Validates a list of 1 to `max` distinct items. */
-export function setOf<T>(item: Check<T>, max: number, keyOf: (item: T) => unknown = one => one): Check<T[]> {
+export function setOf<T>(item: Check<T>, max: number, identify: (item: T) => unknown = one => one): Check<T[]> {
   return (value, place) => {
     const given = place.list(value)
     if (given.length === 0 || given.length > max) throw place.error(`expected 1 to ${max} items`)
     const items = given.map((one, at) => item(one, place.at(at)))
-    if (new Set(items.map(keyOf)).size < items.length) throw place.error('expected each item only once')
+    if (new Set(items.map(identify)).size < items.length) throw place.error('expected each item only once')
     return items
   }
 }

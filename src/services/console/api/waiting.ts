@@ -10,7 +10,7 @@ const VISIBLE_WITHIN_MS = 1000
 const POLL_MS = 50
 
 /** Waits briefly for `reading`. If the cluster is slow, fails with status 503 and `reason`, so the page retries. */
-export async function promptly<T>(client: Client, reading: Promise<T>, reason: string): Promise<T> {
+export async function awaitBriefly<T>(client: Client, reading: Promise<T>, reason: string): Promise<T> {
   if ((await new Survey(client).wait(Promise.all([reading]), reason)) === null) throw new HttpError(503, reason)
   return reading
 }
@@ -22,7 +22,6 @@ export async function promptly<T>(client: Client, reading: Promise<T>, reason: s
 export async function untilVisible(isVisible: () => Promise<boolean>): Promise<void> {
   await poll(VISIBLE_WITHIN_MS, POLL_MS, () => isVisible().catch(() => true))
 }
-
 
 const WAITING_MAX = 200
 

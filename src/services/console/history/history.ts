@@ -4,7 +4,7 @@ import { Pace } from '../../../base/pace.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { Clock, Logger, Millis, Timer } from '../../../runtime/ports.js'
 import { Measurement } from './measure.js'
-import { HISTORY_MS, type Moment } from './moment.js'
+import { type ActivitySnapshot, HISTORY_MS } from './snapshot.js'
 
 /** The pauses between measurements. They start short, so that a new node soon has data for its charts. */
 const PAUSES = doubling(1000, 10_000)
@@ -33,7 +33,7 @@ export class History {
   #rounds = 0
   /** The broker instance that was measured. The history is cleared when a restart or reset replaces it. */
   #node: Broker | null = null
-  #moments: readonly Moment[] = []
+  #snapshots: readonly ActivitySnapshot[] = []
   /** The previous measurement: its time, and the sum of the end offsets by topic id. */
   #last: { readonly at: Millis; readonly totals: ReadonlyMap<string, number> } | null = null
   /** Interns group names, so that all measurements share one string for each group. */
@@ -44,8 +44,8 @@ export class History {
   }
 
   /** The stored measurements, oldest first. */
-  get moments(): readonly Moment[] {
-    return this.#node === this.#options.broker() ? this.#moments : []
+  get snapshots(): readonly ActivitySnapshot[] {
+    return this.#node === this.#options.broker() ? this.#snapshots : []
   }
 
   /** Measures from now on, until `close`. */
@@ -99,21 +99,21 @@ export class History {
 
   #begin(node: Broker | null): void {
     this.#node = node
-    this.#moments = []
+    this.#snapshots = []
     this.#last = null
     this.#rounds = 0
   }
 
-  #add(moment: Moment): void {
+  #add(snapshot: ActivitySnapshot): void {
     const { entriesMax = ENTRIES_MAX } = this.#options
     // Drop expired measurements, and those in the future in case the clock was set back.
-    const moments = [
-      ...this.#moments.filter(({ time }) => time < moment.time && time >= moment.time - HISTORY_MS),
-      moment,
+    const snapshots = [
+      ...this.#snapshots.filter(({ time }) => time < snapshot.time && time >= snapshot.time - HISTORY_MS),
+      snapshot,
     ]
-    const entriesOf = ({ rates, lags }: Moment) => rates.values.length + lags.values.length
-    for (let entries = sum(moments.map(entriesOf)); entries > entriesMax; ) entries -= entriesOf(moments.shift()!)
-    this.#moments = moments
+    const entriesOf = ({ rates, lags }: ActivitySnapshot) => rates.values.length + lags.values.length
+    for (let entries = sum(snapshots.map(entriesOf)); entries > entriesMax; ) entries -= entriesOf(snapshots.shift()!)
+    this.#snapshots = snapshots
   }
 
   #schedule(pauseMs: Millis): void {

@@ -16,7 +16,7 @@ import { Failure, hasCode } from '../../../../kafka-client/failure.js'
 import { AclOperation, AclResourceType, PatternType, PermissionType } from '../../../../metadata/acl/acl-codes.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
-import { bodyOf, type Check, nonEmpty, object, oneOf, optional, setOf, text } from '../fields.js'
+import { type Check, nonEmpty, object, oneOf, optional, parseBody, setOf, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import type { AclListing } from './types.js'
 
@@ -55,7 +55,7 @@ export async function listAcls(_request: HttpRequest, { client }: ConsoleContext
  * the old ACL stays if the broker refuses the new ones.
  */
 export async function saveAcls(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const body = await bodyOf(request, { acls: setOf(exactAcl, CREATED_MAX), replaces: optional(exactAcl) })
+  const body = await parseBody(request, { acls: setOf(exactAcl, CREATED_MAX), replaces: optional(exactAcl) })
   const acls = body.acls.map(acl => ({
     ...acl,
     principal: principalOf(acl.principal),
@@ -71,7 +71,7 @@ export async function saveAcls(request: HttpRequest, { client }: ConsoleContext)
 }
 
 export async function deleteAcl(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const { acl } = await bodyOf(request, { acl: exactAcl })
+  const { acl } = await parseBody(request, { acl: exactAcl })
   if (!(await remove(client, acl))) throw new HttpError(404, 'this ACL does not exist')
 }
 

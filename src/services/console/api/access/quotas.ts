@@ -4,9 +4,9 @@ import { allQuotas, alterQuotas, QUOTAS } from '../../../../kafka-client/admin/q
 import { addressBits } from '../../../../metadata/acl/acl-hosts.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
-import { bodyOf, type Check, nonEmpty, nullable, object, optional } from '../fields.js'
+import { type Check, nonEmpty, nullable, object, optional, parseBody } from '../fields.js'
 import { untilVisible } from '../waiting.js'
-import type { Quota } from './types.js'
+import type { QuotaRow } from './types.js'
 
 const positive: Check<number> = (value, place) => {
   if (typeof value === 'number' && Number.isFinite(value) && value > 0) return value
@@ -23,13 +23,13 @@ function someOf<T>(keys: readonly string[], check: Check<T>): Check<[string, T |
   }
 }
 
-export function listQuotas(_request: HttpRequest, { client }: ConsoleContext): Promise<Quota[]> {
+export function listQuotas(_request: HttpRequest, { client }: ConsoleContext): Promise<QuotaRow[]> {
   return allQuotas(client)
 }
 
 /** Sets the limits of a quota. A null value removes a limit. Limits that the request omits are unchanged. */
 export async function saveQuota(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const { entity: parts, values } = await bodyOf(request, {
+  const { entity: parts, values } = await parseBody(request, {
     entity: someOf(['user', 'client-id', 'ip'], nonEmpty),
     values: someOf([...QUOTAS, 'connection_creation_rate'], positive),
   })

@@ -19,7 +19,7 @@ export interface AclListing {
   readonly acls: readonly AclRow[]
 }
 
-export interface Quota {
+export interface QuotaRow {
   /** Maps an entity type ('user', 'client-id' or 'ip') to a name. A null name means the default quota. */
   readonly entity: Readonly<Record<string, string | null>>
   readonly values: Readonly<Record<string, number>>

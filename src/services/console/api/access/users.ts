@@ -4,7 +4,7 @@ import { credentials, deleteCredential, setPassword } from '../../../../kafka-cl
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../../../metadata/scram-keys.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
-import { bodyOf, flag, integer, nonEmpty, oneOf, setOf } from '../fields.js'
+import { flag, integer, nonEmpty, oneOf, parseBody, setOf } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import type { ScramUser } from './types.js'
 
@@ -24,8 +24,8 @@ export async function listUsers(_request: HttpRequest, { client }: ConsoleContex
 }
 
 export async function saveUser(request: HttpRequest, context: ConsoleContext): Promise<void> {
-  const { user, password, mechanisms, iterations, isNew } = await bodyOf(request, USER)
-  const before = await credentialsOf(context, user)
+  const { user, password, mechanisms, iterations, isNew } = await parseBody(request, USER)
+  const before = await readUserCredentials(context, user)
   if (isNew && before.length > 0) throw new HttpError(409, `user '${user}' exists already`)
   for (const mechanism of SCRAM_MECHANISMS) {
     if (mechanisms.includes(mechanism.name)) await setPassword(context.client, user, password, mechanism, iterations)
@@ -35,19 +35,19 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
     if (!mechanisms.some(name => name === old.mechanism)) await deleteCredential(context.client, old)
   }
   await untilVisible(async () => {
-    const after = await credentialsOf(context, user)
+    const after = await readUserCredentials(context, user)
     return after.length === mechanisms.length && after.every(one => one.iterations === iterations)
   })
 }
 
 export async function deleteUser(request: HttpRequest, context: ConsoleContext): Promise<void> {
-  const { user } = await bodyOf(request, { user: nonEmpty })
-  const own = await credentialsOf(context, user)
+  const { user } = await parseBody(request, { user: nonEmpty })
+  const own = await readUserCredentials(context, user)
   if (own.length === 0) throw new HttpError(404, `user '${user}' does not exist`)
   for (const credential of own) await deleteCredential(context.client, credential)
-  await untilVisible(async () => (await credentialsOf(context, user)).length === 0)
+  await untilVisible(async () => (await readUserCredentials(context, user)).length === 0)
 }
 
-async function credentialsOf({ client }: ConsoleContext, user: string) {
+async function readUserCredentials({ client }: ConsoleContext, user: string) {
   return (await credentials(client)).filter(one => one.user === user)
 }

@@ -5,7 +5,7 @@ import { configResource } from '../../../../kafka-client/admin/configs.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { findTopics } from '../../../../kafka-client/partitions.js'
-import { promptly } from '../waiting.js'
+import { awaitBriefly } from '../waiting.js'
 import type { ConfigListing, ConfigOption, ConfigType } from './types.js'
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"', nbsp: ' ' }
@@ -13,7 +13,7 @@ const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&',
 export async function readOptions(client: Client, type: ConfigType, name: string): Promise<ConfigListing> {
   await expectResource(client, type, name)
   const survey = new Survey(client)
-  const own = await promptly(
+  const own = await awaitBriefly(
     client,
     configResource(client, type, name).readDocumented(),
     'The broker does not respond.',

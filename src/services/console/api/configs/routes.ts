@@ -13,7 +13,7 @@ import { Failure } from '../../../../kafka-client/failure.js'
 import { topicNames } from '../../../../kafka-client/partitions.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
-import { bodyOf, flag, nonEmpty, nullable, oneOf, optional, queryOf, text } from '../fields.js'
+import { flag, nonEmpty, nullable, oneOf, optional, parseBody, parseQuery, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import { readOptions } from './options.js'
 import type { ConfigOutcome } from './types.js'
@@ -28,7 +28,7 @@ export function configRoutes(): ConsoleRoute[] {
       method: 'GET',
       path: '/api/configs',
       handle: async (request, { client }) => {
-        const { type, name = '' } = queryOf(request, RESOURCE)
+        const { type, name = '' } = parseQuery(request, RESOURCE)
         return readOptions(client, type, name)
       },
     },
@@ -38,14 +38,14 @@ export function configRoutes(): ConsoleRoute[] {
 }
 
 async function resourceNames(request: HttpRequest, { client }: ConsoleContext): Promise<string[]> {
-  const { type } = queryOf(request, { type: oneOf(['topic', 'broker', 'group']) })
+  const { type } = parseQuery(request, { type: oneOf(['topic', 'broker', 'group']) })
   if (type === 'topic') return topicNames(client)
   if (type === 'group') return (await listGroups(new Survey(client))).map(({ group }) => group)
   return sortedBy((await client.metadata([])).brokers, ({ nodeId }) => nodeId).map(({ nodeId }) => String(nodeId))
 }
 
 async function change(request: HttpRequest, { client }: ConsoleContext): Promise<ConfigOutcome> {
-  const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = await bodyOf(request, CHANGE)
+  const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = await parseBody(request, CHANGE)
   const value = typed === null ? null : toPlainValue(option, typed)
   const before = (await readOptions(client, type, name)).options.find(one => one.name === option)
   const previous = before?.value ?? null

@@ -5,7 +5,7 @@ import { groupOffsets } from '../../../../kafka-client/admin/group-offsets.js'
 import { type FoundGroup, findGroup } from '../../../../kafka-client/admin/groups.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import { promptly } from '../waiting.js'
+import { awaitBriefly } from '../waiting.js'
 import type { GroupDetail, GroupListing } from './types.js'
 
 const TOPICS_LISTED_MAX = 5
@@ -30,7 +30,7 @@ export async function groupListing(client: Client, onlyTopic: string | undefined
 }
 
 export async function groupDetail(client: Client, name: string): Promise<GroupDetail> {
-  const group = await promptly(client, getGroup(client, name), 'The coordinator of the group does not respond.')
+  const group = await awaitBriefly(client, getGroup(client, name), 'The coordinator of the group does not respond.')
   const survey = new Survey(client)
   const reading = groupOffsets(client, name, group.type).read()
   const committed = (await survey.wait(reading, 'The offsets of the group are not available.')) ?? []

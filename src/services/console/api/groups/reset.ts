@@ -10,7 +10,7 @@ import { getPartitions, nameOf } from '../../../../kafka-client/partitions.js'
 import { getGroup } from './describe.js'
 import type { ResetKind, ResetPlan, ResetRow } from './types.js'
 
-interface ResetQuestion {
+interface ResetRequest {
   readonly group: string
   /** The topic to reset. Without it, all topics of the group are reset. */
   readonly topic: string | undefined
@@ -20,7 +20,7 @@ interface ResetQuestion {
   readonly value: number | undefined
 }
 
-export async function previewReset(client: Client, question: ResetQuestion): Promise<ResetPlan> {
+export async function previewReset(client: Client, question: ResetRequest): Promise<ResetPlan> {
   const { group, topic, partitions } = question
   const target = targetOf(question)
   const found = await getGroup(client, group)
@@ -32,7 +32,7 @@ export async function previewReset(client: Client, question: ResetQuestion): Pro
   return { group, offsets }
 }
 
-function targetOf({ to, value }: ResetQuestion): ResetTarget {
+function targetOf({ to, value }: ResetRequest): ResetTarget {
   if (to === 'earliest') return { offset: 0 }
   if (to === 'latest') return { beforeEnd: 0 }
   if (value === undefined) throw new HttpError(400, `value: expected the ${to}`)
@@ -59,12 +59,12 @@ export async function applyReset(client: Client, { group, offsets }: ResetPlan):
   }
   await stored.write(offsets).catch(async error => {
     if (!(error instanceof Failure)) throw error
-    throw new Failure(`${await effectOf(stored, offsets)} ${error.message}`, error.status, error.code)
+    throw new Failure(`${await describePartialReset(stored, offsets)} ${error.message}`, error.status, error.code)
   })
 }
 
 /** Says how many offsets a failed reset has changed. The coordinator may accept some topics and refuse others. */
-async function effectOf(stored: GroupOffsetStore, offsets: readonly ResetRow[]): Promise<string> {
+async function describePartialReset(stored: GroupOffsetStore, offsets: readonly ResetRow[]): Promise<string> {
   const committed = await readByName(stored).catch(() => null)
   if (committed === null) return 'Some offsets may have changed.'
   const changed = offsets.filter(row => row.offset !== row.previous && committed.get(nameOf(row)) === row.offset)

@@ -1,7 +1,6 @@
 import { deleteGroup, expectNoMembers } from '../../../../kafka-client/admin/groups.js'
 import type { ConsoleRoute } from '../../route.js'
 import {
-  bodyOf,
   index,
   integer,
   literal,
@@ -9,8 +8,9 @@ import {
   nullable,
   oneOf,
   optional,
+  parseBody,
+  parseQuery,
   partitionsWith,
-  queryOf,
   setOf,
   text,
 } from '../fields.js'
@@ -39,34 +39,34 @@ export function groupRoutes(): ConsoleRoute[] {
       method: 'GET',
       path: '/api/groups',
       handle: async (request, { client }) =>
-        groupListing(client, queryOf(request, { topic: optional(nonEmpty) }).topic),
+        groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
     },
     {
       method: 'GET',
       path: '/api/groups/detail',
-      handle: async (request, { client }) => groupDetail(client, queryOf(request, { group: text }).group),
+      handle: async (request, { client }) => groupDetail(client, parseQuery(request, { group: text }).group),
     },
     {
       method: 'GET',
       path: '/api/groups/next-message',
-      handle: async (request, { client }) => nextMessage(client, queryOf(request, POSITION)),
+      handle: async (request, { client }) => nextMessage(client, parseQuery(request, POSITION)),
     },
     {
       method: 'POST',
       path: '/api/groups/preview-reset',
       isReading: true,
-      handle: async (request, { client }) => previewReset(client, await bodyOf(request, QUESTION)),
+      handle: async (request, { client }) => previewReset(client, await parseBody(request, QUESTION)),
     },
     {
       method: 'POST',
       path: '/api/groups/reset',
-      handle: async (request, { client }) => applyReset(client, await bodyOf(request, PLAN)),
+      handle: async (request, { client }) => applyReset(client, await parseBody(request, PLAN)),
     },
     {
       method: 'POST',
       path: '/api/groups/delete',
       handle: async (request, { client }) => {
-        const { group } = await bodyOf(request, { group: text })
+        const { group } = await parseBody(request, { group: text })
         expectNoMembers(await getGroup(client, group))
         await deleteGroup(client, group)
       },

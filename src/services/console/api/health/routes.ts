@@ -17,17 +17,17 @@ const FIX_OF_INCOMPLETE =
 export function healthRoutes(): ConsoleRoute[] {
   const reports = new WeakMap<ConsoleContext, SharedReading<Report>>()
   const report: ConsoleRoute['handle'] = (_request, context) => {
-    if (!reports.has(context)) reports.set(context, new SharedReading(() => reportOf(context), now))
+    if (!reports.has(context)) reports.set(context, new SharedReading(() => runDoctor(context), now))
     return reports.get(context)!.get()
   }
   return [
     { method: 'GET', path: '/api/health', handle: report },
-    { method: 'GET', path: '/api/overview', handle: (_request, context) => overviewOf(context) },
+    { method: 'GET', path: '/api/overview', handle: (_request, context) => readOverview(context) },
   ]
 }
 
 /** Runs the checks of `ottla doctor` with the connection and the permissions of the user. */
-async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
+async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> {
   const client = {
     ...settings,
     signal,
@@ -41,7 +41,7 @@ async function reportOf({ settings, signal }: ConsoleContext): Promise<Report> {
   return { ...report, findings }
 }
 
-async function overviewOf(context: ConsoleContext): Promise<Overview> {
+async function readOverview(context: ConsoleContext): Promise<Overview> {
   const { topics, rows, groups, backups, history, gaps } = await watchesOf(context).read(null)
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))

@@ -2,7 +2,7 @@ import { baseTimestamp, CURRENT_MAGIC } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { type BatchDescription, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
-import type { Message } from './types.js'
+import type { MessageRow } from './types.js'
 
 const INFLATED_BYTES_MAX = 32 * 1024 * 1024
 export const HEADERS_MAX = 10_000
@@ -13,7 +13,7 @@ export interface Batch {
   /** All fetched bytes of the partition. This batch starts at `header.position`. */
   readonly bytes: Uint8Array
   readonly header: BatchDescription
-  readonly transaction: Message['transaction']
+  readonly transaction: MessageRow['transaction']
 }
 
 export interface BatchRecord extends Omit<StoredRecord, 'sequence'> {

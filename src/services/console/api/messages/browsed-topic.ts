@@ -108,7 +108,7 @@ export class BrowsedTopic {
     await this.#withLeaders([partition], async ([led]) => {
       // Only read_committed lists the aborted transactions.
       const limits = { isCommitted: offset < stable, waitMs: FETCH_WAIT_MS, partitionBytes: maxBytes }
-      const fetched = await this.#fetchPatiently({ ...led!, topicId: this.#topic.id, offset }, limits)
+      const fetched = await this.#fetchAwaitingRemote({ ...led!, topicId: this.#topic.id, offset }, limits)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         result = 'deleted'
         return
@@ -135,7 +135,7 @@ export class BrowsedTopic {
   }
 
   /** Fetches, and repeats the request while the leader returns nothing because it waits for its object store. */
-  async #fetchPatiently(position: FetchPosition, limits: FetchLimits): Promise<LeaderFetch> {
+  async #fetchAwaitingRemote(position: FetchPosition, limits: FetchLimits): Promise<LeaderFetch> {
     const deadline = new Deadline(REMOTE_MS_MAX)
     for (;;) {
       const fetched = (await fetchFromLeader(this.#client, [position], limits))[0]!

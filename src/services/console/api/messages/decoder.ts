@@ -5,7 +5,7 @@ import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import type { Batch, BatchRecord } from './batch-records.js'
-import type { Message, MessageDetails, ScanRequest } from './types.js'
+import type { MessageDetails, MessageRow, ScanRequest } from './types.js'
 
 /** The lengths of a preview and of a field in a column, in characters. */
 const PREVIEW_LENGTH = 400
@@ -36,7 +36,7 @@ export class Decoder {
     }
   }
 
-  async preview(batch: Batch, record: BatchRecord): Promise<Message> {
+  async preview(batch: Batch, record: BatchRecord): Promise<MessageRow> {
     const message = await this.#message(batch, record, PREVIEW_LENGTH)
     this.#sample(record)
     if (this.#columns.length === 0) return message
@@ -64,7 +64,7 @@ export class Decoder {
     }
   }
 
-  async #message({ transaction }: Batch, record: BatchRecord, length: number): Promise<Message> {
+  async #message({ transaction }: Batch, record: BatchRecord, length: number): Promise<MessageRow> {
     const { partition, offset, timestamp, headerCount } = record
     await this.codec.load(record)
     const key = this.codec.content(record, 'key', length)

@@ -14,7 +14,7 @@ const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
 
 /** Encodes the key, value and headers of `request`. Omitted parts are copied from `source`. */
 export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
-  const record = { key: source.key, value: source.value, headers: await headersOf(request, codec, source) }
+  const record = { key: source.key, value: source.value, headers: await encodeHeaders(request, codec, source) }
   for (const part of ['key', 'value'] as const) {
     const input = request[part]
     if (input === undefined) continue
@@ -22,7 +22,7 @@ export async function editedRecord(request: ProduceRequest, codec: RecordCodec, 
     const oldHeader = idHeaderOf(source.headers, part)
     const namesNoSchema = input?.format === 'schema' && input.subject === undefined && input.schemaId === undefined
     const prefix = namesNoSchema ? (header ?? oldHeader ?? guidPrefixOf(source[part])) : undefined
-    record[part] = await naming(part, async () => {
+    record[part] = await withErrorPrefix(part, async () => {
       if (input?.format === 'schema' && input.text.trim() === '') {
         throw new FormatError('it is empty. Enter its fields as JSON, or choose the format Null')
       }
@@ -37,7 +37,7 @@ export async function editedRecord(request: ProduceRequest, codec: RecordCodec, 
 }
 
 /** Encodes the headers. A JSON header that the user did not edit keeps its original bytes, including escapes. */
-async function headersOf(
+async function encodeHeaders(
   { headers }: ProduceRequest,
   codec: RecordCodec,
   source: RecordBytes,
@@ -52,7 +52,7 @@ async function headersOf(
   for (const { name: key, value } of headers) {
     const kept = value?.format === 'json' ? unchanged.get(JSON.stringify([key, value.text])) : undefined
     const encode = async () => kept ?? (value && codec.encode(value, 'value'))
-    result.push({ key, value: await naming(`header ${result.length + 1}`, encode) })
+    result.push({ key, value: await withErrorPrefix(`header ${result.length + 1}`, encode) })
   }
   return result
 }
@@ -71,7 +71,7 @@ async function withId(prefix: Uint8Array, input: ContentInput, part: Part, codec
 }
 
 /** Runs `encode`, and prefixes its error message with `what`, such as "key" or "header 2". */
-async function naming<T>(what: string, encode: () => Promise<T>): Promise<T> {
+async function withErrorPrefix<T>(what: string, encode: () => Promise<T>): Promise<T> {
   try {
     return await encode()
   } catch (error) {

@@ -3,7 +3,7 @@ import type { Bounds, BrowsedTopic } from './browsed-topic.js'
 import type { Decoder } from './decoder.js'
 import type { MessageSelection } from './selection.js'
 import type { StepTime } from './step-time.js'
-import type { Message } from './types.js'
+import type { MessageRow } from './types.js'
 
 const FETCH_BYTES_MIN = 64 * 1024
 const FETCH_BYTES_MAX = 1024 * 1024
@@ -39,7 +39,7 @@ export class PartitionScan {
   readonly #bounds: Bounds
   readonly #tools: ScanTools
   /** The matches not yet taken. A later scan that starts at `position` finds that message again. */
-  readonly #found: { readonly message: Message; readonly position: number }[] = []
+  readonly #found: { readonly message: MessageRow; readonly position: number }[] = []
   /** Maps the offset of each record on which the filter failed to the reason. */
   readonly #undecided = new Map<number, string>()
   #goal: number
@@ -82,7 +82,7 @@ export class PartitionScan {
     return [...this.#undecided].flatMap(([offset, reason]) => (offset >= this.position === isBackward ? [reason] : []))
   }
 
-  take(): Message | undefined {
+  take(): MessageRow | undefined {
     return this.#found.shift()?.message
   }
 

@@ -2,7 +2,6 @@ import { PLAIN_FORMATS } from '../../../../serde/types.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute, TicketRoute } from '../../route.js'
 import {
-  bodyOf,
   type Check,
   flag,
   index,
@@ -15,15 +14,16 @@ import {
   object,
   oneOf,
   optional,
-  queryOf,
+  parseBody,
+  parseQuery,
   setOf,
   text,
 } from '../fields.js'
 import { limiter } from '../waiting.js'
 import { HEADERS_MAX } from './batch-records.js'
 import { Exports } from './exports.js'
-import { impatient } from './impatient-registry.js'
-import type { InputOf, TaskName } from './tasks.js'
+import { withShortTimeout } from './registry-timeout.js'
+import type { TaskInput, TaskName } from './tasks.js'
 import { MessageThread } from './thread/message-thread.js'
 
 const REQUESTS_AT_ONCE = 6
@@ -86,18 +86,20 @@ const TEMPLATE = { subject: nonEmpty, schemaId: optional(literal(index)), messag
 /** All consoles of the process share the thread. */
 let thread: MessageThread | undefined
 
-function run<Name extends TaskName>(name: Name, input: InputOf<Name>, request: HttpRequest, context: ConsoleContext) {
+function run<Name extends TaskName>(name: Name, input: TaskInput<Name>, request: HttpRequest, context: ConsoleContext) {
   const { client, registry } = context
   return thread!.run(name, input, { client, registry, signal: request.signal, emit: async () => {} })
 }
 
 /** Adds a short timeout to an external registry, which may hang. A node's own registry needs none. */
 function forViews(context: ConsoleContext): ConsoleContext {
-  return context.node === null && context.registry ? { ...context, registry: impatient(context.registry) } : context
+  return context.node === null && context.registry
+    ? { ...context, registry: withShortTimeout(context.registry) }
+    : context
 }
 
-const topicOf = (request: HttpRequest) => queryOf(request, { topic: nonEmpty })
-const ticketOf = (request: HttpRequest) => queryOf(request, { ticket: nonEmpty }).ticket
+const topicOf = (request: HttpRequest) => parseQuery(request, { topic: nonEmpty })
+const ticketOf = (request: HttpRequest) => parseQuery(request, { ticket: nonEmpty }).ticket
 
 export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)[] {
   thread ??= new MessageThread()
@@ -113,18 +115,19 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
       path: '/api/messages/scan',
       isReading: true,
       handle: async (request, context) =>
-        read('scan', { ...topicOf(request), ...(await bodyOf(request, SCAN)) }, request, context),
+        read('scan', { ...topicOf(request), ...(await parseBody(request, SCAN)) }, request, context),
     },
     {
       method: 'GET',
       path: '/api/message',
-      handle: (request, context) => read('details', queryOf(request, { ...MESSAGE, ...DECODINGS }), request, context),
+      handle: (request, context) =>
+        read('details', parseQuery(request, { ...MESSAGE, ...DECODINGS }), request, context),
     },
     {
       method: 'GET',
       path: '/api/message/bytes',
       handle: (request, context) => {
-        const query = queryOf(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
+        const query = parseQuery(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
         return read('bytes', query, request, context)
       },
     },
@@ -132,7 +135,7 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
       method: 'POST',
       path: '/api/messages',
       handle: async (request, context) => {
-        const input = { ...topicOf(request), ...(await bodyOf(request, PRODUCE)) }
+        const input = { ...topicOf(request), ...(await parseBody(request, PRODUCE)) }
         return limitedWrite(() => run('produce', input, request, context))
       },
     },
@@ -143,7 +146,7 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
 /** The routes from which the Produce dialog gets the formats of a topic and the templates of schemas. */
 function formatRoutes(read: typeof run): ConsoleRoute[] {
   const template = (request: HttpRequest, context: ConsoleContext) =>
-    read('template', queryOf(request, TEMPLATE), request, context)
+    read('template', parseQuery(request, TEMPLATE), request, context)
   return [
     {
       method: 'GET',
@@ -162,7 +165,12 @@ function formatRoutes(read: typeof run): ConsoleRoute[] {
 function exportRoutes(exports: Exports, read: typeof run): (ConsoleRoute | TicketRoute)[] {
   const path = '/api/messages/exports'
   const start: ConsoleRoute['handle'] = async (request, context) => {
-    const plan = await read('planExport', { ...topicOf(request), ...(await bodyOf(request, EXPORT)) }, request, context)
+    const plan = await read(
+      'planExport',
+      { ...topicOf(request), ...(await parseBody(request, EXPORT)) },
+      request,
+      context,
+    )
     return { ticket: exports.open(plan, context) }
   }
   const routes: ConsoleRoute[] = [

@@ -8,7 +8,7 @@ import type { Decoder } from './decoder.js'
 import { PartitionScan, type ScanTools } from './partition-scan.js'
 import { MessageSelection } from './selection.js'
 import type { StepTime } from './step-time.js'
-import type { Message, ScanRequest, ScanStep } from './types.js'
+import type { MessageRow, ScanRequest, ScanStep } from './types.js'
 
 const LIMIT_DEFAULT = 50
 const FETCHES_MAX = 8
@@ -72,7 +72,7 @@ export function rangeOf({ partition, start, stable, end, atTime }: Bounds, reque
   return { low, origin: Math.max(low, Math.min(wanted, high)), high }
 }
 
-async function merge(scans: readonly PartitionScan[], { step, isBackward, limit }: ScanTools): Promise<Message[]> {
+async function merge(scans: readonly PartitionScan[], { step, isBackward, limit }: ScanTools): Promise<MessageRow[]> {
   // Read each partition once first: merging by timestamp needs the next timestamp of every partition.
   const unread = scans.filter(({ ahead }) => ahead > 0)
   for (let at = 0; at < unread.length; at += FETCHES_MAX) {
@@ -82,7 +82,7 @@ async function merge(scans: readonly PartitionScan[], { step, isBackward, limit 
     for (const [index, one] of some.entries()) await one.read(windows[index]!)
   }
   step.extend()
-  const messages: Message[] = []
+  const messages: MessageRow[] = []
   while (messages.length < limit) {
     if (step.pace.isDue) await step.pace.pause()
     const next = nextOf(unread, isBackward)

@@ -7,7 +7,7 @@ import { Search } from './search.js'
 import type { ScanRequest } from './types.js'
 
 /** Whether a record matches, or an error message if the filter could not be evaluated. */
-export type Verdict = boolean | string
+export type MatchResult = boolean | string
 
 /** The text search and the filter of a request. */
 export class MessageSelection {
@@ -33,12 +33,12 @@ export class MessageSelection {
   }
 
   /** Tests whether a record matches. For speed, it returns a promise only if a schema must be loaded first. */
-  test(record: BatchRecord): Verdict | Promise<Verdict> {
+  test(record: BatchRecord): MatchResult | Promise<MatchResult> {
     const loading = this.#codec.load(record)
     return loading === undefined ? this.#verdict(record) : loading.then(() => this.#verdict(record))
   }
 
-  #verdict(record: BatchRecord): Verdict {
+  #verdict(record: BatchRecord): MatchResult {
     if (this.#search !== null && !this.#search.matches(record)) return false
     return this.#filter?.test(record, this.#codec) ?? true
   }

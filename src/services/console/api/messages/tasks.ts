@@ -65,14 +65,18 @@ const TASKS = {
 }
 
 export type TaskName = keyof typeof TASKS
-export type InputOf<Name extends TaskName> = Parameters<(typeof TASKS)[Name]>[0]
-export type ResultOf<Name extends TaskName> = Awaited<ReturnType<(typeof TASKS)[Name]>>
+export type TaskInput<Name extends TaskName> = Parameters<(typeof TASKS)[Name]>[0]
+export type TaskResult<Name extends TaskName> = Awaited<ReturnType<(typeof TASKS)[Name]>>
 
 /** Runs tasks on the calling thread, and keeps the parsed schemas that were used last. */
-export class Tasks {
+export class MessageTasks {
   readonly #parsed = new SchemaCache()
 
-  async run<Name extends TaskName>(name: Name, input: InputOf<Name>, context: TaskContext): Promise<ResultOf<Name>> {
+  async run<Name extends TaskName>(
+    name: Name,
+    input: TaskInput<Name>,
+    context: TaskContext,
+  ): Promise<TaskResult<Name>> {
     const lookup = new SchemaLookup(context.registry, this.#parsed)
     return Reflect.apply(TASKS[name], null, [input, { ...context, lookup }])
   }

@@ -9,7 +9,7 @@ import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { Decoder } from './decoder.js'
 import { scan } from './scan.js'
 import { StepTime } from './step-time.js'
-import type { Content, InputChoice, Message, Part, SchemaTemplate, TemplateRequest, TopicFormats } from './types.js'
+import type { Content, InputChoice, MessageRow, Part, SchemaTemplate, TemplateRequest, TopicFormats } from './types.js'
 
 /** Several messages are sampled, because the newest may be a tombstone. */
 const SAMPLED_MESSAGES = 5
@@ -31,7 +31,7 @@ export async function topicFormats(
   const messages = await newestMessages(client, topic, lookup, signal)
   const [key, value] = (['key', 'value'] as const).map(part => messages.find(one => one[part] !== null)?.[part] ?? null)
   try {
-    const subjects = await subjectsOf(topic, lookup)
+    const subjects = await findSubjects(topic, lookup)
     const choice = async (part: Part, newest: Content | null) => {
       const schema = newest?.schemaId === undefined ? null : await lookup.byId(newest.schemaId, `${topic}-${part}`)
       return choiceFor(part, subjects, newest, newest?.message ?? schema?.recordName)
@@ -53,13 +53,13 @@ async function newestMessages(client: Transport, topic: string, lookup: SchemaLo
     const request = { topic, limit: SAMPLED_MESSAGES }
     return (await scan(client, request, new Decoder(request, lookup), new StepTime(signal))).messages
   } catch (error) {
-    if (error instanceof HttpError || error instanceof Failure) return [] as readonly Message[]
+    if (error instanceof HttpError || error instanceof Failure) return [] as readonly MessageRow[]
     throw error
   }
 }
 
 /** Finds the subjects of a topic, as named by TopicNameStrategy or TopicRecordNameStrategy. */
-async function subjectsOf(topic: string, lookup: SchemaLookup): Promise<Subject[]> {
+async function findSubjects(topic: string, lookup: SchemaLookup): Promise<Subject[]> {
   const listed = (await lookup.subjectsWith(`${topic}-`)).map(name => name.slice(topic.length + 1))
   const recordNames = listed.filter(suffix => !/^(key|value)$|-(key|value)$/.test(suffix)).slice(0, RECORD_SUBJECTS_MAX)
   const subjects: Subject[] = []

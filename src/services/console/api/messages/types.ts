@@ -28,7 +28,7 @@ export interface ScanRequest extends Decodings {
   readonly scope?: SearchScope | undefined
   /** A condition in the filter language. A message must match both this and `search`. */
   readonly filter?: string | undefined
-  /** The paths of at most 20 fields, such as `value.customer.id` or `headers.source`, for `Message.fields`. */
+  /** The paths of at most 20 fields, such as `value.customer.id` or `headers.source`, for `MessageRow.fields`. */
   readonly columns?: readonly string[] | undefined
   /** Includes the records of aborted and open transactions. */
   readonly uncommitted?: boolean | undefined
@@ -37,7 +37,7 @@ export interface ScanRequest extends Decodings {
 /** The result of one scan request. While `ahead` is not 0, the caller can get more by passing `to` as the cursor. */
 export interface ScanStep {
   /** Newest first for the direction 'older', oldest first for 'newer'. */
-  readonly messages: readonly Message[]
+  readonly messages: readonly MessageRow[]
   readonly from: Cursor
   readonly to: Cursor
   /** Counts of offsets in scan order: `behind` before `from`, `scanned` from `from` to `to`, `ahead` after `to`. */
@@ -60,7 +60,7 @@ export interface Position {
   readonly offset: number
 }
 
-export interface Message extends Position {
+export interface MessageRow extends Position {
   readonly timestamp: number
   readonly key: Content | null
   readonly value: Content | null
@@ -73,7 +73,7 @@ export interface Message extends Position {
   readonly problem?: string
 }
 
-export interface MessageDetails extends Message {
+export interface MessageDetails extends MessageRow {
   readonly headers: readonly { readonly name: string; readonly value: Content | null }[]
   /** True if the key, the value and all headers are included in full. */
   readonly isComplete: boolean
@@ -122,7 +122,6 @@ export interface ExportProgress extends ExportCounts {
   readonly bytes: number
   readonly error?: string | undefined
 }
-
 
 export type InputChoice = Omit<ContentInput, 'text'>
 

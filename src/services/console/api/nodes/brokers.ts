@@ -13,7 +13,7 @@ import type { BrokerListing, BrokerRow } from './types.js'
 
 export async function brokerListing(client: Client): Promise<BrokerListing> {
   const survey = new Survey(client)
-  const partitions = await partitionsOf(client, null)
+  const partitions = await readPartitions(client, null)
   const registered = await registeredBrokers(client)
   const lagging = partitions.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id)))
   const outOfSync = groupBy(lagging, id => id)
@@ -43,7 +43,7 @@ export function isElectable(partition: PartitionInfo): boolean {
 }
 
 /** Lists the partitions of the topics, or of all topics if `topics` is null. */
-export async function partitionsOf(client: Client, topics: readonly string[] | null): Promise<PartitionInfo[]> {
+export async function readPartitions(client: Client, topics: readonly string[] | null): Promise<PartitionInfo[]> {
   return (await findTopics(client, topics)).flatMap(({ partitions }) => partitions)
 }
 

@@ -9,15 +9,15 @@ import { belowMinIsrText } from '../../../../tools/balance/assignments.js'
 import { planInSlices } from '../../../../tools/balance/carry-out.js'
 import { readLayout } from '../../../../tools/balance/read-layout.js'
 import { describeBlockers } from '../../../../tools/balance/texts.js'
-import { promptly } from '../waiting.js'
-import { partitionsOf } from './brokers.js'
+import { awaitBriefly } from '../waiting.js'
+import { readPartitions } from './brokers.js'
 import type { MoveListing, MovePlan } from './types.js'
 
 /** The most partitions that a controller changes in one request. */
 export const MOVES_MAX = 10_000
 export const NO_CONTROLLER = 'No active controller responds. More than half of the voters must run.'
 
-interface MoveQuestion {
+interface MoveRequest {
   readonly topic: string
   readonly partitions: readonly number[] | undefined
   readonly brokers: readonly number[]
@@ -27,12 +27,12 @@ interface MoveQuestion {
 
 export async function moveListing(client: Client): Promise<MoveListing> {
   const survey = new Survey(client)
-  const rows = await promptly(client, moving(client), NO_CONTROLLER)
+  const rows = await awaitBriefly(client, moving(client), NO_CONTROLLER)
   return { moves: await withCopiedBytes(survey, rows), gaps: survey.gaps }
 }
 
 /** Plans an even spread of the chosen partitions over the chosen brokers, ignoring their other partitions. */
-export async function previewMoves(client: Client, question: MoveQuestion, signal: AbortSignal): Promise<MovePlan> {
+export async function previewMoves(client: Client, question: MoveRequest, signal: AbortSignal): Promise<MovePlan> {
   const { topic, brokers } = question
   const chosen = await getPartitions(client, [topic], question.partitions)
   if (chosen.length > MOVES_MAX) throw new HttpError(400, `Choose at most ${MOVES_MAX} partitions.`)
@@ -62,7 +62,7 @@ export async function previewMoves(client: Client, question: MoveQuestion, signa
 /** Throws if the replicas have changed since the preview, or if the plan would violate min.insync.replicas. */
 export async function expectStartable(client: Client, { partitions }: MovePlan): Promise<void> {
   const current = byName(
-    await partitionsOf(
+    await readPartitions(
       client,
       partitions.map(({ topic }) => topic),
     ),

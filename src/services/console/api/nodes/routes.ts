@@ -4,9 +4,9 @@ import { reassign } from '../../../../kafka-client/admin/reassignments.js'
 import { type ApiOutcome, checked } from '../../../../kafka-client/failure.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
-import { bodyOf, index, integer, nonEmpty, optional, partitionsWith, setOf } from '../fields.js'
-import { promptly, untilVisible } from '../waiting.js'
-import { brokerListing, isElectable, partitionsOf } from './brokers.js'
+import { index, integer, nonEmpty, optional, parseBody, partitionsWith, setOf } from '../fields.js'
+import { awaitBriefly, untilVisible } from '../waiting.js'
+import { brokerListing, isElectable, readPartitions } from './brokers.js'
 import { expectStartable, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
 import type { Quorum } from './types.js'
 
@@ -26,7 +26,7 @@ export function nodeRoutes(): ConsoleRoute[] {
     {
       method: 'GET',
       path: '/api/nodes/quorum',
-      handle: (_request, { client }): Promise<Quorum> => promptly(client, describeQuorum(client), NO_CONTROLLER),
+      handle: (_request, { client }): Promise<Quorum> => awaitBriefly(client, describeQuorum(client), NO_CONTROLLER),
     },
     { method: 'POST', path: '/api/nodes/elect-leaders', handle: electLeaders },
     { method: 'GET', path: '/api/nodes/reassignments', handle: (_request, { client }) => moveListing(client) },
@@ -34,7 +34,7 @@ export function nodeRoutes(): ConsoleRoute[] {
       method: 'POST',
       path: '/api/nodes/reassignments/preview',
       isReading: true,
-      handle: async (request, { client, signal }) => previewMoves(client, await bodyOf(request, QUESTION), signal),
+      handle: async (request, { client, signal }) => previewMoves(client, await parseBody(request, QUESTION), signal),
     },
     { method: 'POST', path: '/api/nodes/reassignments', handle: startMoves },
     { method: 'POST', path: '/api/nodes/reassignments/cancel', handle: cancelMoves },
@@ -42,21 +42,21 @@ export function nodeRoutes(): ConsoleRoute[] {
 }
 
 async function electLeaders(_request: HttpRequest, { client }: ConsoleContext): Promise<{ elected: number }> {
-  const partitions = (await partitionsOf(client, null)).filter(isElectable)
+  const partitions = (await readPartitions(client, null)).filter(isElectable)
   expectNoFailure(await runElection(client, 'preferred', partitions), partitions.length)
   const lastTopic = partitions.slice(-1).map(({ topic }) => topic)
-  await untilVisible(async () => !(await partitionsOf(client, lastTopic)).some(isElectable))
+  await untilVisible(async () => !(await readPartitions(client, lastTopic)).some(isElectable))
   return { elected: partitions.length }
 }
 
 async function startMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const plan = await bodyOf(request, PLAN)
+  const plan = await parseBody(request, PLAN)
   await expectStartable(client, plan)
   expectNoFailure(await reassign(client, plan.partitions), plan.partitions.length)
 }
 
 async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const { partitions } = await bodyOf(request, { partitions: partitionsWith({}, MOVES_MAX) })
+  const { partitions } = await parseBody(request, { partitions: partitionsWith({}, MOVES_MAX) })
   const cancellations = partitions.map(partition => ({ ...partition, replicas: null }))
   expectNoFailure(await reassign(client, cancellations), partitions.length)
 }

@@ -5,19 +5,30 @@ import { readLayout } from '../../../../tools/balance/read-layout.js'
 import { THROTTLE_BYTES_MIN } from '../../../../tools/balance/settings.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
-import { bodyOf, type Check, index, integer, nonEmpty, nullable, object, oneOf, optional, queryOf } from '../fields.js'
+import {
+  type Check,
+  index,
+  integer,
+  nonEmpty,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  parseBody,
+  parseQuery,
+} from '../fields.js'
 import { expectOnCluster } from '../permissions.js'
 import { Runs } from './runs.js'
-import type { Task } from './types.js'
+import type { BalanceTask } from './types.js'
 
 const PLACE = { broker: index, directory: optional(nonEmpty) }
 
-const task: Check<Task> = (value, place) =>
-  (value as Partial<Task> | null)?.kind === 'drain'
+const task: Check<BalanceTask> = (value, place) =>
+  (value as Partial<BalanceTask> | null)?.kind === 'drain'
     ? object({ kind: oneOf(['drain']), ...PLACE })(value, place)
     : object({ kind: oneOf(['balance', 'leaders']) })(value, place)
 
-const taskAsText: Check<Task> = (value, place) => {
+const taskAsText: Check<BalanceTask> = (value, place) => {
   try {
     return task(JSON.parse(nonEmpty(value, place)), place)
   } catch (error) {
@@ -40,12 +51,12 @@ export function runRoutes(closed: AbortSignal): ConsoleRoute[] {
     {
       method: 'GET',
       path: '/api/nodes/run/preview',
-      handle: async (request, context) => runs.preview(context, queryOf(request, { task: taskAsText }).task),
+      handle: async (request, context) => runs.preview(context, parseQuery(request, { task: taskAsText }).task),
     },
     {
       method: 'POST',
       path: '/api/nodes/run',
-      handle: async (request, context) => runs.start(context, await bodyOf(request, RUN)),
+      handle: async (request, context) => runs.start(context, await parseBody(request, RUN)),
     },
     { method: 'POST', path: '/api/nodes/run/cancel', handle: (_request, context) => runs.cancel(context) },
     {
@@ -57,7 +68,7 @@ export function runRoutes(closed: AbortSignal): ConsoleRoute[] {
 }
 
 async function uncordonPlace(request: HttpRequest, { client }: ConsoleContext, runs: Runs): Promise<void> {
-  const { broker, directory } = await bodyOf(request, PLACE)
+  const { broker, directory } = await parseBody(request, PLACE)
   await expectOnCluster(client, 'Uncordoning', 'AlterConfigs')
   const layout = await readLayout(client, [])
   const node = layout.nodes.find(({ id }) => id === broker)

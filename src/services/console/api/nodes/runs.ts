@@ -15,8 +15,8 @@ import { partitionsText } from '../../../../tools/balance/texts.js'
 import type { ConsoleContext } from '../../route.js'
 import { expectOnCluster } from '../permissions.js'
 import { limiter } from '../waiting.js'
-import { carryTask, describeLastingBlockers, planTask, previewTask } from './tasks.js'
-import type { Run, RunRequest, RunStatus, Task, TaskPreview } from './types.js'
+import { describeLastingBlockers, executeTask, planTask, previewTask } from './tasks.js'
+import type { BalanceRun, BalanceTask, RunRequest, RunStatus, TaskPreview } from './types.js'
 
 /** The request timeout during a run. It is long enough to survive a controller election. */
 const TIMEOUT_MS: Millis = 30_000
@@ -29,7 +29,7 @@ export class Runs {
   /** Only one plan is computed at a time, to bound the memory and CPU time of planning. */
   readonly #planning = limiter(1)
   readonly #changing = limiter(1)
-  #run: Run | null = null
+  #run: BalanceRun | null = null
   #changedAt: Millis = 0
   #stop = new AbortController()
   #ended = Promise.resolve()
@@ -50,7 +50,7 @@ export class Runs {
     return run?.state === 'running' && run.task.kind === 'drain' && run.task.broker === broker
   }
 
-  async preview({ client, signal }: ConsoleContext, task: Task): Promise<TaskPreview> {
+  async preview({ client, signal }: ConsoleContext, task: BalanceTask): Promise<TaskPreview> {
     await expectOnCluster(client, 'Planning', 'Describe')
     return this.#planning(() => previewTask(client, task, signal))
   }
@@ -72,7 +72,7 @@ export class Runs {
       signal.throwIfAborted()
       this.#run = { ...request, user: context.userName, state: 'running', reason: null, progress: null, notes: [] }
       this.#stop = new AbortController()
-      this.#ended = this.#carry(context, this.#run, plan)
+      this.#ended = this.#execute(context, this.#run, plan)
     })
   }
 
@@ -94,7 +94,7 @@ export class Runs {
   }
 
   /** Executes a run, and never rejects. It uses a separate client, so that it can clean up after the user logs out. */
-  async #carry(context: ConsoleContext, { task, throttle, parallel }: Run, agreed: Plan): Promise<void> {
+  async #execute(context: ConsoleContext, { task, throttle, parallel }: BalanceRun, agreed: Plan): Promise<void> {
     const client = new Client({ ...context.settings, timeoutMs: TIMEOUT_MS }, () => {})
     const stop = this.#stop
     const onLogOut = () => stop.abort(new Error('The login that started it has ended, or the node has restarted.'))
@@ -109,7 +109,7 @@ export class Runs {
     const onNote = (note: string) =>
       this.#update({ notes: [...this.#run!.notes.filter(old => old !== note), note].slice(-NOTES_MAX) })
     try {
-      const { leftMoves } = await carryTask(client, task, {
+      const { leftMoves } = await executeTask(client, task, {
         throttle,
         parallel,
         agreed,
@@ -129,7 +129,7 @@ export class Runs {
     }
   }
 
-  #update(change: Partial<Run>): void {
+  #update(change: Partial<BalanceRun>): void {
     this.#run = { ...this.#run!, ...change }
     this.#changedAt = now()
   }

@@ -14,21 +14,21 @@ import { type ClusterLayout, readLayout } from '../../../../tools/balance/read-l
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from '../../../../tools/balance/settings.js'
 import { busiestBytes } from '../../../../tools/balance/summary.js'
 import { describeBlockers } from '../../../../tools/balance/texts.js'
-import type { LoadChange, Task, TaskPreview } from './types.js'
+import type { BalanceTask, LoadChange, TaskPreview } from './types.js'
 
 const SHOWN_MOVES_MAX = 1000
 
-function placesOf({ broker, directory }: Task & { kind: 'drain' }): Location[] {
+function placesOf({ broker, directory }: BalanceTask & { kind: 'drain' }): Location[] {
   return [{ node: broker, directory }]
 }
 
-function balancingOf({ kind }: Task, signal: AbortSignal | undefined) {
+function balancingOf({ kind }: BalanceTask, signal: AbortSignal | undefined) {
   return balancing({ leaders: kind === 'leaders' }, signal)
 }
 
 export async function planTask(
   client: Client,
-  task: Task,
+  task: BalanceTask,
   signal: AbortSignal,
 ): Promise<{ layout: ClusterLayout; plan: Plan }> {
   const layout = await readLayout(client)
@@ -38,7 +38,7 @@ export async function planTask(
   return { layout, plan: await planInSlices(layout, drainGoal(layout, places), signal) }
 }
 
-export async function carryTask(client: Client, task: Task, given: CarryOptions) {
+export async function executeTask(client: Client, task: BalanceTask, given: CarryOptions) {
   if (task.kind === 'drain') return drain(client, placesOf(task), given)
   const { planOf, options } = balancingOf(task, given.signal)
   return carryOut(client, planOf, { ...given, ...options })
@@ -49,7 +49,7 @@ export function describeLastingBlockers({ blockers }: Plan): string[] {
   return describeBlockers(blockers.filter(({ reason }) => reason !== 'moving'))
 }
 
-export async function previewTask(client: Client, task: Task, signal: AbortSignal): Promise<TaskPreview> {
+export async function previewTask(client: Client, task: BalanceTask, signal: AbortSignal): Promise<TaskPreview> {
   const { layout, plan } = await planTask(client, task, signal)
   const { moves } = plan
   return {

@@ -2,7 +2,7 @@
 
 import type { MoveProgress } from '../../../../tools/balance/progress.js'
 
-export interface Disk {
+export interface LogDirRow {
   readonly directory: string
   /** online or offline */
   readonly state: string
@@ -26,7 +26,7 @@ export interface BrokerRow {
   readonly leaders: number
   readonly replicas: number
   readonly outOfSync: number
-  readonly disks: readonly Disk[] | null
+  readonly disks: readonly LogDirRow[] | null
 }
 
 export interface BrokerListing {
@@ -52,7 +52,7 @@ export interface Quorum {
   readonly nodes: readonly QuorumNode[]
 }
 
-export interface Move {
+export interface MoveRow {
   readonly topic: string
   readonly partition: number
   /** Both the old and the new replicas. */
@@ -67,7 +67,7 @@ export interface Move {
 }
 
 export interface MoveListing {
-  readonly moves: readonly Move[]
+  readonly moves: readonly MoveRow[]
   readonly gaps: readonly string[]
 }
 
@@ -84,7 +84,7 @@ export interface MovePlan {
 }
 
 /** The goal of a run. 'leaders' balances only the preferred leaders. */
-export type Task =
+export type BalanceTask =
   | { readonly kind: 'balance' | 'leaders' }
   | { readonly kind: 'drain'; readonly broker: number; readonly directory?: string | undefined }
 
@@ -103,7 +103,7 @@ export interface LoadChange {
   readonly after: Load
 }
 
-export interface Pace {
+export interface MoveLimits {
   /** Bytes per second for each broker; null for none. */
   readonly throttle: number | null
   /** The most partitions that move at a time. */
@@ -129,17 +129,17 @@ export interface TaskPreview {
   readonly takesOver: boolean
   /** The largest number of bytes that any one throttle must let through. The page estimates the duration from it. */
   readonly busiestBytes: number
-  readonly defaults: Pace
+  readonly defaults: MoveLimits
 }
 
-export interface RunRequest extends Pace {
-  readonly task: Task
+export interface RunRequest extends MoveLimits {
+  readonly task: BalanceTask
   /** The `copiedBytes` that the user saw in the preview. The run is refused if it would now copy much more. */
   readonly previewedBytes: number
 }
 
-export interface Run extends Pace {
-  readonly task: Task
+export interface BalanceRun extends MoveLimits {
+  readonly task: BalanceTask
   /** The user who started the run. Null if the console has no personal logins. */
   readonly user: string | null
   readonly state: 'running' | 'done' | 'cancelled' | 'stopped'
@@ -153,7 +153,7 @@ export interface Run extends Pace {
 
 export interface RunStatus {
   /** The latest run of this console. */
-  readonly run: Run | null
+  readonly run: BalanceRun | null
   /** True if the cluster has throttles from an interrupted run, or from a run of another console or command. */
   readonly hasOtherRun: boolean
 }

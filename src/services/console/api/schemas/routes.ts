@@ -19,7 +19,6 @@ import {
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleRoute } from '../../route.js'
 import {
-  bodyOf,
   flag,
   index,
   integer,
@@ -30,7 +29,8 @@ import {
   object,
   oneOf,
   optional,
-  queryOf,
+  parseBody,
+  parseQuery,
   text,
 } from '../fields.js'
 
@@ -54,22 +54,22 @@ const NEW_VERSION = {
 export function schemaRoutes(): ConsoleRoute[] {
   return [
     route('GET', '/api/schemas', (request, registry) => {
-      const { search = '', deleted, offset = 0, limit = LIMIT_MAX } = queryOf(request, LIST)
+      const { search = '', deleted, offset = 0, limit = LIMIT_MAX } = parseQuery(request, LIST)
       return listSubjects(registry, { search, deleted, offset, limit })
     }),
     route('GET', '/api/schemas/names', async (request, registry) => {
-      const { search } = queryOf(request, { search: text })
+      const { search } = parseQuery(request, { search: text })
       return (await subjectNames(registry, search, false)).slice(0, LIMIT_MAX)
     }),
     route('GET', '/api/schemas/id', async (request, registry) => {
-      const { id, near = '' } = queryOf(request, { id: literal(index), near: optional(text) })
+      const { id, near = '' } = parseQuery(request, { id: literal(index), near: optional(text) })
       return (await versionsWithId(registry, id, near).catch(nullFor(403, 404))) ?? versionsWithId(registry, id, '')
     }),
     route('GET', '/api/schemas/level', (_, registry) => readLevel(registry, null)),
     route('PUT', '/api/schemas/level', (request, registry) => setLevel(request, registry, null)),
     route('GET', '/api/subject', (request, registry) => readSubject(registry, subjectOf(request))),
     route('DELETE', '/api/subject', (request, registry) => {
-      const { subject, permanent } = queryOf(request, { subject: nonEmpty, permanent: literal(flag) })
+      const { subject, permanent } = parseQuery(request, { subject: nonEmpty, permanent: literal(flag) })
       return callRegistry(registry, 'DELETE', `/subjects/${segment(subject)}?permanent=${permanent}`)
     }),
     route('PUT', '/api/subject/level', (request, registry) => setLevel(request, registry, subjectOf(request))),
@@ -77,24 +77,24 @@ export function schemaRoutes(): ConsoleRoute[] {
       callRegistry(registry, 'DELETE', configPath(subjectOf(request))),
     ),
     route('GET', '/api/subject/version', (request, registry) => {
-      const { subject, version } = queryOf(request, VERSION)
+      const { subject, version } = parseQuery(request, VERSION)
       return readVersion(registry, subject, version)
     }),
     route('GET', '/api/subject/usage', (request, registry) => {
-      const { subject, version } = queryOf(request, VERSION)
+      const { subject, version } = parseQuery(request, VERSION)
       return readUsage(registry, subject, version)
     }),
     {
       ...route('POST', '/api/subject/check', async (request, registry) =>
-        check(registry, subjectOf(request), await bodyOf(request, NEW_VERSION)),
+        check(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
       ),
       isReading: true,
     },
     route('POST', '/api/subject/version', async (request, registry) =>
-      register(registry, subjectOf(request), await bodyOf(request, NEW_VERSION)),
+      register(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
     ),
     route('DELETE', '/api/subject/version', (request, registry) => {
-      const { subject, version, permanent } = queryOf(request, { ...VERSION, permanent: literal(flag) })
+      const { subject, version, permanent } = parseQuery(request, { ...VERSION, permanent: literal(flag) })
       const path = `/subjects/${segment(subject)}/versions/${version}?permanent=${permanent}`
       return callRegistry(registry, 'DELETE', path)
     }),
@@ -112,10 +112,10 @@ function route(method: Method, path: string, handler: Handler): ConsoleRoute {
 }
 
 function subjectOf(request: HttpRequest): string {
-  return queryOf(request, { subject: nonEmpty }).subject
+  return parseQuery(request, { subject: nonEmpty }).subject
 }
 
 async function setLevel(request: HttpRequest, registry: RegistryAccess, subject: string | null): Promise<unknown> {
-  const { level } = await bodyOf(request, { level: nonEmpty })
+  const { level } = await parseBody(request, { level: nonEmpty })
   return callRegistry(registry, 'PUT', configPath(subject), { compatibility: level })
 }

@@ -7,7 +7,7 @@ import type { Pace } from '../../../../base/pace.js'
 import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
 import { worstHealth } from '../../../../kafka-client/admin/topics.js'
 import type { Millis } from '../../../../runtime/ports.js'
-import { HISTORY_MS, type Moment, pointOf, ratesAt, roundedRate } from '../../history/moment.js'
+import { type ActivitySnapshot, HISTORY_MS, ratesAt, roundedRate, summarizeVisible } from '../../history/snapshot.js'
 import type { Sample, SampledTopic } from './sample.js'
 import type { HistoryPoint, TopicRow } from './types.js'
 
@@ -26,7 +26,7 @@ export interface Activity extends Sample {
 /** What the node has measured while the user had no page open. */
 export interface Missed {
   readonly points: readonly HistoryPoint[]
-  readonly latest: Moment | undefined
+  readonly latest: ActivitySnapshot | undefined
 }
 
 /** Returns the node's measurements between two samples, limited to the topics and groups that appear in `sample`. */
@@ -34,26 +34,26 @@ export async function missedBefore(
   sample: Sample,
   previous: Activity | null,
   countsInternal: boolean,
-  moments: readonly Moment[],
+  snapshots: readonly ActivitySnapshot[],
   pace: Pace,
 ): Promise<Missed> {
   const since = previous?.time ?? -Infinity
   const missed =
-    sample.time - since < GAP_MS_MIN ? [] : moments.filter(({ time }) => time > since && time < sample.time)
+    sample.time - since < GAP_MS_MIN ? [] : snapshots.filter(({ time }) => time > since && time < sample.time)
   if (missed.length === 0) return { points: [], latest: undefined }
   const counted = sample.topics.filter(({ isInternal }) => countsInternal || !isInternal)
   const visible = new Map(counted.map(({ id, groups }) => [id, new Set(groups.map(({ group }) => group))]))
   const hasGroups = counted.some(({ groups }) => groups.length > 0)
   const points: HistoryPoint[] = []
-  for (const moment of missed) {
+  for (const snapshot of missed) {
     if (pace.isDue) await pace.pause()
-    points.push(pointOf(moment, visible, hasGroups))
+    points.push(summarizeVisible(snapshot, visible, hasGroups))
   }
   return { points, latest: missed.at(-1) }
 }
 
 /** Computes rates from two samples, and extends the history. With `countsInternal`, it includes internal topics. */
-export function activityOf(
+export function computeActivity(
   sample: Sample,
   previous: Activity | null,
   countsInternal: boolean,

@@ -13,14 +13,14 @@ import {
 import { findTopics, type Topic, topicNames } from '../../../../kafka-client/partitions.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext, ConsoleRoute } from '../../route.js'
-import { bodyOf, index, integer, nonEmpty, object, optional, queryOf, setOf, text } from '../fields.js'
+import { index, integer, nonEmpty, object, optional, parseBody, parseQuery, setOf, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'
-import { retentionOf, schemasOf } from './settings.js'
+import { readRetention, readTopicSchemas } from './settings.js'
 import type { EmptyingPreview, TopicChange, TopicDetail, TopicList } from './types.js'
 import { topicsNamed, watchesOf } from './watches.js'
 
 const PARTITIONS_MAX = 100_000
-const topicOf = (request: HttpRequest) => queryOf(request, { topic: nonEmpty }).topic
+const topicOf = (request: HttpRequest) => parseQuery(request, { topic: nonEmpty }).topic
 const partitionCount = integer(1, 2 ** 31 - 1)
 
 export function topicRoutes(): ConsoleRoute[] {
@@ -37,12 +37,12 @@ export function topicRoutes(): ConsoleRoute[] {
     {
       method: 'GET',
       path: '/api/topic/retention',
-      handle: (request, { client }) => retentionOf(client, topicOf(request)),
+      handle: (request, { client }) => readRetention(client, topicOf(request)),
     },
     {
       method: 'GET',
       path: '/api/topic/schemas',
-      handle: (request, { registry }) => schemasOf(registry, topicOf(request)),
+      handle: (request, { registry }) => readTopicSchemas(registry, topicOf(request)),
     },
   ]
 }
@@ -64,7 +64,7 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
     topic,
     configs = '',
     ...counts
-  } = await bodyOf(request, {
+  } = await parseBody(request, {
     topic: nonEmpty,
     partitions: optional(partitionCount),
     replicationFactor: optional(integer(1, 2 ** 15 - 1)),
@@ -78,7 +78,11 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
 }
 
 async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const { topic, id, partitions } = await bodyOf(request, { topic: nonEmpty, id: nonEmpty, partitions: partitionCount })
+  const { topic, id, partitions } = await parseBody(request, {
+    topic: nonEmpty,
+    id: nonEmpty,
+    partitions: partitionCount,
+  })
   await expectChangeable(context, topic, id)
   await createPartitions(context.client, topic, partitions)
   return untilUsable(context, topic, partitions)
@@ -87,7 +91,7 @@ async function addPartitions(request: HttpRequest, context: ConsoleContext): Pro
 /** Turns on tiered storage for a topic. `localRetention` is a time such as 1h, or a size such as 10GiB. */
 async function tier(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const { client } = context
-  const { topic, id, localRetention } = await bodyOf(request, {
+  const { topic, id, localRetention } = await parseBody(request, {
     topic: nonEmpty,
     id: nonEmpty,
     localRetention: nonEmpty,
@@ -106,7 +110,7 @@ async function tier(request: HttpRequest, context: ConsoleContext): Promise<Topi
 }
 
 async function remove(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
+  const { topic, id } = parseQuery(request, { topic: nonEmpty, id: nonEmpty })
   await expectChangeable(context, topic, id)
   await deleteTopic(context.client, topic, id)
   await untilVisible(async () => (await findTopics(context.client, [topic]))[0]?.id !== id)
@@ -115,14 +119,14 @@ async function remove(request: HttpRequest, context: ConsoleContext): Promise<To
 }
 
 async function previewEmptying(request: HttpRequest, context: ConsoleContext): Promise<EmptyingPreview> {
-  const { topic, id } = queryOf(request, { topic: nonEmpty, id: nonEmpty })
+  const { topic, id } = parseQuery(request, { topic: nonEmpty, id: nonEmpty })
   const truncations = await planEmptying(context.client, await expectChangeable(context, topic, id))
   const starts = truncations.map(({ partition, start }) => ({ partition, start }))
   return { plan: { topic, id, starts }, deleted: deletedBy(truncations), kept: keptBy(truncations) }
 }
 
 async function empty(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const { topic, id, starts } = await bodyOf(request, {
+  const { topic, id, starts } = await parseBody(request, {
     topic: nonEmpty,
     id: nonEmpty,
     starts: setOf(object({ partition: index, start: integer(0) }), PARTITIONS_MAX, one => one.partition),

@@ -10,7 +10,7 @@ import { getSchema, segment } from '../../../../serde/registry/registry-calls.js
 import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 
 /** Reads the retention settings. Returns null if the user may not describe the configs of the topic. */
-export async function retentionOf(client: Client, topic: string): Promise<TopicRetention | null> {
+export async function readRetention(client: Client, topic: string): Promise<TopicRetention | null> {
   try {
     const values = new Map((await configResource(client, 'topic', topic).read()).map(one => [one.name, one.value]))
     const tiering = parseTiering(values)
@@ -29,7 +29,7 @@ export async function retentionOf(client: Client, topic: string): Promise<TopicR
 }
 
 /** The latest versions of the subjects that are named after the topic. */
-export async function schemasOf(registry: RegistryAccess | null, topic: string): Promise<TopicSchemas> {
+export async function readTopicSchemas(registry: RegistryAccess | null, topic: string): Promise<TopicSchemas> {
   const latest = async (subject: string): Promise<TopicSchema> => {
     if (registry === null) return 'none'
     try {

@@ -6,7 +6,7 @@ import { now, soon, startTimer } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import type { ConsoleContext } from '../../route.js'
 import { SharedReading } from '../shared-reading.js'
-import { type Activity, activityOf, missedBefore } from './activity.js'
+import { type Activity, computeActivity, missedBefore } from './activity.js'
 import { takeSample } from './sample.js'
 
 const WATCHES_MAX = 50
@@ -68,8 +68,8 @@ class Watches {
       const isRecreated = name !== null && latest?.topics[0]?.id !== sample.topics[0]!.id
       const previous = isRecreated ? null : latest
       const pace = new Pace({ now, soon }, signal)
-      const missed = await missedBefore(sample, previous, name !== null, history?.moments ?? [], pace)
-      latest = activityOf(sample, previous, name !== null, missed)
+      const missed = await missedBefore(sample, previous, name !== null, history?.snapshots ?? [], pace)
+      latest = computeActivity(sample, previous, name !== null, missed)
       return latest
     }, now)
   }

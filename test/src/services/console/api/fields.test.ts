@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bodyOf, index, nullable, partitionsWith, setOf } from '#src/services/console/api/fields.js'
+import { index, nullable, parseBody, partitionsWith, setOf } from '#src/services/console/api/fields.js'
 import type { HttpRequest } from '#src/services/http/route.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 
 const SHAPE = { rows: partitionsWith({ replicas: nullable(setOf(index, 2)) }, 3) }
 const requestWith = (body: unknown) =>
   ({ bytes: async () => Buffer.from(JSON.stringify(body) ?? ''), json: async () => body }) as unknown as HttpRequest
-const read = (body: unknown) => bodyOf(requestWith(body), SHAPE)
+const read = (body: unknown) => parseBody(requestWith(body), SHAPE)
 
 test('one wrong field among valid ones gives status 400 with its place', async () => {
   const random = new SeededRandom(testSeed())

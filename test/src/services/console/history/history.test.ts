@@ -9,7 +9,7 @@ import { silentLogger } from '#src/runtime/logger.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { HistoryPoint } from '#src/services/console/api/topics/types.js'
 import { History } from '#src/services/console/history/history.js'
-import { pointOf } from '#src/services/console/history/moment.js'
+import { summarizeVisible } from '#src/services/console/history/snapshot.js'
 import { joinIdle } from '../../../../support/idle-member.js'
 import { startNodes } from '../../../../support/registry/schemas-topic.js'
 import { VirtualClock } from '../../../../support/virtual-clock.js'
@@ -22,7 +22,7 @@ function historyOf(broker: () => Broker, entriesMax = Infinity) {
   const measure = async () => {
     await clock.advance(10_000)
     await history.measure()
-    return history.moments.at(-1)!
+    return history.snapshots.at(-1)!
   }
   return { clock, history, measure }
 }
@@ -49,10 +49,10 @@ test('a node measures the partitions and groups of other nodes, and marks what i
     'spread',
     Array.from({ length: 30 }, (_, at) => ({ value: 'x', partition: at % 3 })),
   )
-  const moment = await measure()
+  const snapshot = await measure()
   const idOf = (name: string) => broker.parts!.image().topics.byName(name)!.id
-  const seen = (topic: string, groups: string[], at = moment) => {
-    const { rate, lag } = pointOf(at, new Map([[idOf(topic), new Set(groups)]]), groups.length > 0)
+  const seen = (topic: string, groups: string[], at = snapshot) => {
+    const { rate, lag } = summarizeVisible(at, new Map([[idOf(topic), new Set(groups)]]), groups.length > 0)
     return [rate, lag]
   }
   assert.deepEqual(
@@ -66,7 +66,7 @@ test('a node measures the partitions and groups of other nodes, and marks what i
       [0, 0],
     ],
   )
-  assert.ok(!moment.rates.topicIds.includes(idOf('idle')))
+  assert.ok(!snapshot.rates.topicIds.includes(idOf('idle')))
   await nodes[2]!.stop()
   assert.equal(seen('spread', [], await measure())[0], null)
 })
@@ -75,14 +75,14 @@ test('the history is bounded in time and size, and begins anew with each run of 
   const { cluster, nodes } = await startNodes(t, { topics: ['a', 'b'] })
   const { history, measure } = historyOf(() => nodes[0]!.running!, 4)
   for (let round = 0; round < 70; round++) await measure()
-  assert.equal(history.moments.length, 61)
+  assert.equal(history.snapshots.length, 61)
   for (let round = 0; round < 3; round++) {
     for (const topic of ['a', 'b']) await cluster.produce(topic, ['x'])
     await measure()
   }
-  assert.equal(history.moments.length, 2)
+  assert.equal(history.snapshots.length, 2)
   await cluster.reset()
-  assert.equal(history.moments.length, 0)
+  assert.equal(history.snapshots.length, 0)
 })
 
 test('a history that was closed leaves no timer', async t => {

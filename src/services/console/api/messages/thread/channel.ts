@@ -26,7 +26,7 @@ type Message =
   | { readonly id: number; readonly error: SentError }
 
 /** One end of the channel. It serves the functions in `own`, and calls the `Remote` functions of the other end. */
-export class Channel<Remote extends Functions> {
+export class CallChannel<Remote extends Functions> {
   readonly #port: Port
   readonly #own: Functions
   readonly #waiting = new Map<number, { resolve(result: never): void; reject(error: unknown): void }>()
@@ -61,23 +61,23 @@ export class Channel<Remote extends Functions> {
       try {
         this.#port.postMessage({ id, result: await this.#own[message.name]!(...message.args) })
       } catch (error) {
-        this.#port.postMessage({ id, error: sent(error) })
+        this.#port.postMessage({ id, error: serializeError(error) })
       }
       return
     }
     const waiting = this.#waiting.get(id)
     this.#waiting.delete(id)
-    if ('error' in message) waiting?.reject(received(message.error))
+    if ('error' in message) waiting?.reject(restoreError(message.error))
     else waiting?.resolve(message.result as never)
   }
 }
 
-function sent(error: unknown): SentError {
+function serializeError(error: unknown): SentError {
   const { name = 'Error', message = String(error), stack, status, code } = Object(error)
   return { name, message, stack, status, code }
 }
 
-function received({ name, message, stack, status, code }: SentError): Error {
+function restoreError({ name, message, stack, status, code }: SentError): Error {
   if (name === 'HttpError') return new HttpError(status, message)
   if (name === 'Failure') return new Failure(message, status, code)
   return Object.assign(new Error(message), { name, stack })

@@ -4,9 +4,9 @@ import { HttpError } from '../../../../../base/http.js'
 import { scriptBeside } from '../../../../../runtime/node/job-thread.js'
 import { now, startTimer } from '../../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../../runtime/ports.js'
-import type { InputOf, ResultOf, TaskContext, TaskName, Tasks } from '../tasks.js'
+import type { MessageTasks, TaskContext, TaskInput, TaskName, TaskResult } from '../tasks.js'
 import type { LoopCalls, ThreadCalls } from './calls.js'
-import { Channel } from './channel.js'
+import { CallChannel } from './channel.js'
 
 /** A thread without tasks ends after this time, which frees its memory. */
 const IDLE_MS: Millis = 60_000
@@ -15,7 +15,7 @@ const LIMITS = { maxOldGenerationSizeMb: 512, maxYoungGenerationSizeMb: 16 }
 
 interface Started {
   readonly worker: Worker
-  readonly channel: Channel<ThreadCalls>
+  readonly channel: CallChannel<ThreadCalls>
   /** False if the runtime has no threads, or does not permit them. */
   readonly isReady: Promise<boolean>
 }
@@ -29,7 +29,7 @@ export class MessageThread {
   readonly #contexts = new Map<number, TaskContext>()
   #started: Started | null = null
   /** Runs the tasks on the event loop, if a thread has failed to start. */
-  #inline: Promise<Tasks> | null = null
+  #inline: Promise<MessageTasks> | null = null
   /** When to try starting a thread again after a failure, whose cause may be temporary. */
   #inlineUntil: Millis = -Infinity
   #nextTask = 0
@@ -46,7 +46,11 @@ export class MessageThread {
     closed.addEventListener('abort', () => --this.#consoles === 0 && this.#stop())
   }
 
-  async run<Name extends TaskName>(name: Name, input: InputOf<Name>, context: TaskContext): Promise<ResultOf<Name>> {
+  async run<Name extends TaskName>(
+    name: Name,
+    input: TaskInput<Name>,
+    context: TaskContext,
+  ): Promise<TaskResult<Name>> {
     context.signal.throwIfAborted()
     if (now() >= this.#inlineUntil) this.#inline = null
     const task = this.#nextTask++
@@ -55,7 +59,7 @@ export class MessageThread {
     try {
       const started = this.#inline === null ? this.#start() : null
       if (started !== null && (await started.isReady)) {
-        return (await this.#runOn(started, task, name, input, context)) as ResultOf<Name>
+        return (await this.#runOn(started, task, name, input, context)) as TaskResult<Name>
       }
       // Do not fall back to the event loop if the request was aborted while the thread was starting.
       context.signal.throwIfAborted()
@@ -66,9 +70,9 @@ export class MessageThread {
     }
   }
 
-  #onEventLoop(): Promise<Tasks> {
+  #onEventLoop(): Promise<MessageTasks> {
     if (this.#inline === null) this.#inlineUntil = now() + IDLE_MS
-    this.#inline ??= import('../tasks.js').then(({ Tasks }) => new Tasks())
+    this.#inline ??= import('../tasks.js').then(({ MessageTasks }) => new MessageTasks())
     return this.#inline
   }
 
@@ -102,7 +106,7 @@ export class MessageThread {
   #newThread(): Started {
     // The options of the process may load the code of a test runner or a tracer, which the thread does not need.
     const worker = new Worker(this.#script, { execArgv: [], resourceLimits: LIMITS })
-    const channel = new Channel<ThreadCalls>(worker, this.#calls())
+    const channel = new CallChannel<ThreadCalls>(worker, this.#calls())
     const onEnd = (): void => {
       if (this.#started?.worker === worker) this.#started = null
       channel.fail(failed())

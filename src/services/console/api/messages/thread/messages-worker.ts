@@ -3,9 +3,9 @@ import { getPriority, setPriority } from 'node:os'
 import { parentPort } from 'node:worker_threads'
 import { Deadline, Retry } from '../../../../../base/retry.js'
 import { REQUEST_RETRIES, type Transport } from '../../../../../kafka-client/transport.js'
-import { Tasks } from '../tasks.js'
+import { MessageTasks } from '../tasks.js'
 import type { LoopCalls, ThreadCalls } from './calls.js'
-import { Channel } from './channel.js'
+import { CallChannel } from './channel.js'
 
 const NICENESS = 5
 const NICENESS_MAX = 19
@@ -20,7 +20,7 @@ if (process.platform === 'linux' && process.versions.deno === undefined) {
   }
 }
 
-const tasks = new Tasks()
+const tasks = new MessageTasks()
 const running = new Map<number, AbortController>()
 
 const calls: ThreadCalls = {
@@ -39,7 +39,7 @@ const calls: ThreadCalls = {
       .finally(() => running.delete(task))
   },
 }
-const loop = new Channel<LoopCalls>(parentPort!, calls)
+const loop = new CallChannel<LoopCalls>(parentPort!, calls)
 
 function transportOf(task: number, timeoutMs: number): Transport {
   return {

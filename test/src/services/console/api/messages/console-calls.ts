@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { Message, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
+import type { MessageRow, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
 
 /** Calls of a console's API, as the user whose password is their name. A call is written as 'GET /message?…'. */
 export async function callsTo(consoleUrl: string, username?: string) {
@@ -16,7 +16,7 @@ export async function callsTo(consoleUrl: string, username?: string) {
     assert.match((await send(call, body, status)).error, reason)
   const step = (topic: string, request: ScanRequest = {}): Promise<ScanStep> =>
     ok(`POST /messages/scan?topic=${topic}`, request)
-  const all = async (topic: string, request: ScanRequest = {}): Promise<Message[]> => {
+  const all = async (topic: string, request: ScanRequest = {}): Promise<MessageRow[]> => {
     const { messages, ahead, to } = await step(topic, request)
     return [...messages, ...(ahead > 0 ? await all(topic, { ...request, cursor: to }) : [])]
   }

@@ -3,7 +3,7 @@ import { after, test } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
-import { Tasks } from '#src/services/console/api/messages/tasks.js'
+import { MessageTasks } from '#src/services/console/api/messages/tasks.js'
 import type { ExportProgress, ExportRequest } from '#src/services/console/api/messages/types.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
@@ -125,7 +125,7 @@ test('offsets that expire during an export are counted, and a deleted topic fail
 test('an export does not continue in a topic that was created again', async t => {
   const client = new Client(await loadClientSettings({ bootstrapServer: kafka.brokers[0]!, timeout: 60_000 }), () => {})
   t.after(() => client.close())
-  const tasks = new Tasks()
+  const tasks = new MessageTasks()
   const writeAfter = async (create: () => Promise<void>) => {
     let replaced: Promise<void> | undefined
     const emit = () => (replaced ??= commandsFor(kafka).ok('topics delete reborn -y').then(create))
@@ -177,7 +177,7 @@ test('an export fails if it needs a registry that is down', async t => {
   t.after(() => client.close())
   const registry = { request: async () => ({ status: 500, body: { message: 'down' } }) }
   const context = { client, registry, signal: new AbortController().signal, emit: async () => {} }
-  const tasks = new Tasks()
+  const tasks = new MessageTasks()
   const write = async (topic: string) =>
     tasks.run('writeExport', await tasks.run('planExport', { topic, format: 'jsonl' }, context), context)
   await assert.rejects(write('typed'), { status: 502, message: 'down' })

@@ -9,7 +9,7 @@ import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
 import { Decoder } from '#src/services/console/api/messages/decoder.js'
 import { scan } from '#src/services/console/api/messages/scan.js'
 import { StepTime } from '#src/services/console/api/messages/step-time.js'
-import type { Message, ScanRequest } from '#src/services/console/api/messages/types.js'
+import type { MessageRow, ScanRequest } from '#src/services/console/api/messages/types.js'
 import { limiter } from '#src/services/console/api/waiting.js'
 import { SeededRandom, testSeed } from '../../../../../support/random.js'
 
@@ -49,7 +49,7 @@ function topicOf(logs: readonly Log[], onFetch = () => {}) {
   const decoder = new Decoder({ topic: 't' }, new SchemaLookup(null, new SchemaCache()))
   const step = (request: ScanRequest, stepMs = 1e9, signal = new AbortController().signal) =>
     scan(client, { ...request, topic: 't' }, decoder, new StepTime(signal, stepMs))
-  const all = async (request: ScanRequest, stepMs?: number): Promise<Message[]> => {
+  const all = async (request: ScanRequest, stepMs?: number): Promise<MessageRow[]> => {
     const { messages, scanned, ahead, to } = await step(request, stepMs)
     assert.ok(scanned > 0 || ahead === 0, 'each step makes progress')
     return ahead === 0 ? [...messages] : [...messages, ...(await all({ ...request, cursor: to }, stepMs))]

@@ -5,12 +5,12 @@ import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type {
+  BalanceRun,
+  BalanceTask,
   BrokerListing,
   MoveListing,
   MovePlan,
-  Run,
   RunStatus,
-  Task,
   TaskPreview,
 } from '#src/services/console/api/nodes/types.js'
 import { CLIENT, startConsole } from '#src/services/console/server.js'
@@ -22,23 +22,23 @@ type Caller = ReturnType<typeof callerOf>
 type Cluster = Awaited<ReturnType<typeof startCluster>>
 
 const WAIT_MS = 60_000
-const DRAIN: Task = { kind: 'drain', broker: 2 }
-const BALANCE: Task = { kind: 'balance' }
+const DRAIN: BalanceTask = { kind: 'drain', broker: 2 }
+const BALANCE: BalanceTask = { kind: 'balance' }
 /** At this rate, a run with `fill` takes minutes. */
 const SLOW = 1024
 
-const previewPath = (task: Task) => `nodes/run/preview?task=${encodeURIComponent(JSON.stringify(task))}`
-const request = (task: Task, throttle: number | null) => ({ task, throttle, parallel: 1, previewedBytes: 0 })
+const previewPath = (task: BalanceTask) => `nodes/run/preview?task=${encodeURIComponent(JSON.stringify(task))}`
+const request = (task: BalanceTask, throttle: number | null) => ({ task, throttle, parallel: 1, previewedBytes: 0 })
 const statusOf = ({ ok }: Caller) => ok<RunStatus>('nodes/run')
 const movesOf = async ({ ok }: Caller) => (await ok<MoveListing>('nodes/reassignments')).moves
 
-function untilRun(caller: Caller, isReached: (run: Run) => boolean): Promise<void> {
+function untilRun(caller: Caller, isReached: (run: BalanceRun) => boolean): Promise<void> {
   return eventually(async () => {
     const { run } = await statusOf(caller)
     assert.ok(run !== null && isReached(run), JSON.stringify(run))
   }, WAIT_MS)
 }
-const isMoving = ({ progress }: Run) => (progress?.runningMoves ?? 0) > 0
+const isMoving = ({ progress }: BalanceRun) => (progress?.runningMoves ?? 0) > 0
 
 /** Each partition needs several fetches, so that a throttle holds it back. */
 async function fill(kafka: Cluster): Promise<void> {

@@ -10,7 +10,7 @@ const WAIT_MS: Millis = 5000
  * Adds a short timeout to registry requests. A view is useful without schemas, and a waiting view blocks one of the few
  * slots for reads. Exports and writes need their schemas, so they do not use this timeout.
  */
-export function impatient(registry: RegistryAccess): RegistryAccess {
+export function withShortTimeout(registry: RegistryAccess): RegistryAccess {
   const clock = createNodeClock()
   return {
     async request(...call) {

@@ -7,7 +7,7 @@ export const HISTORY_MS: Millis = 600_000
  * One measurement of the cluster. `rates` and `lags` are each stored as parallel arrays. Zero values are omitted, so
  * idle topics and groups without lag take no memory. NaN means unknown.
  */
-export interface Moment {
+export interface ActivitySnapshot {
   /** Milliseconds since 1970. */
   readonly time: Millis
   /** Messages per second since the previous measurement. */
@@ -25,8 +25,8 @@ export interface Moment {
 export type Visible = ReadonlyMap<string, ReadonlySet<string>>
 
 /** The total rate and the highest lag of the topics and groups that a user may see. */
-export function pointOf(
-  { time, rates, lags, hasAllGroups }: Moment,
+export function summarizeVisible(
+  { time, rates, lags, hasAllGroups }: ActivitySnapshot,
   visible: Visible,
   hasGroups: boolean,
 ): HistoryPoint {
@@ -49,7 +49,7 @@ export function pointOf(
 }
 
 /** Returns a function that looks up the measured rate of a topic by its id. */
-export function ratesAt({ rates }: Moment): (topicId: string) => number | null {
+export function ratesAt({ rates }: ActivitySnapshot): (topicId: string) => number | null {
   const byTopic = new Map(rates.topicIds.map((topicId, at) => [topicId, rates.values[at]!]))
   return topicId => {
     const rate = byTopic.get(topicId) ?? 0
