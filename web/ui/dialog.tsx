@@ -1,7 +1,8 @@
-import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import type { VNode } from 'preact'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from './api.js'
 import { refreshAll } from './data.js'
-import { Button, Form, type FormProps } from './form.js'
+import { Button, type ButtonProps, Form, type FormProps } from './form.js'
 import { restoreFocus } from './layout.js'
 import { notify } from './notice.js'
 
@@ -53,5 +54,16 @@ export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save',
         </div>
       )}
     </dialog>
+  )
+}
+
+/** A button that opens the dialog which `dialog` renders. */
+export function DialogButton({ dialog, ...button }: ButtonProps & { dialog(close: () => void): VNode }) {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <>
+      <Button {...button} onClick={() => setOpen(true)} />
+      {isOpen && dialog(() => setOpen(false))}
+    </>
   )
 }

@@ -7,7 +7,7 @@ import { useSession } from './session.js'
 /** Browsers become slow with thousands of suggestions. */
 const SUGGESTIONS_MAX = 50
 
-interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
+export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
   kind?: 'primary' | 'danger' | 'quiet'
   icon?: IconName
   isSmall?: boolean
@@ -26,6 +26,11 @@ export function Button({ kind, icon, isSmall, writes, children, ...rest }: Butto
   )
 }
 
+/** A small button with only an icon. `label` is its name for screen readers, and by default its tooltip. */
+export function IconButton({ label, ...rest }: ButtonProps & { icon: IconName; label: string }) {
+  return <Button kind="quiet" isSmall aria-label={label} title={label} {...rest} />
+}
+
 /** Copies text. Hidden on plain HTTP pages other than localhost, where browsers offer no clipboard. */
 export function CopyButton({ text, label = 'Copy' }: { text: string; label?: string }) {
   if (!isSecureContext) return null
@@ -34,7 +39,7 @@ export function CopyButton({ text, label = 'Copy' }: { text: string; label?: str
       () => notify('Copied.'),
       () => notify('The browser does not allow copying.', 'bad'),
     )
-  return <Button kind="quiet" icon="copy" isSmall aria-label={label} title={label} onClick={copy} />
+  return <IconButton icon="copy" label={label} onClick={copy} />
 }
 
 interface FieldProps<T> {

@@ -1,6 +1,17 @@
 /** The fields that the list shows as columns. They are in the URL, and the browser remembers them for each topic. */
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { api, Button, Checkbox, Dialog, notify, setParams, TextField, url, useParams } from '../../ui/index.js'
+import {
+  api,
+  Button,
+  Checkbox,
+  Dialog,
+  DialogButton,
+  notify,
+  setParams,
+  TextField,
+  url,
+  useParams,
+} from '../../ui/index.js'
 import { recall, remember } from '../../ui/store.js'
 import { QUOTED } from './conditions.js'
 
@@ -59,14 +70,10 @@ interface ColumnsProps {
 }
 
 export function ColumnsButton(props: ColumnsProps) {
-  const [isOpen, setOpen] = useState(false)
   return (
-    <>
-      <Button isSmall icon="columns" onClick={() => setOpen(true)}>
-        Columns
-      </Button>
-      {isOpen && <ColumnsDialog {...props} onClose={() => setOpen(false)} />}
-    </>
+    <DialogButton isSmall icon="columns" dialog={close => <ColumnsDialog {...props} onClose={close} />}>
+      Columns
+    </DialogButton>
   )
 }
 

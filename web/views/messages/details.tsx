@@ -7,6 +7,7 @@ import {
   formatBytes,
   formatCount,
   get,
+  IconButton,
   Loaded,
   messageOf,
   Notice,
@@ -71,7 +72,7 @@ export function Details({ topic, id, rows, columns, onResend }: DetailsProps) {
           Partition {partition}, offset {offset}
         </h2>
         <Neighbours id={id} rows={rows} />
-        <Button kind="quiet" icon="close" isSmall aria-label="Close" title="Close" onClick={close} />
+        <IconButton icon="close" label="Close" onClick={close} />
       </div>
       <Loaded of={details}>
         {message => (
@@ -104,12 +105,9 @@ export function Details({ topic, id, rows, columns, onResend }: DetailsProps) {
 function Neighbours({ id, rows }: Pick<DetailsProps, 'id' | 'rows'>) {
   const at = rows.findIndex(row => idOf(row) === id)
   const button = (label: string, icon: 'up' | 'down', row: MessageRow | undefined) => (
-    <Button
-      kind="quiet"
+    <IconButton
       icon={icon}
-      isSmall
-      aria-label={label}
-      title={label}
+      label={label}
       aria-disabled={row === undefined}
       onClick={() => row && setParams({ message: idOf(row) })}
     />
@@ -145,14 +143,7 @@ function PartView({ topic, message, part, columns }: PartProps) {
           <>
             <span class="hint">{formatBytes(content.size)}</span>
             {!content.isCut && <CopyButton text={content.text} label={`Copy ${part}`} />}
-            <Button
-              kind="quiet"
-              icon="download"
-              isSmall
-              aria-label={`Download ${part}`}
-              title={`Download ${part}`}
-              onClick={save}
-            />
+            <IconButton icon="download" label={`Download ${part}`} onClick={save} />
           </>
         )}
         {!content?.text && <FieldActions root={part} steps={[]} json={toJsonScalar(content)} columns={columns} />}

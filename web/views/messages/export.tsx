@@ -4,6 +4,7 @@ import {
   api,
   Button,
   Dialog,
+  DialogButton,
   ErrorNotice,
   formatBytes,
   formatCount,
@@ -24,14 +25,10 @@ interface ExportProps {
 }
 
 export function ExportButton(props: ExportProps) {
-  const [isOpen, setOpen] = useState(false)
   return (
-    <>
-      <Button isSmall icon="download" onClick={() => setOpen(true)}>
-        Export
-      </Button>
-      {isOpen && <ExportDialog {...props} onClose={() => setOpen(false)} />}
-    </>
+    <DialogButton isSmall icon="download" dialog={close => <ExportDialog {...props} onClose={close} />}>
+      Export
+    </DialogButton>
   )
 }
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { Button, setParams, useParams } from '../../ui/index.js'
+import { IconButton, setParams, useParams } from '../../ui/index.js'
 import type { ChosenColumns } from './columns.js'
 import { buildCondition, formatPath, narrowed } from './conditions.js'
 import type { JsonPath } from './json-text.js'
@@ -32,22 +32,13 @@ export function FieldActions({ root, steps, json, columns, children }: FieldActi
     <span class="field-actions">
       {children}
       {condition !== undefined && (
-        <Button
-          kind="quiet"
-          icon="filter"
-          isSmall
-          title="Filter by this value"
-          aria-label={`Filter by ${path}`}
-          onClick={narrow}
-        />
+        <IconButton icon="filter" title="Filter by this value" label={`Filter by ${path}`} onClick={narrow} />
       )}
       {steps.length > 0 && (
-        <Button
-          kind="quiet"
+        <IconButton
           icon="columns"
-          isSmall
           title="Show as a column"
-          aria-label={`Column for ${path}`}
+          label={`Column for ${path}`}
           aria-pressed={columns.paths.includes(path)}
           onClick={() => columns.toggle(path)}
         />

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { Button, Dialog } from '../../ui/index.js'
+import { Dialog, IconButton } from '../../ui/index.js'
 
 const EXAMPLES = [
   ['value.status == "FAILED" && value.amount > 100.00', 'Both conditions; || is "or", and ! is "not"'],
@@ -18,14 +18,7 @@ export function FilterHelp() {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
-      <Button
-        kind="quiet"
-        icon="help"
-        isSmall
-        aria-label="Help with filters"
-        title="Help"
-        onClick={() => setOpen(true)}
-      />
+      <IconButton icon="help" label="Help with filters" title="Help" onClick={() => setOpen(true)} />
       {isOpen && (
         <Dialog title="Filters" isWide onClose={() => setOpen(false)}>
           {/* Focus the first paragraph. Otherwise the dialog would scroll down to its Close button. */}

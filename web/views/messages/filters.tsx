@@ -159,13 +159,10 @@ function Settings({ partitionCount, apply }: { partitionCount: number; apply(cha
   )
   const numbers = Array.from({ length: partitionCount }, (_, partition) => String(partition))
   const partitions = [...new Set(['All', ...numbers, params.get('partition') ?? 'All'])]
+  const partitionOptions = partitions.map(value => ({ value, label: value }))
   return (
     <>
-      {choice(
-        'Partition',
-        'partition',
-        partitions.map(value => ({ value, label: value })),
-      )}
+      {choice('Partition', 'partition', partitionOptions)}
       {choice('Search in', 'in', optionsOf(SCOPES))}
       {choice('Key as', 'keyAs', optionsOf(DECODINGS), setParams)}
       {choice('Value as', 'valueAs', optionsOf(DECODINGS), setParams)}

@@ -1,10 +1,9 @@
-import { useState } from 'preact/hooks'
 import type { BalanceRun, BalanceTask, RunStatus } from '#src/services/console/api/nodes/types.js'
 import {
   api,
-  Button,
   Card,
   Dialog,
+  DialogButton,
   Facts,
   formatBytes,
   formatDuration,
@@ -107,27 +106,18 @@ function Running({ run, problem }: { run: BalanceRun; problem: string | undefine
 }
 
 function CancelButton() {
-  const [isOpen, setOpen] = useState(false)
   const cancel = () => api('POST', '/api/nodes/run/cancel', {})
+  const dialog = (close: () => void) => (
+    <Dialog title="Cancel the run" submitLabel="Stop moving" isDestructive onSubmit={cancel} onClose={close}>
+      <p>
+        This cancels all moves in progress, and removes the throttles of the run. Partitions that have arrived stay
+        where they are. A cordoned broker stays cordoned.
+      </p>
+    </Dialog>
+  )
   return (
-    <>
-      <Button writes isSmall onClick={() => setOpen(true)}>
-        Cancel the run
-      </Button>
-      {isOpen && (
-        <Dialog
-          title="Cancel the run"
-          submitLabel="Stop moving"
-          isDestructive
-          onSubmit={cancel}
-          onClose={() => setOpen(false)}
-        >
-          <p>
-            This cancels all moves in progress, and removes the throttles of the run. Partitions that have arrived stay
-            where they are. A cordoned broker stays cordoned.
-          </p>
-        </Dialog>
-      )}
-    </>
+    <DialogButton writes isSmall dialog={dialog}>
+      Cancel the run
+    </DialogButton>
   )
 }

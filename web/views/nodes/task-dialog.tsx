@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { BalanceTask, MoveLimits, TaskPreview } from '#src/services/console/api/nodes/types.js'
-import { api, Button, Dialog, formatDuration, Loaded, Select, TextField, useData } from '../../ui/index.js'
+import { api, Dialog, DialogButton, formatDuration, Loaded, Select, TextField, useData } from '../../ui/index.js'
 import { PlanView } from './plan-view.js'
 
 const MIB = 1024 ** 2
@@ -25,14 +25,11 @@ interface TaskButtonProps {
 }
 
 export function TaskButton({ task, pace, isSmall, label, children }: TaskButtonProps) {
-  const [isOpen, setOpen] = useState(false)
+  const dialog = (close: () => void) => <TaskDialog first={task} pace={pace} onClose={close} />
   return (
-    <>
-      <Button writes isSmall={isSmall} aria-label={label} onClick={() => setOpen(true)}>
-        {children}
-      </Button>
-      {isOpen && <TaskDialog first={task} pace={pace} onClose={() => setOpen(false)} />}
-    </>
+    <DialogButton writes isSmall={isSmall} aria-label={label} dialog={dialog}>
+      {children}
+    </DialogButton>
   )
 }
 

@@ -61,3 +61,8 @@ export function unreadable({ header }: Batch, error: unknown): string {
   if (!(error instanceof InvalidRecordError)) throw error
   return `The batch with offsets ${header.baseOffset} to ${header.lastOffset} cannot be shown. ${error.message}.`
 }
+
+/** The offset after the last batch. */
+export function endOf(batches: readonly Batch[]): number {
+  return batches.at(-1)!.header.lastOffset + 1
+}

@@ -9,7 +9,7 @@ import { CsvWriter } from '../../../../serde/files/csv-writer.js'
 import { recordToJson } from '../../../../serde/files/json-writer.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
-import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-records.js'
+import { type Batch, type BatchRecord, batchRecords, endOf, unreadable } from './batch-records.js'
 import { type Bounds, BrowsedTopic, existingTopic, sameTopic } from './browsed-topic.js'
 import { Decoder } from './decoder.js'
 import { rangeOf } from './scan.js'
@@ -80,10 +80,6 @@ export async function writeExport(plan: ExportPlan, tools: TaskContext & { looku
   }
   await expectSameTopic()
   await file.flush()
-}
-
-function endOf(batches: readonly Batch[]): number {
-  return batches.at(-1)!.header.lastOffset + 1
 }
 
 async function startAfter(log: BrowsedTopic, { partition }: Bounds, offset: number): Promise<number> {

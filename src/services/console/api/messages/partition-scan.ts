@@ -1,4 +1,4 @@
-import { type Batch, type BatchRecord, batchRecords, unreadable } from './batch-records.js'
+import { type Batch, type BatchRecord, batchRecords, endOf, unreadable } from './batch-records.js'
 import type { Bounds, BrowsedTopic } from './browsed-topic.js'
 import type { Decoder } from './decoder.js'
 import type { MessageSelection } from './selection.js'
@@ -207,8 +207,4 @@ export class PartitionScan {
 
 function windowOf(batches: readonly Batch[], from: number, to: number): Window {
   return { batches: batches.filter(({ header }) => header.baseOffset < to), from, to }
-}
-
-function endOf(batches: readonly Batch[]): number {
-  return batches.at(-1)!.header.lastOffset + 1
 }

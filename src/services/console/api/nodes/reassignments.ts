@@ -61,12 +61,8 @@ export async function previewMoves(client: Client, question: MoveRequest, signal
 
 /** Throws if the replicas have changed since the preview, or if the plan would violate min.insync.replicas. */
 export async function expectStartable(client: Client, { partitions }: MovePlan): Promise<void> {
-  const current = byName(
-    await readPartitions(
-      client,
-      partitions.map(({ topic }) => topic),
-    ),
-  )
+  const topics = partitions.map(({ topic }) => topic)
+  const current = byName(await readPartitions(client, topics))
   const changed = partitions.find(one => current.get(nameOf(one))?.replicas.join() !== one.previous.join())
   if (changed !== undefined) {
     throw new HttpError(409, `The replicas of ${nameOf(changed)} have changed. Nothing was started. Preview again.`)
