@@ -1,4 +1,4 @@
-/** Methods of Node.js buffers that are missing in its type package. They read and write slices without conversions. */
+/** Buffer methods that `@types/node` does not declare. They read and write slices without conversions. */
 declare global {
   interface Buffer {
     utf8Slice(start: number, end: number): string

@@ -266,7 +266,7 @@ function compileArray(element: ValueCodec, compact: boolean, nullable: boolean, 
   }
 }
 
-/** `nullMarker`: the byte that stands for null, which is 0 in a tagged field. */
+/** Makes a struct codec nullable. `nullMarker` is the byte that encodes null: 0 in a tagged field, else -1. */
 function nullableStruct(struct: ValueCodec, nullMarker: 0 | -1): ValueCodec {
   return {
     read: reader => (reader.int8() <= nullMarker ? null : struct.read(reader)),

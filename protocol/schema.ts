@@ -82,7 +82,7 @@ export interface UnknownTaggedField {
   readonly data: Uint8Array
 }
 
-/** A decoded message: the fields of all versions. Missing ones have their defaults. */
+/** A decoded message with the fields of all versions. Fields absent from its version get their defaults. */
 export type Decoded<F extends Fields> = { -readonly [K in keyof F]: OutOfField<F[K]> } & {
   unknownTaggedFields?: UnknownTaggedField[]
 }
@@ -108,10 +108,7 @@ export function inRange(range: VersionRange, version: number): boolean {
   return version >= range.from && version <= range.to
 }
 
-/**
- * Fields are instances of a class, so that thousands of them share their methods. Creating closures for each field
- * would cost time at every start.
- */
+/** Implements `Field` as a class, because creating closures for thousands of fields would slow down startup. */
 class DeclaredField<Out, In, Optional extends boolean> implements Field<Out, In, Optional> {
   readonly spec: FieldSpec
 
@@ -174,7 +171,7 @@ export const int64Clamped: Field<number> = field(plain('int64Clamped', null, nul
 export const int64Exact: Field<bigint> = field(plain('int64Exact', null, null))
 export const float64: Field<number> = field(plain('float64', null, null))
 export const string: Field<string> = field(plain('string', null, null))
-/** Bytes, decoded as a view of the frame. Copy them if they are needed longer. */
+/** A byte field, decoded as a view into the frame. Copy the bytes if they must outlive the frame. */
 export const bytes: Field<Uint8Array> = field(plain('bytes', null, null))
 /** Record batches, decoded as a view of the frame. Copy them if they are needed longer. */
 export const records: Field<Uint8Array> = field(plain('records', null, null))

@@ -3,12 +3,12 @@ const TWO_32 = 4_294_967_296
 /** Byte fields of at least this size are referenced, not copied. */
 export const REFERENCE_BYTES_MIN = 16 * 1024
 
-/** The largest message, without referenced buffers. A larger one could exhaust the memory of the process. */
+/** The maximum size of a message, not counting referenced buffers. The limit prevents running out of memory. */
 const OWN_BYTES_MAX = 2 ** 29
 
 /**
- * A growing buffer. Large byte fields are referenced, so the result is a list of chunks. Their buffers must not change
- * until the chunks are sent.
+ * A growable output buffer. Large byte fields are referenced instead of copied, so the result is a list of chunks.
+ * The referenced buffers must not change until the chunks are sent.
  *
  *   own bytes        reference      own bytes
  *   [size|header|..] [record data]  [..tail]
@@ -26,7 +26,7 @@ export class Writer {
     this.#buffer = buffer
   }
 
-  /** Bytes written so far, including references. */
+  /** The number of bytes written so far, including referenced buffers. */
   get length(): number {
     return this.#chunkedBytes + this.#position - this.#chunkStart
   }
@@ -159,7 +159,7 @@ export class Writer {
     writeUnsignedVarint(buffer, at, size)
   }
 
-  /** Writes a length whose reserved byte is in a finished chunk, because a large field was referenced after it. */
+  /** Fills in a length prefix whose one-byte placeholder is in an already finished chunk. */
   #setSizeOfChunk(index: number, sizeAt: number, size: number): void {
     const chunk = this.#chunks![index]!
     const varint = Buffer.allocUnsafe(varintLength(size))
@@ -184,7 +184,7 @@ export class Writer {
     return this.#chunks
   }
 
-  /** Returns everything in one buffer. Copies it if there are references. */
+  /** Returns the whole output as one buffer, concatenating the chunks if there are several. */
   toBuffer(): Buffer {
     const chunks = this.finish()
     return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks)

@@ -22,7 +22,7 @@ export interface BufferSource {
 
 /** The current I/O load of a directory. Times are monotonic ms; each `...Since` is Infinity while idle. */
 export interface IoLoad {
-  /** Operations that wait or run, of all kinds. */
+  /** The number of queued and running operations of all kinds. */
   readonly operations: number
   /** Bytes that are not written yet. */
   readonly bytes: number
@@ -37,10 +37,9 @@ export interface IoLoad {
 }
 
 /**
- * The I/O of one log directory. The storage layer is synchronous, and calls `disk`. Unless the mode is inline, a call
- * that changes something only adds an operation to a queue, and later calls see its effect as if it had happened.
- * Operations on one folder reach the system in their order. So a crash leaves the files as an earlier crash would have
- * left them in the inline mode, and one rule is enough for callers:
+ * The I/O of one log directory. The storage layer makes synchronous calls to `disk`. Except in inline mode, changes
+ * are queued, but later calls already see their effect. Each folder's operations run in order, so a crash loses only
+ * the folder's latest changes, as if it had happened a little earlier. Callers must follow one rule:
  *
  *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved.
  *
@@ -51,11 +50,11 @@ export interface DirectoryIo {
   /** The disk for all paths in this directory. All changes of its files must go through this object. */
   readonly disk: Disk
   readonly load: IoLoad
-  /** Whether the device counts as slow, so that the adaptive mode queues appends. A slow inline append sets this. */
+  /** Whether the device is considered slow, which makes adaptive mode queue appends. Set by a slow append. */
   isSlow: boolean
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
-  /** Gets the duration of each operation that ran off the event loop, and of each slow inline append. */
+  /** Called with the duration of each operation that ran off the event loop, and of each slow inline append. */
   onTime: ((kind: IoKind, elapsedMs: number) => void) | null
 
   /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. */
@@ -67,25 +66,25 @@ export interface DirectoryIo {
   /** Resolves when the queue is not full, or when the directory has failed. */
   whenRoom(): Promise<void>
   /**
-   * Runs a job as one operation on a folder: after the earlier ones, and before the later ones. The job may read the
-   * files of the folder at `path`. If it fails, no later operation happens.
+   * Queues a job as a single operation, in order with the folder's other operations. The job receives the folder's
+   * `path` and may read its files. If the job fails, no later operation runs.
    */
   runInOrder(folder: string, job: (calls: FileCalls, path: string) => FileSteps<void>): void
   /** Runs a job outside the write queue. It delays no other operation, and its failure does not stop the queue. */
   runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T>
 
   /**
-   * Runs synchronous code in which a read throws ColdRead instead of waiting for the device. The code must be safe to
-   * run again after any of its reads. Outside of this call, reads block. The inline mode never throws ColdRead.
+   * Runs the callback in non-blocking mode: a read that would wait for the disk throws ColdRead instead. The callback
+   * must be safe to restart after any of its reads. In inline mode, reads block as usual.
    */
   withoutWaiting<T>(read: () => T): T
-  /** Whether the code now runs inside `withoutWaiting`. A long scan then throws ColdRead, to run off the loop. */
+  /** True inside `withoutWaiting`. Long scans check it and throw ColdRead, so that they run off the event loop. */
   readonly mustNotWait: boolean
   /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
   read<T>(read: () => T): Promise<T>
   /** Measures the device's latency with a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
-  /** Refreshes the cached figure of free space. Returns null if `disk.space` currently bypasses that cache. */
+  /** Refreshes the cached free space. Returns null if `disk.space` is not currently using the cache. */
   measureSpace(): Promise<void> | null
   /** Drops the operations that have not started, as a crash would, and closes all files. */
   abandon(): void
@@ -126,9 +125,8 @@ export function inlineIo(disk: Disk): DirectoryIo {
 }
 
 /**
- * Thrown inside `DirectoryIo.withoutWaiting` by a read that might wait for the device. It is no failure: nothing was
- * read, and the directory stays online. It has the code of a disk error, so that no caller mistakes it for a damaged
- * file.
+ * Thrown inside `DirectoryIo.withoutWaiting` when a read might block on the disk. It is not a failure, and the
+ * directory stays online. It has an errno-style code, so that callers do not mistake it for file corruption.
  */
 export class ColdRead extends Error {
   readonly code = 'EWOULDBLOCK'
@@ -137,7 +135,7 @@ export class ColdRead extends Error {
   readonly load: () => Promise<void>
 
   constructor(path: string, load: () => Promise<void>) {
-    // A cold read is an ordinary event, and a stack trace would cost more than the read.
+    // Skip the stack trace: cold reads are routine, and capturing it would cost more than the read.
     const { stackTraceLimit } = Error
     Error.stackTraceLimit = 0
     super(`${path} cannot be read without waiting for the device`)

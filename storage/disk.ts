@@ -5,7 +5,7 @@
  * Every method throws (or rejects with) the operating system's error, whose `code` is kept (ENOSPC, EIO, EACCES, ...).
  */
 export interface Disk {
-  /** Opens a file for reading and writing. `create`: make it if it is not there. `readOnly`: no writing. */
+  /** Opens a file for reading and, unless `readOnly` is set, writing. `create` creates a missing file. */
   open(path: string, options?: OpenOptions): File
   exists(path: string): boolean
   /** The absolute form of a path. Links, '.' and '..' are not resolved. */
@@ -26,10 +26,7 @@ export interface Disk {
    * `isStale` is called just before the new content replaces the old. If it returns true, the old content stays.
    */
   replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void>
-  /**
-   * Replaces a small file by a rename, without waiting for the device. Unless the system crashes, readers see either
-   * the old or the new content.
-   */
+  /** Replaces a small file through a rename, without syncing. The change is atomic unless the OS crashes. */
   writeFile(path: string, content: Uint8Array): void
   rename(from: string, to: string): void
   /** Creates a hard link. Some file systems do not support that. */
@@ -130,8 +127,8 @@ export interface File {
    */
   append(chunks: readonly Uint8Array[]): void
   /**
-   * Asks that the next append bypass the write queue. If the result is true, that append is written synchronously, and
-   * nothing else may change the file before it.
+   * Tries to let the next append bypass the write queue. If this returns true, that append is written synchronously,
+   * and the caller must not change the file in between.
    */
   reserveInline?(): boolean
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */

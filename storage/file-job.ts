@@ -60,7 +60,7 @@ export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => FileSteps<T>
   return step.value
 }
 
-/** Runs a job off the event loop. When `failure` returns an error, the job makes no further call and rejects. */
+/** Runs a job off the event loop. Stops the job and rejects as soon as the `failure` callback returns an error. */
 export async function runJobOnThreads<T>(
   { system, threads }: { readonly system: Disk; readonly threads: DiskThreads },
   job: (calls: FileCalls) => FileSteps<T>,

@@ -84,7 +84,7 @@ export const ConsumerGroupPartitionMetadataValue = message({
 })
 export const ConsumerGroupPartitionMetadataKey = recordKey(ConsumerGroupPartitionMetadataValue, { groupId: string })
 
-/** The topics that match a regular expression with which members subscribe. */
+/** The topics that match a consumer group's regex subscription. */
 export const ConsumerGroupRegularExpressionValue = message({
   name: 'ConsumerGroupRegularExpressionValue',
   key: 16,

@@ -43,7 +43,7 @@ export const LegacyOffsetCommitKey = recordKey(LegacyOffsetCommitValue, {
   partition: int32,
 })
 
-/** A committed offset, with offset and retention as the client sent them. */
+/** A group's committed offset for one partition. */
 export const OffsetCommitValue = message({
   name: 'OffsetCommitValue',
   key: 1,

@@ -43,7 +43,7 @@ const TopicPartitionsInfo = struct({ topicId: uuid, topicName: string, partition
 
 const TopicInfo = struct({ topicId: uuid, topicName: string })
 
-/** The share partitions whose state exists. */
+/** The partitions for which a share group has stored state. */
 export const ShareGroupStatePartitionMetadataValue = message({
   name: 'ShareGroupStatePartitionMetadataValue',
   key: 15,

@@ -1,6 +1,6 @@
 import { api, array, bool, int16, int32, int64, type RequestOf, type ResponseOf, uuid } from '../schema.js'
 
-/** The heartbeat of a broker for the active controller. */
+/** A broker's heartbeat to the active controller. */
 export const BrokerHeartbeat = api({
   key: 63,
   name: 'BrokerHeartbeat',

@@ -1,6 +1,6 @@
 import { api, array, int16, int32, int64, type RequestOf, string, struct } from '../schema.js'
 
-/** Moves the start of partitions forward. */
+/** Advances the log start offset of partitions. */
 export const DeleteRecords = api({
   key: 21,
   name: 'DeleteRecords',

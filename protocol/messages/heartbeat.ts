@@ -1,6 +1,6 @@
 import { api, int16, int32, string } from '../schema.js'
 
-/** The heartbeat of a classic group member. The response says whether the group rebalances. */
+/** The heartbeat of a classic group member. The response says whether the group is rebalancing. */
 export const Heartbeat = api({
   key: 12,
   name: 'Heartbeat',

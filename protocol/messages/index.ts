@@ -197,7 +197,7 @@ export const REMOVED_APIS = [
 
 const byKey = new Map(APIS.map(api => [api.key, api]))
 
-/** The API of a key, or undefined if there is none (any more). */
+/** Returns the API with this key; undefined if the key is unknown or the API was removed. */
 // biome-ignore lint/suspicious/noExplicitAny: a table holds messages of every shape
 export function apiOf(key: number): Api<any, any> | undefined {
   return byKey.get(key)

@@ -18,7 +18,7 @@ const TopologyDescription = struct({
   globalStores: array(TopologyDescriptionGlobalStore),
 })
 
-/** Stores the description of the topology of a streams group (KIP-1331). */
+/** Stores a streams group's topology description (KIP-1331). */
 export const StreamsGroupTopologyDescriptionUpdate = api({
   key: 93,
   name: 'StreamsGroupTopologyDescriptionUpdate',

@@ -151,7 +151,7 @@ export function baseTimestamp(buffer: Uint8Array, position: number): number {
   return readInt64(buffer, position + 27)
 }
 
-/** The time from which on compaction may remove the tombstones of this batch, in ms, or null. */
+/** The time (ms) from which compaction may remove this batch's tombstones; null if it is not set. */
 export function deleteHorizonMs(buffer: Uint8Array, position: number): number | null {
   return hasDeleteHorizon(buffer, position) ? readInt64(buffer, position + 27) : null
 }
@@ -176,7 +176,7 @@ export function baseSequence(buffer: Uint8Array, position: number): number {
   return readInt32(buffer, position + 53)
 }
 
-/** Adds `increment` to `sequence`. After 2^31 - 1 comes 0. */
+/** Adds `increment` to `sequence`, wrapping from 2^31 - 1 to 0. */
 export function incrementSequence(sequence: number, increment: number): number {
   const sum = sequence + increment
   return sum > 0x7fff_ffff ? sum - 0x8000_0000 : sum
@@ -244,9 +244,9 @@ export function attributesOf(options: {
 }
 
 /**
- * The total size of the batch (of any magic) at `position`; 0 if `buffer[position, end)` contains only a part of it,
- * which readers skip. Throws CORRUPT_MESSAGE if no batch can begin there. A batch with a size is within `end` and has
- * at least a complete header.
+ * Returns the total size of the batch at `position`, for any magic. A nonzero result guarantees that the batch has a
+ * complete header and fits before `end`. Returns 0 for a partial batch. Throws CORRUPT_MESSAGE if the bytes cannot be
+ * the start of a batch.
  */
 export function batchSizeAt(buffer: Uint8Array, position: number, end: number): number {
   const size = batchExtentAt(buffer, position, end)

@@ -34,7 +34,7 @@ export interface BatchHeaderOptions {
   readonly deleteHorizonMs?: number | null
   /** Overrides the last offset of the batch, for when compaction has removed its last record. */
   readonly lastOffset?: number
-  /** Overrides the greatest timestamp of the batch, for when compaction has removed that record. */
+  /** Overrides the batch's max timestamp. Compaction needs this if it removes the record with that timestamp. */
   readonly maxTimestamp?: number
 }
 
@@ -106,7 +106,6 @@ function writePrefix(
   return writeVarint(buffer, at, offsetDelta)
 }
 
-/** A new batch. */
 export interface BatchOptions extends BatchHeaderOptions {
   readonly records: readonly NewRecord[]
 }
@@ -190,9 +189,9 @@ function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint
 }
 
 /**
- * Builds a v2 batch with the same bytes as Kafka. Compressed bytes may differ, because the compressors do. Records get
- * consecutive offsets from `baseOffset` on, or their own. Without records, the result is the batch of 61 bytes that
- * compaction keeps for the last sequence of a producer. The compression must be loaded (`loadCompression`).
+ * Builds a v2 batch, byte for byte as Kafka does, except that the compressors' output may differ. Records without an
+ * explicit offset are numbered consecutively from `baseOffset`. With no records, the result is a bare 61-byte header,
+ * which compaction uses to keep a producer's last sequence. Call `loadCompression` first.
  */
 export function buildBatch(options: BatchOptions): Buffer {
   const { records } = options

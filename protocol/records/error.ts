@@ -38,7 +38,7 @@ export class InvalidRecordError extends Error {
   }
 }
 
-/** The decompressed batch is too large to be in memory at once. Check it with `checkInPieces` before appending it. */
+/** Thrown for a batch that is too large to decompress at once. Validate it with `checkInPieces` instead. */
 export class LargeBatchError extends Error {
   override readonly name = 'LargeBatchError'
 

@@ -25,7 +25,7 @@ import {
  * it is repeated as a huge job, which has no such limit and must not hold up the others.
  */
 
-/** Validates the batch in `bytes` and adapts it to its topic. */
+/** A job that validates the batch in `bytes` and applies the topic's configs to it. */
 export interface CheckJob {
   readonly kind: 'check'
   readonly bytes: Uint8Array

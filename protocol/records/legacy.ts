@@ -21,7 +21,7 @@ const COMPRESSION_MASK = 0x07
 /** One message, which may come from a wrapper. Key and value are views of the source. */
 export interface LegacyRecord {
   readonly offset: number
-  /** Milliseconds; -1 for magic 0. */
+  /** The timestamp in ms; -1 for magic 0. */
   readonly timestamp: number
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
@@ -55,7 +55,7 @@ export function legacyMaxTimestamp(buffer: Uint8Array, position: number): number
   return magic(buffer, position) === 0 ? NO_TIMESTAMP : readInt64(buffer, position + 18)
 }
 
-/** The offset of a message, or the last one of a wrapper. */
+/** The offset of a message. For a compressed wrapper, this is the offset of its last inner message. */
 export function legacyLastOffset(buffer: Uint8Array, position: number): number {
   return readInt64(buffer, position)
 }
@@ -93,9 +93,9 @@ export function legacyWrapped(buffer: Uint8Array, position: number): Uint8Array 
 }
 
 /**
- * The records of one message, or the inner ones of a wrapper in order. Call `batchSizeAt` before. Throws INVALID_RECORD
- * or CORRUPT_MESSAGE for invalid data, and MESSAGE_TOO_LARGE above `inflatedBytesMax`. `inflated` is for a caller that
- * has decompressed `legacyWrapped` itself.
+ * Yields the record of a plain message, or the inner records of a compressed wrapper. Call `batchSizeAt` first. Pass
+ * `inflated` if the wrapper is already decompressed. Throws INVALID_RECORD or CORRUPT_MESSAGE for invalid data, and
+ * MESSAGE_TOO_LARGE if the decompressed size exceeds `inflatedBytesMax`.
  */
 export function* readLegacyRecords(
   buffer: Uint8Array,

@@ -34,7 +34,7 @@ export function inflatedOnLoopBytesMax(type: CompressionType, buffer: Uint8Array
   return zstdInflatedBytesMax(buffer.subarray(start, end)) > inflated ? 0 : inflated
 }
 
-/** The size up to which the event loop compresses data. High levels take up to fifty times as long as the defaults. */
+/** The maximum size to compress on the event loop. High levels get less, as they are up to 50 times slower. */
 export function deflatedOnLoopBytesMax(type: CompressionType, level: number | undefined): number {
   const isHigh =
     level !== undefined &&
@@ -43,5 +43,5 @@ export function deflatedOnLoopBytesMax(type: CompressionType, level: number | un
   return type === 'gzip' ? 256 * KIB : MIB
 }
 
-/** The most bytes that a timestamp search inflates on the event loop. It is low, as its decoders are slow. */
+/** The maximum size that a timestamp search decompresses on the event loop. The search uses slow decoders. */
 export const SEARCHED_ON_LOOP_BYTES_MAX = 256 * KIB

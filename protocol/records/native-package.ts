@@ -21,7 +21,7 @@ export function noteFallback(what: string, reason: unknown): void {
   fallbacks.push(`${what}: ${line}`)
 }
 
-/** The fallbacks that were noted since the last call. */
+/** Returns and clears the pending log messages about packages that failed to load. */
 export function takeFallbackNotes(): string[] {
   return fallbacks.splice(0)
 }

@@ -92,7 +92,7 @@ export function* readRecords(
   if (count < 0) {
     throw new InvalidRecordError('INVALID_RECORD', `Found invalid record count ${count} in magic v2 batch`)
   }
-  // Compaction keeps the compression type in the attributes of an empty batch, but there is nothing to decompress.
+  // Do not decompress an empty batch. It has no data, although compaction leaves its compression type set.
   if (count === 0) return
   const cursor = recordCursor(buffer, position, position)
   openRecords(cursor, buffer, position, inflatedBytesMax, false)

@@ -2,7 +2,7 @@ import * as batch from './batch.js'
 import { InvalidRecordError, type RecordError } from './error.js'
 import { type RecordCursor, readRecord } from './record.js'
 
-/** The part of the topic's options that single records can violate (see `AppendPolicy`). */
+/** The topic configs that are checked for each record. A subset of `AppendPolicy`. */
 interface RecordPolicy {
   readonly timestampType: batch.TimestampType
   readonly timestampBeforeMaxMs: number
@@ -49,7 +49,7 @@ export class RecordErrors {
   #hasTimestampError = false
   readonly #baseOffset: number
   readonly #baseTimestamp: number
-  /** The time of the append; null if the records have timestamps of their own. */
+  /** The batch's log append time; null if the batch uses CreateTime. */
   readonly #logAppendTime: number | null
 
   constructor(buffer: Uint8Array, position: number, policy: RecordPolicy, context: RecordContext) {

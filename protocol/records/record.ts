@@ -27,7 +27,7 @@ export interface RecordCursor {
   /** The position of the key length field. The rest of the record can be copied to another batch unchanged. */
   contentStart: number
   keyStart: number
-  /** -1 for a null key. */
+  /** The key's length in bytes; -1 for a null key. */
   keyLength: number
   valueStart: number
   /** -1 for a null value. */

@@ -49,7 +49,7 @@ export class RecordScanner {
   #scale = 1
   #rawBytes = 0
 
-  /** `count`: how many records the header of the batch announces. `recordBytesMax`: how long a record may be. */
+  /** `count` is the record count from the batch header. `recordBytesMax` is the maximum size of one record. */
   constructor(count: number, recordBytesMax: number, visit: (record: ScannedRecord, index: number) => void) {
     this.#count = count
     this.#recordBytesMax = recordBytesMax

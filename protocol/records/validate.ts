@@ -15,11 +15,11 @@ import { RecordErrors, refuseRecords } from './record-errors.js'
 import { RecordScanner, recordTooLarge } from './scanner.js'
 
 /*
- * The checks of a leader before an append, with the order and messages of Kafka's ProduceRequest, UnifiedLog and
+ * Validation on the leader before an append. Order and error messages match Kafka's ProduceRequest, UnifiedLog and
  * LogValidator:
  *
  *   checkProduceRecords   exactly one v2 batch, with a compression type that the version of the request allows
- *   validateHeader        base offset, size, checksum, compression, count, no control batch, sequence; no records
+ *   validateHeader        the header only: base offset, size, checksum, compression, count, control flag, sequence
  *   validateRecords       every record, after decompressing them if necessary: structure, count, keys, timestamps
  *   validateBatch         both; then sets timestamp type and greatest timestamp, and recompresses for the topic
  *
@@ -28,9 +28,8 @@ import { RecordScanner, recordTooLarge } from './scanner.js'
  * Intended differences from Kafka 4.4:
  *
  *   - An uncompressed batch whose offsets do not count from 0 gets new offset deltas. Kafka stores it unchanged, and
- *     its consumers see offsets of other records.
- *   - A record of a compressed batch that does not match its length is rejected. Kafka stores it, and its consumers
- *     stop there.
+ *     consumers then see duplicate offsets.
+ *   - A compressed record with a wrong length field is rejected. Kafka stores it, and consumers get stuck on it.
  *   - A record length of more than five bytes is INVALID_RECORD, not UNKNOWN_SERVER_ERROR.
  */
 
@@ -54,7 +53,7 @@ export interface AppendPolicy {
   readonly compression: 'producer' | CompressionType
   /** The level for `compression`: `compression.gzip.level` and so on. */
   readonly compressionLevel?: number | undefined
-  /** `max.decompressed.message.bytes`: the size of one record in a compressed batch. */
+  /** `max.decompressed.message.bytes`: the maximum size of one record in a compressed batch. */
   readonly recordBytesMax: number
   /** The size up to which a batch is decompressed at once. A larger one needs `checkInPieces` first. */
   readonly inflatedBytesMax: number
@@ -79,13 +78,13 @@ export interface ValidatedBatch {
   position: number
   sizeInBytes: number
   recordsCount: number
-  /** The greatest timestamp of a record in ms, the time of the append for LogAppendTime, -1 if no record has one. */
+  /** The max record timestamp in ms, or -1 if no record has one. With LogAppendTime, it is the append time. */
   maxTimestamp: number
   /** The offset delta of the first record with the greatest timestamp. */
   offsetDeltaOfMaxTimestamp: number
   /** The time of the append in ms for LogAppendTime; -1 for CreateTime. */
   logAppendTimeMs: number
-  /** Whether the batch was rewritten, for another compression type or correct offset deltas. */
+  /** Whether the batch was rewritten to change its compression type or to fix its offset deltas. */
   isRewritten: boolean
 }
 
@@ -111,9 +110,8 @@ function fail(kind: InvalidRecordKind, message: string): InvalidRecordError {
 const ZSTD_PRODUCE_VERSION_MIN = 7
 
 /**
- * Checks that `buffer[start, end)`, the records of a partition in a Produce request of `version`, is exactly one v2
- * batch, and returns its size. Like Kafka, ignores an incomplete batch after it. Throws INVALID_RECORD, CORRUPT_MESSAGE
- * or UNSUPPORTED_COMPRESSION_TYPE.
+ * Checks that a partition's data in a Produce request is exactly one v2 batch, and returns the batch size. Like Kafka,
+ * ignores a trailing partial batch. Throws INVALID_RECORD, CORRUPT_MESSAGE or UNSUPPORTED_COMPRESSION_TYPE.
  */
 export function checkProduceRecords(buffer: Uint8Array, start: number, end: number, version: number): number {
   const size = batch.batchSizeAt(buffer, start, end)
@@ -190,7 +188,7 @@ function validateClientHeader(buffer: Uint8Array, position: number, topicPartiti
   }
 }
 
-/** The result of checking the records of a batch. All checks share this object, because they do not overlap. */
+/** The result of checking a batch's records. The object is reused, because checks never run concurrently. */
 const walked = {
   count: 0,
   timestampDeltaMin: 0,
@@ -256,9 +254,11 @@ function chooseInflateLimit(buffer: Uint8Array, position: number, policy: Append
 }
 
 /**
- * Like `openRecords`, but throws LargeBatchError above `inflatedBytesMax`. Damaged data causes the same error as in
- * Kafka, which reads record by record: INVALID_RECORD for an invalid record before the damage, else
- * UNKNOWN_SERVER_ERROR. zstd detects damage before it returns any data of a frame.
+ * Like `openRecords`, but throws LargeBatchError if the batch is too large to decompress here.
+ *
+ * Corrupt compressed data gives the same error as in Kafka, which decompresses record by record: INVALID_RECORD if an
+ * invalid record precedes the corruption, otherwise UNKNOWN_SERVER_ERROR. zstd always gives UNKNOWN_SERVER_ERROR,
+ * because it detects corruption before it returns any of a frame's data.
  */
 function open(buffer: Uint8Array, position: number, policy: AppendPolicy, context: AppendContext): void {
   const bytesMax = chooseInflateLimit(buffer, position, policy)
@@ -284,7 +284,7 @@ export interface CheckedRecords {
   readonly maxTimestamp: number
   readonly offsetDeltaOfMaxTimestamp: number
   readonly offsetsCountFromZero: boolean
-  /** The batch to append instead, if a job has rewritten it. */
+  /** The rewritten batch, to append instead of the original; null if it was not rewritten. */
   readonly rewritten: Uint8Array | null
 }
 
@@ -388,10 +388,10 @@ function walkRecords(
 }
 
 /**
- * Checks the v2 batch at `position` for its leader and adapts it to the topic. `into` then describes the bytes to
- * append. These are usually the same bytes, but attributes, greatest timestamp and checksum may have changed. The
- * caller sets offsets and leader epoch. Throws the errors of `validateHeader` and `validateRecords`. After a
- * LargeBatchError, call it again with the same policy and the result of `checkInPieces` or of a job.
+ * Validates the v2 batch at `position` on the leader and applies the topic's configs to it. Fills `into` with the batch
+ * to append, usually the same bytes with updated attributes, max timestamp and checksum. The caller sets offsets and
+ * leader epoch. Throws like `validateHeader` and `validateRecords`. After a LargeBatchError, check the batch with
+ * `checkInPieces` or a job, and call this again with that result and the same policy.
  */
 export function validateBatch(
   buffer: Uint8Array,
@@ -443,9 +443,11 @@ function isUncompressedControl(buffer: Uint8Array, position: number): boolean {
 }
 
 /**
- * Rewrites the batch with another compression type or with offset deltas that count from 0. For an uncompressed batch,
- * the new offsets are those in the response; Kafka would store duplicate offsets. A compressed batch with such deltas,
- * or with impossible timestamps or producer fields, fails with UNKNOWN_SERVER_ERROR, as in Kafka.
+ * Rewrites the batch with the `target` compression type, and renumbers its offset deltas from 0.
+ *
+ * An uncompressed batch with wrong deltas is repaired, whereas Kafka would store duplicate offsets. A compressed batch
+ * with wrong deltas fails with UNKNOWN_SERVER_ERROR unless its compression type changes. Invalid timestamps or producer
+ * fields cause the same error, as in Kafka.
  */
 function rewrite(
   buffer: Uint8Array,

@@ -2,8 +2,8 @@
  * An assembler for the few WebAssembly instructions that checksums and decompression need. Modules are assembled from
  * TypeScript when they are first used, so the repository has no binary file and the build needs no other compiler.
  *
- * Each function returns the bytes of an instruction, after those of its operands. All numbers have 32 bits. A vector
- * has 16 bytes.
+ * Each function returns the bytecode of its operands followed by its own instruction. Numbers have 32 bits, and
+ * vectors have 16 bytes.
  */
 
 /** A sequence of instructions. */

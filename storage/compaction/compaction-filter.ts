@@ -98,8 +98,8 @@ export class CompactionFilter {
   }
 
   /**
-   * Whether a batch must be kept even if all its records are removed. That is so if it has the last sequence or epoch
-   * of a producer, or the last offset of the round.
+   * Whether a batch must be kept even when all its records are removed. An empty batch is kept if it carries a
+   * producer's last sequence or epoch, or the last offset of the compaction round.
    */
   #staysEmpty(buffer: Buffer, position: number): boolean {
     const lastOffset = batch.lastOffset(buffer, position)

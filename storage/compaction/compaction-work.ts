@@ -20,7 +20,7 @@ const RECORD_MICROS = 3
 const INFLATED_BYTE_MICROS = 1 / 256
 const DEFLATED_BYTE_MICROS = 1 / 32
 
-/** Divides the CPU work of a compaction into slices, and hands large decompression and compression to jobs. */
+/** Splits compaction's CPU work into time slices, and runs large (de)compression off the event loop. */
 export class CompactionWork {
   readonly #pause: () => Promise<void>
   readonly #runJob: RunBatchJob | undefined

@@ -17,20 +17,20 @@ import type { OffsetMap } from './offset-map.js'
 /** The size of the read buffer. It grows if a single batch is larger. */
 const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
-/** Opening the indexes of a segment takes about as long as reading this many bytes. */
+/** The estimated cost of opening a segment's indexes, expressed as a number of bytes read. */
 const OPENING_BYTES = 16 * 1024
 
 /** The work of one round of compaction. */
 export interface CompactionPlan {
   /** The first offset that was not compacted yet. */
   readonly firstDirtyOffset: number
-  /** The round ends here, at a segment boundary. */
+  /** The offset at which the compaction round ends. It is a segment boundary. */
   readonly firstUncleanableOffset: number
   readonly cleanBytes: number
   readonly cleanableBytes: number
   /** The share of the bytes that is not compacted yet, from 0 to 1. */
   readonly dirtyRatio: number
-  /** An uncompacted record is older than `max.compaction.lag.ms`. */
+  /** Whether an uncompacted record is older than `max.compaction.lag.ms`. */
   readonly isOverdue: boolean
   /** The log's truncation count when the plan was made. A later truncation aborts the round. */
   readonly truncations: number
@@ -66,8 +66,9 @@ export class CompactionAbortedError extends Error {
 }
 
 /**
- * Plans a round. `checkpoint` is the end of the last one. The round ends before the last stable offset, the active
- * segment, and segments younger than `min.compaction.lag.ms`. It reads timestamps of segments, and is safe to repeat.
+ * Plans a compaction round. `checkpoint` is the offset at which the previous round ended. The round stops at the first
+ * of: the last stable offset, the active segment, or a segment younger than `min.compaction.lag.ms`. Planning reads
+ * segment timestamps and is safe to retry.
  */
 export function planCompaction(
   state: LogState,
@@ -102,10 +103,10 @@ export function planCompaction(
 }
 
 /**
- * Runs one round of compaction: finds the last offset of each key in the dirty part, then rewrites the log up to there
- * without older records of the same keys, one group of segments at a time. It never waits for the device on the event
- * loop, has at most one chunk in the queue of the directory, and ends when its changes are written. Throws
- * UncleanableError, CompactionAbortedError, or LogError KAFKA_STORAGE_ERROR.
+ * Runs one compaction round. It finds each key's latest offset in the dirty range, then rewrites the log without the
+ * superseded records, one group of segments at a time. It never blocks the event loop on the disk, and queues at most
+ * one chunk of writes. Resolves when its changes are written. Throws UncleanableError, CompactionAbortedError, or
+ * LogError KAFKA_STORAGE_ERROR.
  */
 export async function compact(
   state: LogState,
@@ -243,7 +244,7 @@ class Compaction {
         for (const segment of group) await this.#read([segment], () => [segment.file, measureSource(segment)])
         this.#expect(group)
       } catch (error) {
-        // After a disk failure, the next start removes the new segment.
+        // Discard the new segment. After a disk error, leave that to the next startup.
         if (!isDiskError(error)) writer.discard()
         throw error
       }
@@ -278,7 +279,7 @@ class Compaction {
     if (io.isFull) await io.whenRoom()
   }
 
-  /** Runs a small read that is safe to repeat, without waiting for the device on the event loop. */
+  /** Runs a small read without blocking the event loop. `read` must be safe to retry. */
   #read<T>(segments: readonly Segment[], read: () => T): Promise<T> {
     return this.#state.environment.io.read(() => {
       this.#expect(segments)
@@ -331,7 +332,7 @@ class Compaction {
     const { size: end } = segment
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
-      // Get the handle and start the read without a pause between them: an idle segment may close its file.
+      // Get the file handle and start the read in the same tick, because an idle segment may close its file.
       const length = await this.#read([segment], () => segment.file.readIntoAsync(this.#buffer, 0, wanted, position))
       await this.#pause(length, [segment])
       if (length < wanted) throw uncleanable(segment, position + length)
@@ -359,8 +360,8 @@ class Compaction {
   }
 
   /**
-   * Aborts the round if the log was truncated, closed or shortened by retention. After a truncation the map may contain
-   * offsets that were assigned again.
+   * Aborts the round if the log was truncated, closed or shortened by retention. A truncation invalidates the offset
+   * map, because new records reuse the truncated offsets.
    */
   #expect(segments: readonly Segment[]): void {
     const state = this.#state

@@ -14,7 +14,7 @@ const SLOTS_PER_STEP = 16_384
  * grows with the number of keys.
  */
 export class OffsetMap {
-  /** All records up to this offset are in the map; -1: none. */
+  /** The offset up to which all records are in the map; -1 if the map is empty. */
   latestOffset = -1
   readonly #slotsMax: number
   readonly #loadFactor: number

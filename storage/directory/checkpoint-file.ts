@@ -2,15 +2,15 @@ import { type Disk, isDiskError } from '../disk.js'
 import { folderName } from '../file-names.js'
 import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
 
-/** A checkpoint file of offsets. Its content is kept in memory, so that the file is written only when that changes. */
+/** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
   readonly #disk: Disk
   readonly #path: string
   #lines = new Map<string, CheckpointLine>()
   #offsets = new Map<string, number>()
   /**
-   * Counts the writes. An asynchronous write is dropped if a newer write has begun. `#writtenRevision` stays behind
-   * after a failed write, so that the same content is written again.
+   * `#revision` counts the writes started, so that an outdated asynchronous write can be dropped. `#writtenRevision` is
+   * the last successful write. If the two differ, even unchanged content is written again.
    */
   #revision = 0
   #writtenRevision = 0
@@ -102,7 +102,7 @@ export class CheckpointFile {
   /** Removes the lines with these names. Writes nothing if the file is known to have none of them. */
   removeAll(names: Pick<ReadonlySet<string>, 'has'>): void {
     const kept = this.linesWhere(name => !names.has(name))
-    // Until an asynchronous write has ended, the file may still have lines that are gone in memory.
+    // Also write if the last write has not completed, because the file may then still contain these lines.
     if (kept.length < this.#lines.size || this.#writtenRevision !== this.#revision) this.write(kept)
   }
 }

@@ -25,7 +25,7 @@ function parseLines(path: string, text: string, columns: number): string[][] {
   const count = Number(lines[1])
   if (!/^\s*\d+\s*$/.test(lines[1] ?? ''))
     throw new Error(`${path}, line 2: '${lines[1]?.slice(0, 40)}' is not a count`)
-  // Without the last line break a number may have been cut short.
+  // Require the final line break. Without it, the last number may be truncated.
   if (lines.pop() !== '') throw new Error(`${path}: the last line is incomplete`)
   const rows: string[][] = []
   for (let index = 2; index < lines.length; index++) {
@@ -72,7 +72,7 @@ export function readEpochCheckpoint(disk: Disk, path: string): [epoch: number, s
   return disk.exists(path) ? parseEpochCheckpoint(path, disk.readFile(path)) : []
 }
 
-/** Throws an Error that begins with `name` if the content is malformed. */
+/** Parses a leader epoch checkpoint. Throws if it is malformed; `name` identifies the file in the error. */
 export function parseEpochCheckpoint(name: string, content: Buffer): [epoch: number, startOffset: number][] {
   const rows = parseLines(name, content.toString('utf8'), 2)
   return rows.map(([epoch, startOffset]): [number, number] => [Number(epoch), Number(startOffset)])
@@ -95,12 +95,12 @@ export function readPartitionMetadata(disk: Disk, path: string): string | null {
 }
 
 /**
- * Formats `partition.metadata`, the file with the topic id of a log.
+ * Formats `partition.metadata`, the file that holds a log's topic id.
  *
- * Kafka syncs this file before the first append, which would block all clients here. So it is synced in the background,
- * and no record counts as flushed before that. After a power failure in between, a log may have records but no topic
- * id. `setStraysAside` keeps such a log if the cluster needs its records. Otherwise the log becomes a stray, and the
- * replica fetches the records from the leader.
+ * Kafka syncs this file before the first append. In Ottla that would block all clients, so the file is synced in the
+ * background, and no record counts as flushed until then. A power failure can therefore leave a log with records but no
+ * topic id. `setStraysAside` keeps such a log if the cluster needs its records. Otherwise the log becomes a stray, and
+ * the replica fetches the records from the leader.
  */
 export function formatPartitionMetadata(topicId: string): Buffer {
   return Buffer.from(`version: 0\ntopic_id: ${topicId}`)

@@ -21,7 +21,7 @@ export function readCleanShutdown(disk: Disk, directoryPath: string): CleanShutd
   }
 }
 
-/** Removes the marker and syncs the folder: a marker that returns after a crash would prevent recovery. */
+/** Removes the marker durably. If the marker reappeared after a crash, recovery would be skipped. */
 export function removeCleanShutdown(disk: Disk, directoryPath: string): void {
   const path = `${directoryPath}/${cleanShutdownName}`
   if (!disk.exists(path)) return

@@ -9,14 +9,14 @@ import {
 } from './checkpoint.js'
 import { CheckpointFile } from './checkpoint-file.js'
 
-/** The logs of a directory by the names of their folders, without future replicas and the metadata log. */
+/** A directory's logs, keyed by folder name. Excludes future replicas and the metadata log. */
 type Logs = ReadonlyMap<string, PartitionLog>
 
 /**
  * The checkpoint files of a log directory. Each has one line per log:
  *
  *   recovery-point-offset-checkpoint     records before this offset are on the device
- *   log-start-offset-checkpoint          the first offset, of tiered logs and where DeleteRecords has moved it
+ *   log-start-offset-checkpoint          the log start offset, if the log is tiered or DeleteRecords has moved it
  *   replication-offset-checkpoint        the high watermark
  *   cleaner-offset-checkpoint            the first offset that was not compacted yet
  */
@@ -52,7 +52,7 @@ export class DirectoryCheckpoints {
     }
   }
 
-  /** Notes that a log was deleted, so that its lines are removed from the files later. */
+  /** Remembers a deleted log's name, so that its entries are later removed from the checkpoint files. */
   addStaleName(name: string): void {
     this.#staleNames.set(name, ++this.#deletions)
   }
@@ -73,7 +73,7 @@ export class DirectoryCheckpoints {
     if (this.#staleNames.size > 0) this.#removeStaleNames(logs)
   }
 
-  /** Like `writeRecoveryPoints`, but neither the event loop nor the writes of the logs wait for it. */
+  /** Like `writeRecoveryPoints`, but blocks neither the event loop nor writes to the logs. */
   writeRecoveryPointsAsync(logs: Logs): Promise<void> {
     return this.recoveryPoints.writeAsync(() =>
       [...logs.values()].map(log => {

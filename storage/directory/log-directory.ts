@@ -47,7 +47,7 @@ export interface LogDirectoryOptions {
 
 export interface LoadReport {
   readonly logs: number
-  /** Reports of logs that needed recovery. */
+  /** Folders that are not logs, such as `-stray` folders. They are not modified. */
   readonly recoveries: readonly RecoveryReport[]
   /** Folders that are not logs, such as `-stray`. They are left alone. */
   readonly ignored: readonly string[]
@@ -175,7 +175,7 @@ export class LogDirectory {
     return this.#environment.failure
   }
 
-  /** The directory was released, and nothing in it may be used. */
+  /** Whether the directory is closed. Its logs must not be used afterwards. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -230,7 +230,7 @@ export class LogDirectory {
     return this.#logs.get(folderName(topic, partition))
   }
 
-  /** The future replica, which will replace the log of another directory. */
+  /** Returns the partition's future replica, the target of a move from another log directory. */
   getFuture(topic: string, partition: number): PartitionLog | undefined {
     return this.#futures.get(folderName(topic, partition))
   }
@@ -266,8 +266,8 @@ export class LogDirectory {
   }
 
   /**
-   * Opens or creates the log of `__cluster_metadata` and checks every batch, as Kafka does. Throws LogError if the
-   * damage is not the result of a crash: partitions whose metadata is lost would be treated as strays.
+   * Opens or creates the `__cluster_metadata` log and checks every batch, as Kafka does. If it finds corruption that a
+   * crash cannot explain, it throws LogError. Truncating would lose metadata and turn valid partitions into strays.
    */
   openMetadataLog(options: CreateLogOptions): { readonly log: PartitionLog; readonly recovery: RecoveryReport | null } {
     const name = folderName(options.topic, options.partition)
@@ -302,7 +302,7 @@ export class LogDirectory {
     this.removals.add(to, nowMs + log.config.fileDeleteDelayMs, true, appendedBytes)
   }
 
-  /** Renames the folder to `-stray` and forgets the log. Use it for a log that the cluster metadata lacks. */
+  /** Renames a log's folder to `-stray` and unloads the log. Used for logs missing from the cluster metadata. */
   markStray(log: PartitionLog, nowMs: number): void {
     this.#retire(log, 'stray', nowMs)
     this.setAside.onAdded?.(null)
@@ -351,7 +351,7 @@ export class LogDirectory {
     return this.#checkpoints.cleanerOffsets.offsets
   }
 
-  /** Writes recovery points and log start offsets. All later writes of the directory wait for that. */
+  /** Checkpoints the recovery points and log start offsets. Later writes in the directory wait until it is done. */
   checkpoint(): void {
     this.#guarded('writing recovery points', () => this.#checkpoints.writeRecoveryPoints(this.#logs))
     this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
@@ -375,7 +375,7 @@ export class LogDirectory {
     return this.#environment.guardedAsync('writing high watermarks', write)
   }
 
-  /** Notes up to which offset a log is compacted. */
+  /** Records the offset up to which a log is compacted. */
   checkpointCleanerOffset(log: PartitionLog, offset: number): void {
     const write = () => this.#checkpoints.writeCleanerOffset(this.#logs, log, offset)
     this.#guarded('writing cleaner offsets', write)
@@ -462,8 +462,8 @@ export class LogDirectory {
   }
 
   /**
-   * Throws if the folder name collides with the folder, or the future replica, of another topic. On a file system that
-   * ignores case, this happens to topics whose names differ only in case. The directory stays online.
+   * Throws if the folder name collides with another topic's log or future replica. On a case-insensitive file system,
+   * `Orders-0` collides with `orders-0`. The directory stays online.
    */
   #expectOwnFolder(name: string): void {
     if (!this.#ignoresCase) return

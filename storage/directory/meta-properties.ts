@@ -2,7 +2,7 @@ import type { Disk } from '../disk.js'
 import { LogError } from '../log/log-error.js'
 
 export const metaPropertiesName = 'meta.properties'
-/** The value of `version` while a restore writes the directory. Kafka and Ottla both refuse to start with it. */
+/** The `version` written during a restore. It keeps Kafka and Ottla from starting on an unfinished directory. */
 const restoringVersion = 'unfinished-restore'
 
 /** The content of `meta.properties`, which names the owner of a log directory. */
@@ -71,8 +71,8 @@ export function restoringClusterId(disk: Disk, directoryPath: string): string | 
 }
 
 /**
- * Throws LogError with the remedy if the directory belongs to another cluster or node. A cluster id of null is unknown
- * and not compared.
+ * Checks that the directory belongs to this cluster and node, and throws LogError otherwise. Ids that are null are not
+ * compared.
  */
 export function expectOwner(
   directoryPath: string,

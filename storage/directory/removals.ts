@@ -1,9 +1,9 @@
 import type { Disk } from '../disk.js'
 
-/** The log directory of the files to remove. */
+/** The part of a log directory that `Removals` uses. */
 export interface RemovalHost {
   readonly disk: Disk
-  /** Why the directory is offline, null while it is not. */
+  /** The error that took the directory offline; null while it is online. */
   readonly failure: Error | null
   /** Bytes that this process appended to files that are removed now. */
   bytesRemoved: number
@@ -17,11 +17,11 @@ interface Removal {
   readonly isFolder: boolean
   readonly appendedBytes: number
   readonly onGone: (() => void) | undefined
-  /** How often the removal was postponed. */
+  /** How many times the removal was postponed. */
   readonly retries: number
 }
 
-/** On Windows, a program that has a file open can prevent its removal. The removal is then tried again for an hour. */
+/** A blocked removal is retried every minute for an hour. On Windows, another program's open handle blocks it. */
 const RETRY_MS = 60_000
 const RETRIES_MAX = 60
 
@@ -30,11 +30,11 @@ const RETRIES_MAX = 60
  * added again, the earlier removal is cancelled, because it would delete the newer file too early.
  */
 export class Removals {
-  /** Called for each addition with the time at which it is due, ms since 1970. */
+  /** Called with the due time (ms since 1970) whenever a removal is scheduled. */
   onAdded: ((dueMs: number) => void) | null = null
   readonly #host: RemovalHost
   readonly #waiting = new Set<Removal>()
-  /** The removals that have not begun, by folder and path, so that a rename does not look at all of them. */
+  /** Pending removals, keyed by folder and then by path, so that a folder rename need not scan them all. */
   readonly #byFolder = new Map<string, Map<string, Removal>>()
   /** Resolves when the removals that have begun are over; null if none runs. */
   #running: Promise<void> | null = null

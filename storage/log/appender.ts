@@ -14,7 +14,7 @@ import type { AppendInfo, AppendOptions } from './log-types.js'
 import { RecentBatches } from './recent-batches.js'
 import type { Syncer } from './syncer.js'
 
-/** Staged appends are written at once when they reach one of these limits. */
+/** Staged appends are written immediately when they reach either limit. */
 const GATHERED_PIECES_MAX = 1024
 const GATHERED_BYTES_MAX = 64 * 1024 * 1024
 
@@ -65,7 +65,7 @@ export class Appender {
     return this.#bytes
   }
 
-  /** Stages complete, validated batches; see PartitionLog.appendGathered. */
+  /** Stages complete, validated batches in memory. The next `write` appends them to the file. */
   stage(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
     const { environment, isClosed, name } = this.#state
     if (environment.failure !== null) throw environment.offlineError()
@@ -79,7 +79,7 @@ export class Appender {
         ? this.#stageReplicated(buffer, start, end, options)
         : this.#stageAsLeader(buffer, start, end, options)
     } catch (error) {
-      // A rejected append has changed nothing. Any other error may have left it half done, so undo all that is staged.
+      // A rejected append changes nothing. Any other error may leave partial changes, so undo all staged batches.
       if (error instanceof LogError && error.code !== 'KAFKA_STORAGE_ERROR') throw error
       this.#undo(this.#state.active)
       throw environment.fail(`appending to ${this.#state.place.path}`, error)
@@ -133,7 +133,7 @@ export class Appender {
     this.#syncer.syncRolled()
   }
 
-  /** Call this after a truncation: the locations of recent batches and the producer state may be outdated. */
+  /** Discards cached append state, such as the positions of recent batches. Call this after a truncation. */
   forget(): void {
     this.recent.clear()
     this.#epoch = NO_EPOCH
@@ -194,7 +194,7 @@ export class Appender {
     let maxTimestamp = -1
     let count = 0
     let at = start
-    // Log matching: accept only batches of known epochs whose offsets follow the log end offset.
+    // Log matching: stop at a batch from a newer leader epoch, and reject offsets that go backwards.
     for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
       if (leaderEpochAt(buffer, at) > options.leaderEpoch) break
       const first = baseOffsetAt(buffer, at)
@@ -237,7 +237,7 @@ export class Appender {
     const { epochs } = this.#state
     this.#epochsBefore ??= epochs.entries()
     this.#epoch = epoch
-    // Old message formats have no epochs. After such a batch, the earlier epoch history is useless.
+    // Clear the epoch history at a legacy batch, which has no epoch and so invalidates the earlier entries.
     if (epoch < 0) epochs.clear()
     else epochs.assign(epoch, firstOffset)
   }
@@ -325,7 +325,7 @@ export class Appender {
       if (segment.file.size > segment.size) segment.file.truncate(segment.size)
       segment.forgetFrom(state.logEndOffset)
     } catch {
-      // The disk has failed. The next start finds the end of the log by recovery.
+      // Ignore the error: the disk has already failed, and recovery finds the log end at the next startup.
     }
   }
 }

@@ -35,7 +35,7 @@ export class EpochFile {
     return this.#history === null || (!this.#history.isDirty && this.#isSynced)
   }
 
-  /** All epochs of the checkpoint file, including those beyond the log end offset, which is not known yet. */
+  /** Returns all epochs in the checkpoint file, untruncated. Used before the log end offset is known. */
   readAllEntries(): readonly EpochEntry[] {
     this.#history ??= this.#log.environment.guarded(`reading ${this.#log.place.path}`, () => this.#load(Infinity))
     return this.#history.entries()

@@ -23,7 +23,7 @@ export class HeldSlice {
     return this.#segment === null
   }
 
-  /** The held bytes, which are valid until the next `fill`; null if there are none. */
+  /** The prefetched bytes, valid until the next `fill`; null if there are none. */
   get bytes(): Buffer | null {
     return this.#segment === null ? null : this.#buffer!.subarray(0, this.#length)
   }
@@ -32,10 +32,10 @@ export class HeldSlice {
     this.#segment = null
   }
 
-  /** Reads the located bytes in advance, and replaces the held slice. Throws like `PartitionLog.readInto`. */
+  /** Prefetches the bytes at a location, replacing the buffered slice. Throws like `PartitionLog.readInto`. */
   fill(log: PartitionLog, { segment, position, length: wanted, ...rest }: ReadLocation): void {
     this.clear()
-    // Reading a closed log or a removed segment would open its files again.
+    // Skip a closed log or a removed segment, because reading would reopen its files.
     if (segment === null || segment.isRemoved || log.isClosed) return
     const length = Math.min(wanted, segment.size - position, this.#bytesMax)
     if (length <= 0) return

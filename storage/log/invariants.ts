@@ -1,6 +1,6 @@
 /**
- * Invariants of a log. A violation is a bug, and going on could destroy records. Whatever comes from clients, peers or
- * files is checked earlier, and leads to an ordinary error. Messages are built only after a violation.
+ * Assertions about a log's state. A failed assertion is a bug, and continuing could destroy records. Bad input from
+ * clients, peers or files is rejected earlier with an ordinary error. Messages are built only on failure.
  */
 import { strict as assert } from 'node:assert'
 import type { Segment } from '../segment/segment.js'

@@ -14,7 +14,7 @@ export interface LogConfig {
   readonly indexIntervalBytes: number
   /** -1: keep forever. */
   readonly retentionMs: number
-  /** -1: no limit. */
+  /** `retention.bytes`; -1 means no limit. */
   readonly retentionBytes: number
   /** `cleanup.policy`. If both flags are false, only records below the log start offset are deleted. */
   readonly cleanupPolicy: { readonly delete: boolean; readonly compact: boolean }

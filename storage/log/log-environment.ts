@@ -76,7 +76,7 @@ export class LogEnvironment {
     this.cleanerOffsets = options.cleanerOffsets
   }
 
-  /** Why the directory is offline; null while it works. */
+  /** The error that took the directory offline; null while it is online. */
   get failure(): Error | null {
     return this.#failure
   }
@@ -117,7 +117,7 @@ export class LogEnvironment {
     }
   }
 
-  /** Whether the first `changes` creations and renames of partition folders are synced. */
+  /** Whether folder creations and renames are synced up to `changes`, a number returned by `namesChanged`. */
   areNamesSynced(changes: number): boolean {
     return changes <= this.#nameChangesSynced
   }

@@ -56,7 +56,7 @@ interface SegmentFiles {
 interface FolderContent {
   readonly segments: Map<number, SegmentFiles>
   readonly snapshots: number[]
-  /** Files of interrupted operations. */
+  /** Files left behind by interrupted operations. */
   readonly leftovers: string[]
 }
 
@@ -173,7 +173,7 @@ function listFolder(environment: LogEnvironment, path: string): FolderContent {
   return content
 }
 
-/** Whether a file suffix shows an interrupted operation. Metadata snapshots (`<offset>-<epoch>...`) never count. */
+/** Whether a suffix marks a leftover of an interrupted operation. Always false for metadata snapshot files. */
 function isLeftover(kind: string): boolean {
   if (kind.startsWith('-')) return false
   return (
@@ -192,9 +192,10 @@ function filesOf(content: FolderContent, offset: number): SegmentFiles {
 
 /**
  * Completes or undoes an interrupted compaction. Compaction writes `.cleaned` files, renames them to `.swap` when they
- * are complete, renames the old segments to `.deleted`, and gives the new ones their plain names. So `.cleaned` files
- * are removed, and `.swap` files replace the segments whose offsets they contain. A `.swap` file at or after a
- * `.cleaned` one belongs to an incomplete set.
+ * are complete, renames the old segments to `.deleted`, and finally drops the `.swap` suffix.
+ *
+ * This function deletes the `.cleaned` files and any `.swap` files at the same or a higher offset, which are
+ * incomplete. The other `.swap` files replace the segments that they cover.
  */
 function removeLeftovers(environment: LogEnvironment, place: LogPlace, content: FolderContent, notes: string[]): void {
   const { disk } = environment
@@ -284,8 +285,8 @@ function* rebuildMissingIndexes(
 }
 
 /**
- * The whole log lies below its start offset: somebody changed the files, or the checkpoint belongs to another log.
- * Sets all batches aside and continues at the start offset.
+ * Sets all batches aside and restarts the log at its start offset. Used when the log ends below its start offset, which
+ * means that the files were modified or that the checkpoint belongs to another log.
  */
 function resetToStart(state: LogState, options: LoadLogOptions): void {
   const reason = `the log ended before its start offset ${options.logStartOffset}`

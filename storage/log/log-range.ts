@@ -4,8 +4,8 @@ import type { ReadLocation } from './log-types.js'
 import { isOutdated, outdatedError } from './reader.js'
 
 /**
- * A located slice of a log that goes to a socket piece by piece, as fast as the peer reads. It holds neither memory nor
- * a descriptor. Each method throws LogError if the bytes have been truncated or deleted since they were located.
+ * A byte range of a log that is streamed to a socket at the peer's pace. It holds no buffer and no descriptor. Each
+ * method throws LogError if the range has since been truncated or deleted.
  */
 export class LogFileRange {
   readonly length: number
@@ -22,7 +22,7 @@ export class LogFileRange {
   send(socket: number, from: number): number {
     this.requireIntact()
     const { segment, position } = this.#location
-    // Using the file of a removed segment would leave it open.
+    // Skip a removed segment: accessing its file would reopen it and leak the descriptor.
     if (segment!.isRemoved) return 0
     return segment!.file.sendCached?.(socket, position + from, this.length - from) ?? 0
   }

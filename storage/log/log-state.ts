@@ -16,7 +16,7 @@ export interface LogStateOptions {
   readonly partition: number
   readonly topicId: string | null
   readonly config: LogConfig
-  /** In ascending order, at least one. */
+  /** The segments in offset order. There is always at least one. */
   readonly segments: Segment[]
   readonly logStartOffset: number
   readonly logEndOffset: number
@@ -46,9 +46,9 @@ export class LogState {
   logStartOffset: number
   /** The offset after the last readable record. The Appender raises it, and only a truncation lowers it. */
   logEndOffset: number
-  /** All records below this offset are synced; at most `logEndOffset`. A truncation must lower it first. */
+  /** All records below this offset are synced. Never above `logEndOffset`, so lower it before truncating. */
   recoveryPoint: number
-  /** An upper bound of the recovery point in the checkpoint file. Truncating below it must rewrite that file first. */
+  /** An upper bound on the checkpointed recovery point. Rewrite the checkpoint before truncating below it. */
   checkpointedRecoveryPoint: number
   /** The last offset known to be in the object store, or -1. Local retention keeps all later records. */
   highestRemoteOffset = -1
@@ -125,12 +125,12 @@ export class LogState {
     return this.epochFile.history
   }
 
-  /** The number of truncations so far. Asynchronous work compares it to detect that its records may have changed. */
+  /** Counts truncations. Asynchronous code compares it before and after waiting, to detect a truncation. */
   get truncations(): number {
     return this.#truncations
   }
 
-  /** Whether the log has changed since it was opened, so that closing it must write indexes and a snapshot. */
+  /** Whether the log has changed since it was opened. If so, closing it writes the indexes and a snapshot. */
   get isModified(): boolean {
     return this.#isModified
   }
@@ -149,7 +149,7 @@ export class LogState {
     for (const segment of this.#segments) segment.close()
   }
 
-  /** Marks the folder and the small files as unsynced, because the process that wrote them was killed. */
+  /** Marks the folder, the producer snapshots and the epoch file as unsynced, after an unclean shutdown. */
   markUnsynced(): void {
     this.folder.markUnsynced()
     this.snapshots.markUnsynced()
@@ -176,9 +176,9 @@ export class LogState {
   }
 
   /**
-   * Whether the log needs a line in the checkpoint of log start offsets. It does if it starts within its first segment,
-   * or if deleted segments could return after a crash. A log that is or was tiered always needs the line, because a
-   * tiered log without one is loaded with the start offset 0.
+   * Whether the log needs an entry in the log start offset checkpoint. An entry is needed if the log starts inside its
+   * first segment, or if deleted segments could reappear after a crash. A log that is or was tiered always needs an
+   * entry, because its start offset would otherwise be loaded as 0.
    */
   get hasOwnStart(): boolean {
     const { logStartOffset, segments, folder } = this

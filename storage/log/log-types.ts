@@ -4,7 +4,7 @@ import type { LogConfig } from './log-config.js'
 
 /** The origin of a batch. It decides who assigns offsets and how producers are checked. */
 export type AppendOrigin =
-  /** A producer: offsets are assigned here, and sequences are checked. */
+  /** Sent by a producer: the log assigns offsets and checks sequences. */
   | 'client'
   /** Fetched from the leader: the batches are appended unchanged. */
   | 'replication'
@@ -22,7 +22,7 @@ export interface AppendOptions {
   /** The broker's clock, ms since 1970. */
   readonly nowMs: number
   readonly origin: AppendOrigin
-  /** Accepts a batch above `max.message.bytes`: the assignment of a large group cannot be split. */
+  /** Skips the `max.message.bytes` check. Needed for a large group's assignment, which cannot be split. */
   readonly isUnlimited?: boolean
   /** The version of the transaction protocol (0, 1 or 2, KIP-890), for transaction markers. Default: 0. */
   readonly transactionVersion?: number
@@ -47,9 +47,9 @@ export interface AppendInfo {
   batchCount: number
   /** The producer had sent this batch before, so it was not appended again. */
   isDuplicate: boolean
-  /** `flush.messages` requires a `sync()` before the response. */
+  /** Whether `flush.messages` was reached, so that the caller must `sync()` before responding. */
   needsSync: boolean
-  /** The batches go through the queue of the directory, so the response must wait for `whenWritten()`. */
+  /** Whether the write was queued. If so, the response must wait for `whenWritten()`. */
   isQueued: boolean
 }
 
@@ -58,7 +58,7 @@ export interface ReadLocation {
   segment: Segment | null
   /** `Segment.truncations` when the slice was located. Reads of the slice fail once that has changed. */
   truncations: number
-  /** Bytes from the beginning of the segment file. */
+  /** The byte position in the segment file. */
   position: number
   /** Bytes to read. The last batch may be incomplete if `maxBytes` cuts it. */
   length: number
@@ -95,7 +95,7 @@ export interface AbortedTransaction {
   readonly lastStableOffset: number
 }
 
-/** One producer as DescribeProducers names it. */
+/** A producer's state, as reported by DescribeProducers. */
 export interface ActiveProducer {
   readonly producerId: number
   readonly producerEpoch: number
@@ -111,7 +111,7 @@ export interface RecoveryReport {
   readonly topic: string
   readonly partition: number
   readonly logEndOffset: number
-  /** The checked segments and bytes. */
+  /** The number of segments and bytes that recovery checked. */
   readonly scannedSegments: number
   readonly scannedBytes: number
   /** The truncated bytes, the removed segments and the reason; null if there was no damage. */
@@ -141,7 +141,7 @@ export interface CreateLogOptions {
   readonly config: LogConfig
   /** The broker's clock, ms since 1970. */
   readonly nowMs: number
-  /** A future replica, which will replace the log of another directory (AlterReplicaLogDirs). */
+  /** Whether this is a future replica, the target of a move between log directories (AlterReplicaLogDirs). */
   readonly isFuture?: boolean
   /** The first offset of a new log; 0 by default. */
   readonly startOffset?: number

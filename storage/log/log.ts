@@ -71,12 +71,12 @@ export class PartitionLog {
     return this.state.environment.io
   }
 
-  /** Whether all appends and other changes have reached the system, so that they survive the end of this process. */
+  /** Whether all changes have been handed to the operating system, so that they survive a process crash. */
   get isWritten(): boolean {
     return this.state.environment.io.isWritten(this.state.place.path)
   }
 
-  /** Resolves when the changes so far have reached the system. Rejects with KAFKA_STORAGE_ERROR. */
+  /** Resolves when all changes so far are written, though not yet synced. Rejects with KAFKA_STORAGE_ERROR. */
   whenWritten(): Promise<void> {
     const { environment, place } = this.state
     return environment.guardedAsync(`writing ${place.path}`, () => environment.io.whenWritten(place.path))
@@ -89,16 +89,16 @@ export class PartitionLog {
       try {
         return await environment.io.read(read)
       } catch (error) {
-        // The files of a deleted log may be gone, which is no failure of the disk.
+        // Do not treat a missing file as a disk failure if the log is closed: the log may have been deleted.
         throw this.isClosed && isMissing(error) ? this.state.closedError() : error
       }
     })
   }
 
   /**
-   * Loads what appends and the answers to fetches need: leader epochs, producer state and the end of the active
-   * segment. Returns null if they are loaded. Otherwise it reads them off the event loop, and the promise rejects with
-   * LogError if that fails. Without this call, their first use reads them on the event loop.
+   * Preloads the state that appends and fetches need: leader epochs, producer state and the end of the active segment.
+   * Returns null if everything is loaded. Otherwise reads off the event loop, and rejects with LogError on failure.
+   * State that is not preloaded is read on the event loop on first use.
    */
   prepare(): Promise<void> | null {
     return this.#preparer.prepare()
@@ -118,7 +118,7 @@ export class PartitionLog {
     return this.state.config
   }
 
-  /** The first offset of the partition. In a tiered log it may be only in the object store. */
+  /** The partition's first offset. In a tiered log, that record may exist only in the object store. */
   get logStartOffset(): number {
     return this.state.logStartOffset
   }
@@ -188,7 +188,7 @@ export class PartitionLog {
     return epochFile.isLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
   }
 
-  /** Why the directory is offline; null while it works. */
+  /** The error that took the log's directory offline; null while it is online. */
   get failure(): Error | null {
     return this.state.environment.failure
   }
@@ -317,7 +317,7 @@ export class PartitionLog {
     if (state.epochs.isDirty) state.environment.guarded(`writing ${state.place.path}`, () => state.epochFile.store())
   }
 
-  /** The size of the closed segments that have records above the highest remote offset. It reads no file. */
+  /** The total size of the inactive segments that are not fully uploaded yet. Does no I/O. */
   get uncopiedBytes(): number {
     const { segments, highestRemoteOffset } = this.state
     let bytes = 0
@@ -359,7 +359,7 @@ export class PartitionLog {
     truncateTo(this.state, this.#appender, this.#syncer, offset, cause)
   }
 
-  /** Removes all records and continues the log at `offset`. With a `cause`, they are set aside first. */
+  /** Removes all records and restarts the log at `offset`. If `cause` is given, sets the records aside first. */
   truncateFullyAndStartAt(offset: number, logStartOffset?: number, cause: SetAsideCause | null = null): void {
     truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, null, cause)
   }
@@ -405,7 +405,7 @@ export class PartitionLog {
     return (state.areProducersLoaded && state.epochFile.isLoaded) || state.environment.io.mode === 'inline'
   }
 
-  /** Loads the producer state and the leader epochs, the part of `prepare` that readers need. May throw ColdRead. */
+  /** Loads the state that readers need: producer state and leader epochs. May throw ColdRead. */
   loadHistory(): void {
     const { state } = this
     state.environment.guarded(`reading ${state.place.path}`, () => void [state.epochs, state.producers])
@@ -453,8 +453,8 @@ export class PartitionLog {
   }
 
   /**
-   * Takes over the verification guards and the producers' last batches from the log that this log replaces. This log
-   * may know fewer batches, because the copy of a tiered log starts from a snapshot with one batch per producer.
+   * Takes over the verification guards and each producer's recent batches from `other`, the log being replaced. The
+   * batches are needed because a copy of a tiered log starts from a snapshot, which has only one batch per producer.
    */
   adoptProducers(other: PartitionLog): void {
     if (!other.state.areProducersLoaded) return
@@ -468,7 +468,7 @@ export class PartitionLog {
     return this.state.areProducersLoaded ? this.state.producers.expire(nowMs, expirationMs) : 0
   }
 
-  /** Applies the new options from the next operation on. A log that is no longer tiered gives up its remote part. */
+  /** Updates the config for later operations. Disabling tiering moves the log start to the first local offset. */
   updateConfig(config: LogConfig): void {
     const { state } = this
     if (config.tiering == null) {
@@ -494,7 +494,7 @@ export class PartitionLog {
       await this.#syncer.sync()
       await this.#syncActive()
     } else {
-      // Sync the folder and the topic id, even if nothing was appended: the next start trusts them.
+      // Sync the folder and the topic id even without appends, because a clean startup assumes they are durable.
       await this.#syncer.sync()
     }
     this.release()

@@ -61,7 +61,7 @@ export class Preparer {
     const state = this.#state
     const { environment } = state
     const { io } = environment
-    // A closed log or an offline directory is no error here: the append or read that follows reports it.
+    // Ignore a closed log or an offline directory here. The following append or read reports the error.
     if (io.mode === 'inline' || state.isClosed || environment.failure !== null) return null
     const action = `reading ${state.place.path}`
     try {

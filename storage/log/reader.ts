@@ -12,7 +12,7 @@ export function readLocation(): ReadLocation {
   return { segment: null, truncations: 0, position: 0, length: 0, firstBatchOffset: 0, isRecent: false }
 }
 
-/** Whether the located bytes may have changed: their segment was truncated, or has lost its files. */
+/** Whether a read location is stale, because its segment was truncated, deleted or replaced. */
 export function isOutdated({ segment, truncations }: ReadLocation): boolean {
   return segment!.truncations !== truncations
 }

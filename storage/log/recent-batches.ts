@@ -1,4 +1,4 @@
-/** How far behind a consumer may be without an index lookup, in batches. */
+/** The number of batches remembered. A consumer that is further behind needs an index lookup. */
 const CAPACITY = 16
 const COLUMNS = 3
 const noRows = new Float64Array(0)

@@ -22,7 +22,7 @@ import type { RecoveryReport } from './log-types.js'
 const CHUNK_BYTES = 1024 * 1024
 /** A batch whose header claims more bytes than this counts as damaged. */
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
-/** After damage, this many bytes are searched for an intact batch. */
+/** How many bytes after a corrupt batch are searched for an intact batch. */
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
@@ -138,7 +138,7 @@ export class LogRecovery {
   *#scan(segment: Segment, isFirst: boolean): Generator<void, Damage | null, void> {
     const state = this.#state
     let position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
-    // The header at `position` may be damaged, but the log cannot end before the segment begins.
+    // Clamp the log end offset to the segment's base offset, because the header at `position` may be corrupt.
     state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
@@ -172,7 +172,7 @@ export class LogRecovery {
     return segment.file.readInto(this.#buffer, 0, Math.min(this.#buffer.length, left), position)
   }
 
-  /** Checks the complete batches in the buffer. Returns their size, or the damage. */
+  /** Checks the complete batches in the buffer. Returns their total size, or the first corruption found. */
   #checkChunk(segment: Segment, position: number, length: number): number | Damage {
     const buffer = this.#buffer
     let at = 0
@@ -258,7 +258,7 @@ export class LogRecovery {
       const header = segment.file.read(position, HEADER_BYTES_MAX)
       const isValid = completeSizeAt(header, 0, segment.size - position) > 0
       if (!isValid || lastOffsetAt(header, 0) !== indexedOffset) continue
-      // Remove this entry too, because checking its batch adds it again.
+      // Remove this index entry too. Recovery adds it back when it checks the batch.
       index.file.truncate(slot)
       this.#trustTimes(segment, indexedOffset)
       this.#findMaxTimestamp(segment, position)
@@ -308,7 +308,7 @@ export class LogRecovery {
     return baseOffsetAt(segment.file.read(position, HEADER_BYTES_MAX), 0)
   }
 
-  /** Whether no intact batch and no other segment follows the damage in segment `index`. */
+  /** Whether the corruption in segment `index` is at the log's end, with no intact batch or segment after it. */
   #isEnd(index: number, position: number): boolean {
     const { segments, logEndOffset } = this.#state
     const segment = segments[index]!
@@ -356,7 +356,7 @@ export class LogRecovery {
       bytes += later.size
       later.removeFiles()
     }
-    // Sync the folder: after another crash the removed segments could return and be taken for later records.
+    // Sync the folder. Otherwise the removed segments could reappear after a crash and be mistaken for newer data.
     if (removed.length > 0) state.environment.disk.syncDirectory(state.place.path)
     state.spliceSegments(index + 1, Infinity)
     segment.truncate(damage.position, state.logEndOffset)

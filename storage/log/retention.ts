@@ -10,22 +10,23 @@ type Reason = DeletedSegment['reason']
 
 /** The changes that retention would make to a log now. */
 export interface RetentionPlan {
-  /** The numbers of segments to delete for each reason, from the first segment on. */
+  /** Consecutive runs of segments to delete, oldest first, each with its reason. */
   readonly sweeps: { readonly reason: Reason; readonly count: number }[]
   /** The total number of segments to delete. */
   count: number
   /** Whether to roll the active segment, so that it can be deleted or copied to the object store. */
   rolls: boolean
-  /** Whether more copied segments could be deleted after `repairSnapshots` and a sync of the log. */
+  /** Whether more uploaded segments become deletable once `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
 }
 
 /**
- * Deletes the oldest segments: those below the log start offset and, if `cleanup.policy` has delete, those that exceed
- * `retention.bytes` or `retention.ms`. Keeps all segments above the high watermark. The log start offset moves along.
+ * Deletes the oldest segments and advances the log start offset. A segment is deleted if it is below the log start
+ * offset or, with `cleanup.policy=delete`, exceeds `retention.bytes` or `retention.ms`. Segments above the high
+ * watermark are always kept.
  *
- * A log that is copied to the object store follows `local.retention.*` instead, deletes only segments that are copied
- * completely, and keeps its start offset.
+ * A log that uploads to the object store uses `local.retention.*` instead. It deletes only fully uploaded segments, and
+ * keeps its start offset.
  */
 export function deleteOldSegments(
   state: LogState,
@@ -39,7 +40,7 @@ export function deleteOldSegments(
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
     // Sync the epochs first, because they cannot be rebuilt once the local batches are deleted.
     if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
-    // Keep one segment for appends.
+    // Roll first, so that the log always has an active segment.
     if (rolls) appender.roll(nowMs)
     for (const { reason, count } of sweeps) {
       deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
@@ -52,7 +53,7 @@ export function deleteOldSegments(
 export function planRetention(state: LogState, nowMs: number, highWatermark: number): RetentionPlan {
   const { config, environment, segments } = state
   const plan: RetentionPlan = { sweeps: [], count: 0, rolls: false, needsSync: false }
-  // An empty log has nothing to delete. Find that out without reading files.
+  // Return early for an empty log, to avoid reading its files.
   if (segments.length === 1 && state.active.size === 0) return plan
   const tiering = isCopying(state) ? config.tiering! : null
   let bytesLeft = state.size

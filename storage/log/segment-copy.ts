@@ -26,8 +26,8 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 }
 
 /**
- * Checks the producer snapshot behind each copied segment, and rebuilds it if it is missing or damaged. After local
- * retention has deleted the segment, only that snapshot knows its producers. Rejects with LogError.
+ * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
+ * segment, the producer state can only be loaded from that snapshot. Rejects with LogError.
  */
 export async function repairSnapshots(state: LogState): Promise<void> {
   const segments = [...state.segments]
@@ -114,7 +114,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   return read()
 }
 
-/** Whether the entries ascend and lie within a segment of this many offsets and bytes. */
+/** Whether the index entries ascend, with relative offsets below `offsets` and positions below `size`. */
 function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size: number): boolean {
   const ascends = (bytes: Buffer, step: number, first: number, read: typeof readInt32, limit: number): boolean => {
     let last = -1
@@ -160,7 +160,7 @@ class GuardedSegment {
       this.#expectIntact()
       return result
     } catch (error) {
-      // The files of a removed segment may be missing, which is no failure of the disk.
+      // Check for removal first, so that a removed segment's missing files are not treated as a disk failure.
       this.#expectIntact()
       throw environment.fail(`reading ${place.path}`, error)
     }

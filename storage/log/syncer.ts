@@ -11,15 +11,15 @@ interface Waiting {
 const done = Promise.resolve()
 
 /**
- * Syncs a log by group commit: one round serves all callers that wait, and callers during a round share the next one. A
- * round also syncs what the batches need (file names, topic id, leader epochs, aborted transactions) and then advances
+ * Syncs a log with group commit. One sync serves all waiting callers, and callers that arrive during a sync share the
+ * next one. Each sync also covers the file names, topic id, leader epochs and aborted transactions, and then advances
  * the recovery point.
  */
 export class Syncer {
   readonly #state: LogState
   #isRunning = false
   #waiting: Waiting | null = null
-  /** The scope of the pending background sync. Any sync that starts earlier does this work too. */
+  /** What the pending background sync must cover. If another sync starts first, it takes over this work. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The running round syncs up to this offset. */
   #target = 0
@@ -40,7 +40,7 @@ export class Syncer {
     if (this.#unflushedSinceMs === Infinity) this.#unflushedSinceMs = nowMs
   }
 
-  /** Resolves when all batches that were appended before the call are on the device. */
+  /** Resolves when all batches appended before the call are synced. */
   sync(): Promise<void> {
     const state = this.#state
     if (state.environment.failure !== null) return Promise.reject(state.environment.offlineError())
@@ -51,8 +51,8 @@ export class Syncer {
   }
 
   /**
-   * Schedules a background sync of rolled segments, truncations and new files. An error takes the directory offline and
-   * is not thrown here.
+   * Schedules a background sync of rolled segments, truncations and new files. If the sync fails, the directory goes
+   * offline; this call does not throw.
    */
   syncRolled(): void {
     if (this.#background === 'nothing') this.#background = 'rolled'
@@ -80,7 +80,7 @@ export class Syncer {
     return true
   }
 
-  /** Call this when the log is truncated, so that the running sync does not raise the recovery point too far. */
+  /** Keeps the running sync from raising the recovery point above `offset`. Call this when truncating the log. */
   lower(offset: number): void {
     this.#target = Math.min(this.#target, offset)
   }
@@ -145,7 +145,7 @@ export class Syncer {
     do await this.#syncNames()
     while (state.folder.areNamesDirty)
     state.snapshots.endSync()
-    // The epochs need a sync only if the recovery point advances. Recovery rebuilds all later epochs.
+    // Sync the epochs only if the recovery point advances. Recovery rebuilds the epochs beyond that point.
     if (this.#target > state.recoveryPoint) await state.epochFile.sync()
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target
@@ -188,8 +188,8 @@ export class Syncer {
 }
 
 /**
- * Ignores disk errors of a round without callers: the directory is offline, which is reported elsewhere. Other errors
- * are bugs and end the process.
+ * Swallows a background sync's disk error, which has already taken the directory offline. Rethrows any other error,
+ * because that is a bug.
  */
 function ignoreDiskError(error: unknown): void {
   if (!(error instanceof LogError)) throw error

@@ -32,7 +32,7 @@ export interface ClosedSegment {
 export interface SegmentIndexes {
   readonly offsetIndex: Buffer
   readonly timeIndex: Buffer
-  /** The producers at the end of the segment. */
+  /** The producer state snapshot at the end of the segment. */
   readonly producerSnapshot: Buffer
   /** `leader-epoch-checkpoint`, with the epochs from the log start to the end of the segment. */
   readonly leaderEpochs: Buffer

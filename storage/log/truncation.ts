@@ -15,8 +15,8 @@ import type { LocalBeginning } from './tiering-types.js'
  * {[0,9] [10,30] [31,39]} {[40,99]}   truncated to 31   {[0,9] [10,30]}
  * ```
  *
- * A tiered log has no producer state for offsets in its remote part. Truncated there, it continues at its start offset,
- * and the follower takes the state from the object store again.
+ * A tiered log has no producer state for offsets that exist only in the object store. Truncating to such an offset
+ * restarts the log at its start offset. The follower then reloads the state from the object store.
  *
  * With a `cause`, the removed records are set aside first.
  */
@@ -58,8 +58,8 @@ export function truncateTo(
     state.logStartOffset = Math.min(offset, state.logStartOffset)
     state.highestRemoteOffset = Math.min(offset - 1, state.highestRemoteOffset)
     if (state.epochs.truncateEnd(offset)) {
-      // A whole leader epoch was removed, so sync the truncation now. Otherwise a power failure could bring its batches
-      // back in front of newer batches, and recovery would not notice.
+      // Sync now, because the truncation removed a whole leader epoch. After a power failure, the removed batches could
+      // otherwise reappear before newer batches, and recovery would not detect it.
       active.syncTruncation()
       state.epochFile.write()
     }
@@ -123,7 +123,7 @@ function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void
   state.noteTruncation(offset)
 }
 
-/** Removes the segments above `offset` and syncs the folder. The newest goes first, so a crash leaves no gap. */
+/** Removes the segments above `offset`, newest first so that a crash leaves no gap. Then syncs the folder. */
 function removeSegmentsAbove(state: LogState, offset: number): void {
   const kept = Math.max(1, state.segmentIndexOf(offset) + 1)
   const removed = state.spliceSegments(kept, Infinity)

@@ -5,8 +5,9 @@ import type { ReadResult } from './log-types.js'
 import { isOutdated, readLocation } from './reader.js'
 
 /**
- * Runs `read`, which must be safe to repeat. If it needs cold data, the result is a promise, and `read` runs again when
- * that data is loaded. It suits lookups that read little, because all their data must fit the directory's small cache.
+ * Runs `read` without blocking on the disk. If `read` needs uncached data, returns a promise, loads the data and
+ * retries, so `read` must be safe to repeat. Use it only for small reads: the data must fit in the directory's read
+ * cache.
  */
 export function lookUp<T>(log: PartitionLog, read: () => T): T | Promise<T> {
   try {

@@ -22,7 +22,7 @@ export class ProducerEntry {
     this.producerId = producerId
   }
 
-  /** The last sequence of its last batch; -1 if no batch of this epoch is known. */
+  /** The last sequence that the producer appended; -1 if no batch of its current epoch is known. */
   get lastSequence(): number {
     return this.#count === 0 ? NO_SEQUENCE : this.#batches[this.#newest * COLUMNS]!
   }
@@ -92,7 +92,7 @@ export class ProducerEntry {
   }
 }
 
-/** Computes the first sequence of a batch from its last one. Sequences wrap around after 2^31 - 1. */
+/** Computes a batch's first sequence from its last sequence. Sequences wrap around after 2^31 - 1. */
 function firstOf(lastSequence: number, offsetDelta: number): number {
   if (lastSequence === NO_SEQUENCE) return NO_SEQUENCE
   return lastSequence >= offsetDelta ? lastSequence - offsetDelta : lastSequence - offsetDelta + 0x8000_0000

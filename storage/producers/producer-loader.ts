@@ -11,7 +11,7 @@ import { encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024
-/** At least this many bytes before a snapshot are searched for the last batches of its producers. */
+/** How far back from a snapshot, at minimum, the log is scanned for each producer's recent batches. */
 const RECALLED_BYTES_MIN = 256 * 1024
 /** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
 const INLINE_REPLAY_BYTES_MAX = 256 * 1024
@@ -109,7 +109,7 @@ async function replayOffLoop(
   log.producers = state
 }
 
-/** Applies a batch unless it ends before the offset `from`. `isWhole`: its records are in the buffer too. */
+/** Applies a batch to `state` unless it ends below `from`. `isWhole` is false if only its header was read. */
 function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
   const { buffer, at, position, size } = batch
   if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return

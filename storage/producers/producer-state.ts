@@ -22,7 +22,7 @@ interface DecidedTransaction {
  * the batches.
  */
 export class ProducerState {
-  /** All batches below this offset are included. */
+  /** The state reflects all batches below this offset. */
   endOffset: number
   /** The batch that `findDuplicate` has found. */
   duplicateBaseOffset = -1
@@ -50,7 +50,7 @@ export class ProducerState {
     return this.#entries.values()
   }
 
-  /** Adds an entry of a snapshot. Call `sortOpen` after the last one. */
+  /** Adds a producer from a snapshot. Call `sortOpen` after all producers are added. */
   load(entry: ProducerEntry): void {
     this.#entries.set(entry.producerId, entry)
     if (entry.transactionStart >= 0) this.#open.set(entry.transactionStart, entry.producerId)
@@ -105,14 +105,14 @@ export class ProducerState {
     return (this.#guards ??= new VerificationGuards()).take(request)
   }
 
-  /** Takes over the guards of `other`, which has the same batches. */
+  /** Takes over the verification guards of `other`. Both states must describe the same batches. */
   adoptGuards(other: ProducerState): void {
     this.#guards = other.#guards
   }
 
   /**
-   * Adds a batch with assigned offsets. Returns the transaction that it ends, if it is a marker. The caller adds
-   * aborted ones (`isAborted`) to their index.
+   * Applies a batch whose offsets are assigned. For a marker, returns the transaction that the marker ends. If that
+   * transaction was aborted, the caller must add it to the transaction index.
    */
   apply(buffer: Uint8Array, position: number): EndedTransaction | null {
     const producerId = batch.producerId(buffer, position)
@@ -138,7 +138,7 @@ export class ProducerState {
 
   #applyMarker(producerId: number, buffer: Uint8Array, position: number): EndedTransaction | null {
     this.#guards?.onMarker(producerId, batch.producerEpoch(buffer, position))
-    // Compaction may remove the record of a marker and keep the batch, because it has the epoch of the producer.
+    // The marker may be null: compaction can empty a marker batch but keep it for its producer epoch.
     const marker = readControlMarker(buffer, position)
     if (marker === null || (marker.type !== 'COMMIT' && marker.type !== 'ABORT')) return null
     const entry = this.#entries.get(producerId) ?? this.#add(producerId)
@@ -199,7 +199,7 @@ export class ProducerState {
     }))
   }
 
-  /** Removes producers that were inactive for `expirationMs` or longer and have no open transaction, and old guards. */
+  /** Removes expired guards, and producers that have been idle for `expirationMs` with no open transaction. */
   expire(nowMs: number, expirationMs: number): number {
     this.#guards?.expire(nowMs, expirationMs)
     const before = this.#entries.size
@@ -253,7 +253,7 @@ function isOpen(entry: ProducerEntry | undefined, producerEpoch: number): boolea
   return entry !== undefined && entry.transactionStart >= 0 && entry.epoch === producerEpoch
 }
 
-/** The first batch of a transaction needs the guard with which the transaction was verified (KIP-890). */
+/** Checks that a transaction's first batch comes with a valid verification guard (KIP-890). */
 function checkTransaction(
   entry: ProducerEntry | undefined,
   guard: VerificationGuard | undefined,
@@ -298,8 +298,9 @@ function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, o
 
 /**
  * Invariant: no duplicate or reordered records.
- * Accepts only the next sequence. Duplicates were recognized before. After 2^31 - 1 comes 0. A new epoch starts with 0.
- * If the log does not know the producer, any sequence is accepted.
+ *
+ * Checks that a batch has the producer's next sequence; duplicates have already been handled. Sequences wrap from 2^31
+ * - 1 to 0, and restart at 0 in a new epoch. An unknown producer may use any sequence.
  */
 function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: number): void {
   if (entry.epoch === batch.NO_PRODUCER_EPOCH) return

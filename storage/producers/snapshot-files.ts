@@ -10,7 +10,7 @@ export class SnapshotFiles {
   #offsets: number[]
   /** The snapshots that the next sync must include. */
   #unsynced: number[] = []
-  /** The snapshots of the running sync. They stay in this list until the folder is synced too. */
+  /** The snapshots being synced. They stay in this list until the folder is synced too. */
   #syncing: readonly number[] = []
   /** The subset of `#offsets` that is known to be valid. A crash may have damaged any other snapshot. */
   readonly #intact = new Set<number>()
@@ -64,7 +64,7 @@ export class SnapshotFiles {
       const offset = this.#offsets[index]!
       if (offset > endOffset) continue
       const path = this.pathOf(offset)
-      // The file may have been removed by hand.
+      // Tolerate a missing file, which an operator may have deleted.
       const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
       if (state !== null) {
         this.#intact.add(offset)
@@ -104,8 +104,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Like `remove`, but renames the files now and removes them after `file.delete.delay.ms`: removing a file
-   * may take milliseconds, during which no records are written.
+   * Like `remove`, but only renames the files now, and deletes them after `file.delete.delay.ms`. Deleting a file
+   * immediately could block appends for milliseconds.
    */
   discard(isObsolete: (offset: number) => boolean, nowMs: number): boolean {
     const { disk, removals } = this.#log.environment

@@ -1,4 +1,4 @@
-/** How many guards a log keeps. Beyond that, it drops the oldest one, and its producer has to send the batch again. */
+/** The maximum number of guards per log. Above it, the oldest guard is dropped and its producer must retry. */
 const GUARDS_MAX = 20_000
 
 /** Describes the first batch of a transaction in a partition, which the leader has to verify. */
@@ -7,16 +7,16 @@ export interface VerificationRequest {
   readonly producerEpoch: number
   /** The first sequence of the batch; -1 if it has none, as in an offset commit. */
   readonly baseSequence: number
-  /** The coordinator adds the partition to the transaction, because the client uses transaction version 2. */
+  /** Whether verification also adds the partition to the transaction, as in transaction version 2. */
   readonly addsPartition: boolean
-  /** The epoch of the leader that asks the coordinator. */
+  /** The partition's leader epoch when verification starts. */
   readonly leaderEpoch: number
   /** The broker's clock, ms since 1970. */
   readonly nowMs: number
 }
 
 /**
- * Permission for a producer to start a transaction in a log (KIP-890). Fenced producers write nothing: the leader takes
+ * A token that lets a producer start a transaction in a log, and keeps fenced producers out (KIP-890). The leader takes
  * a guard, asks the transaction coordinator whether the partition belongs to the open transaction, and appends the
  * batch with the guard. A marker that arrives in the meantime removes the guard, so the batch is rejected:
  *

@@ -17,18 +17,18 @@ interface Piece {
 
 /** One system call writes at most this many pieces. */
 const PIECES_MAX = 512
-/** Only appends of at least this size use a pooled buffer. Smaller appends would waste most of it. */
+/** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
 /** A fast directory writes a backlog of up to this size on the event loop, to get back to inline appends. */
 const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /**
- * A file of a queued directory, as its callers see it. All handles of the file share this.
+ * The in-memory view of a file, including queued appends (the pieces). All handles of the file share it.
  *
- *   |------ stored: in the file of the system ------|-- piece --|-- piece --|
+ *   |------ stored: already written to the OS ------|-- piece --|-- piece --|
  *   0                                          stored.size                 size
  *
- * Each change updates this view at once, and adds the operation that makes it real to the lane of the folder.
+ * Each change updates this view immediately, and queues the matching disk operation in the folder's lane.
  */
 export class FileState {
   /** The file name after all queued renames. */
@@ -67,7 +67,7 @@ export class FileState {
 
   /* ---- Reads ---- */
 
-  /** Reads stored and queued bytes. At uncached data, it may throw ColdRead, or stops if `isCachedOnly` is set. */
+  /** Reads written and queued bytes. On a cache miss, stops early if `isCachedOnly`; else may throw ColdRead. */
   read(target: Uint8Array, offset: number, wanted: number, position: number, isCachedOnly = false): number {
     const { stored } = this
     const length = Math.max(0, Math.min(wanted, this.size - position))
@@ -232,7 +232,7 @@ export class FileState {
     this.stored.modifiedMs = Number.NaN
   }
 
-  /** Adds a sync that the later operations of the folder wait for. */
+  /** Queues a sync. The folder's later operations wait for it. */
   syncInOrder(): void {
     this.#change('sync', () => this.stored.use(file => file.sync()))
   }

@@ -16,14 +16,14 @@ export interface FolderRules {
 export type FolderEntry = FileState | FolderState
 
 /**
- * A folder of a queued directory, as its callers see it. It is listed once, while the directory is loaded, and from
- * then on its names are kept in memory. Asking the system whether a name exists would be wrong while operations are in
- * the queue. It would also block, because a stalled operation holds the lock of its folder.
+ * The in-memory view of a folder, including the effects of queued operations. The folder is listed only once, when the
+ * log directory is loaded. Asking the file system later would miss queued changes. It could also block, because a
+ * stalled operation holds the kernel's lock on the folder.
  */
 export class FolderState {
   /** The folder name after all queued renames. */
   name: string
-  /** Hides the folder during its removal, because a change of it would fail and take the directory offline. */
+  /** Hides the folder while it is being removed. A write to it would fail and take the directory offline. */
   isBeingRemoved = false
   readonly stored: StoredName
   readonly lane: FolderLane

@@ -15,11 +15,11 @@ export interface QueueContext {
   readonly now: () => number
   /** Time since 1970, ms. */
   readonly wallTime: () => number
-  /** Reads throw ColdRead instead of waiting for the device. */
+  /** Whether reads must throw ColdRead instead of blocking on the disk. */
   readonly mustNotWait: boolean
   /** Appends may run on the event loop. */
   readonly isFast: boolean
-  /** Reports an append on the event loop. */
+  /** Reports the start and end time of an append that ran on the event loop. */
   onInlineAppend(startedAt: number, endedAt: number): void
 }
 

@@ -8,8 +8,8 @@ import { QueuedFile } from './queued-file.js'
 type Space = ReturnType<Disk['space']>
 
 /**
- * The disk of one log directory whose changes go through a queue: see DirectoryIo. Each call updates the names and
- * contents in memory, so that later calls see its effect, and adds its operations to the lane of their folder.
+ * A `Disk` that queues all changes to one log directory. Each call first updates an in-memory view of names and
+ * contents, so that later calls see its effect. It then adds the disk operations to the folder's queue (its lane).
  */
 export class QueuedDisk implements Disk {
   readonly root: FolderState
@@ -230,12 +230,12 @@ export class QueuedDisk implements Disk {
       await this.#context.queue.whenWritten(folder.lane)
       await folder.lane.shares.sync.run(() => this.#removeStored(folder))
     } catch (error) {
-      // The folder is still there, and the caller may try again.
+      // The removal failed, so make the folder visible again. The caller may retry.
       folder.isBeingRemoved = false
       folder.stored.name ??= folder.name
       throw error
     }
-    // The name stays taken until now, so that no new folder is created while the old one is being removed.
+    // Release the name only now, so that it cannot be reused while the old folder is being removed.
     this.#parentOf(path)?.delete(folder.name)
   }
 

@@ -38,7 +38,7 @@ const READERS_MAX = 32
 const METADATA_READERS_MAX = 4
 /** After this many cache misses, `read` assumes that its data does not fit the cache, and blocks instead. */
 const LOADS_MAX = 256
-/** The cache is emptied when it has had no new block for this long. */
+/** The read cache is cleared when no block has been added for this long. */
 const CACHE_IDLE_MS = 10_000
 
 const done = Promise.resolve()
@@ -129,12 +129,12 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   /**
-   * Whether appends may run on the event loop now. They may not while the metadata log or a checkpoint is synced: a
-   * sync commits the file system's journal, and an append during that commit would wait for the device.
+   * Whether appends may currently run on the event loop. False while the metadata log or a checkpoint is being synced:
+   * a sync commits the file system's journal, which would block the append.
    */
   get isFast(): boolean {
     if (this.mode !== 'adaptive' || this.isSlow) return false
-    // Syncing a whole segment delays other syncs and probes even on a fast device, so ignore them meanwhile.
+    // Skip the checks below during a segment sync, which delays other syncs and probes even on a fast device.
     if (this.#data.sync.size > 0) return true
     if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
     // Queue appends as soon as a probe is late, before `isSlow` is set. A false alarm costs little.

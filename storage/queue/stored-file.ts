@@ -10,8 +10,8 @@ const BLOCK_BYTES_MIN = 16 * 1024
 const BLOCK_BYTES_MAX = 1024 * 1024
 const PAGE_BYTES = 4096
 /**
- * If the operating system cannot tell whether bytes are cached, they count as cached for one to four times this
- * duration after their write. That is safe, because Linux keeps written pages for at least 30 s.
+ * If the OS cannot report what is cached, bytes are assumed to stay cached for 1 to 4 times this duration after they
+ * are written. That is safe, because Linux keeps written pages for at least 30 s.
  */
 const RECENT_MS = 5000
 
@@ -20,7 +20,7 @@ export class StoredFile {
   readonly name: StoredName
   /** The number of written bytes that no queued truncation will remove; -1 until the file was measured. */
   size: number
-  /** The last modification, ms since 1970; NaN while it is not known. */
+  /** The modification time, ms since 1970; NaN if it is unknown. */
   modifiedMs = Number.NaN
   /**
    * Whether a caller has opened the file as read-only. If so, the shared descriptor falls back to read-only when write
@@ -48,7 +48,7 @@ export class StoredFile {
     this.size = name === null ? 0 : -1
   }
 
-  /** The open file; null if opening it would need a system call. */
+  /** The open file; null if it is not currently open. Never opens the file. */
   get file(): File | null {
     if (this.#file?.isEvicted === true) this.closeDescriptor()
     return this.#file
@@ -69,12 +69,12 @@ export class StoredFile {
     if (file !== null) this.#close(file)
   }
 
-  /** Closes a file on a thread, because that may block. Errors are ignored: writes and syncs report their own. */
+  /** Closes a file off the event loop. Ignores errors, because failed writes and syncs are reported separately. */
   readonly #close = (file: File): void => {
     this.#lane.shares.sync.run(() => this.#context.threads.close(file)).catch(() => {})
   }
 
-  /** Creates the file under `name`, or empties the file that has the name. */
+  /** Creates the file `name`, or truncates it if it exists. */
   async create(name: string): Promise<void> {
     const { threads } = this.#context
     const file = await threads.open(this.name.pathOf(name), { create: true })
@@ -157,7 +157,7 @@ export class StoredFile {
     })
   }
 
-  /** Returns the last modification. May throw ColdRead. */
+  /** Returns the modification time. May throw ColdRead. */
   modifiedTime(): number {
     if (!Number.isNaN(this.modifiedMs)) return this.modifiedMs
     if (this.#context.mustNotWait) throw this.#coldRead(() => this.#stat())

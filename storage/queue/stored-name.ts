@@ -2,8 +2,8 @@ import { isMissing } from '../disk.js'
 import { missingError } from './queue-context.js'
 
 /**
- * The name that a file or folder has on the disk now. It lags behind the name that callers see while a rename is in the
- * queue. Reads do not go through the queue, so they use this class to find the file while it may be renamed.
+ * The current on-disk name of a file or folder. While a rename is queued, callers already see the new name but the disk
+ * still has the old one. Reads bypass the queue, so they use this class to find the file.
  */
 export class StoredName {
   /** The name on the disk; null before the file is created and after it is removed. */
@@ -25,7 +25,7 @@ export class StoredName {
     return this.pathOf(this.name)
   }
 
-  /** Whether this process has removed the file or its folder, or has yet to create it. */
+  /** Whether the file is absent from the disk: not created yet, or removed (alone or with its folder). */
   get isAbsent(): boolean {
     return this.name === null || this.#parent?.isAbsent === true
   }
@@ -68,8 +68,8 @@ export class StoredName {
   }
 
   /**
-   * Calls `use` with the path. If a rename began in the meantime, the path may have led to another file. Then the
-   * result goes to `discard`, and `use` is called again.
+   * Calls `use` with the file's on-disk path. If a rename starts during the call, `use` may have accessed the wrong
+   * file. In that case its result is passed to `discard` and the call is retried.
    */
   async use<T>(use: (path: string) => Promise<T>, discard?: (result: T) => void): Promise<T> {
     for (;;) {

@@ -1,6 +1,6 @@
 import { Limiter } from './limiter.js'
 
-/** Runs operations of one kind off the event loop, a limited number at a time, and knows how long they take. */
+/** Runs one kind of disk operation off the event loop with limited concurrency, and times each operation. */
 export class ThreadShare {
   readonly #limiter: Limiter
   readonly #now: () => number
@@ -19,7 +19,7 @@ export class ThreadShare {
     return this.#starts[0] ?? Infinity
   }
 
-  /** Operations that wait or run. */
+  /** The number of queued and running operations. */
   get size(): number {
     return this.#limiter.waiting + this.#limiter.running
   }
@@ -39,7 +39,7 @@ export class ThreadShare {
   }
 }
 
-/** The threads of a directory, or of the metadata log in it. */
+/** The concurrency limiters for a log directory's disk operations. The metadata log has its own set. */
 export interface ThreadShares {
   readonly write: ThreadShare
   readonly read: ThreadShare

@@ -21,7 +21,7 @@ interface Outcome {
   readonly reject: (error: Error) => void
 }
 
-/** The operations of one folder. They run one at a time, in their order. Only WriteQueue changes a lane. */
+/** The queue of one folder's operations. They run one at a time, in order. Only WriteQueue modifies a lane. */
 export class FolderLane {
   readonly shares: ThreadShares
   /** Whether the lane is exempt from barriers. That is true only for the metadata log. */
@@ -31,7 +31,7 @@ export class FolderLane {
   /** The number of queued operations. `isLong` is set above `SHORT_LANE_MAX`, and cleared when the lane is empty. */
   length = 0
   isLong = false
-  /** The last barrier for which the lane waits or has waited. */
+  /** The most recent barrier that this lane had to wait for. */
   barrier: Promise<void> | null = null
 
   constructor(shares: ThreadShares, isIndependent: boolean) {
@@ -40,10 +40,10 @@ export class FolderLane {
   }
 }
 
-/** The queue is full at one of these limits, and has room again at half of both. */
+/** The queue is full when it reaches either limit. It has room again when both counts have dropped to half. */
 const BYTES_MAX = 32 * 1024 * 1024
 const OPERATIONS_MAX = 16_384
-/** A lane with up to this many operations has priority. That covers an append, but not a segment roll. */
+/** Lanes with at most this many operations get priority. An append stays within the limit; a segment roll does not. */
 const SHORT_LANE_MAX = 3
 
 const done = Promise.resolve()
@@ -63,7 +63,7 @@ export class WriteQueue {
   /** Operations that wait or run, and the bytes that they hold. */
   operations = 0
   bytes = 0
-  /** Why the queue has stopped; null while it works. */
+  /** The error that stopped the queue; null while the queue is running. */
   failure: Error | null = null
   readonly #onFailure: (error: Error) => void
   readonly #busy = new Set<FolderLane>()
@@ -104,7 +104,7 @@ export class WriteQueue {
     this.#push(lane, operation, bytes)
   }
 
-  /** Adds `bytes` to a queued operation. Returns false unless it is the last in its lane and has not started. */
+  /** Grows a queued operation by `bytes`. Succeeds only if it is the last in its lane and has not started. */
   tryExtend(lane: FolderLane, operation: QueuedOperation, bytes: number): boolean {
     const { last } = lane
     if (last?.operation !== operation || last.isStarted || this.#owesBarrier(lane)) return false
@@ -134,7 +134,7 @@ export class WriteQueue {
     barrier.then(pass, pass)
   }
 
-  /** Resolves when the operations that the lane has now have completed. */
+  /** Resolves when all operations currently in the lane have completed. */
   whenWritten(lane: FolderLane): Promise<void> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
@@ -147,7 +147,7 @@ export class WriteQueue {
     return handled(Promise.all(lanes.map(lane => this.whenWritten(lane))))
   }
 
-  /** Drops all operations that have not started, and rejects all that wait for them. */
+  /** Drops all operations that have not started, and rejects the promises waiting for them. */
   stop(reason: Error): void {
     if (this.failure !== null) return
     this.failure = reason

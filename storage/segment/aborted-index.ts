@@ -95,7 +95,7 @@ export class AbortedIndex {
     return this.#open().sync()
   }
 
-  /** Marks the file as unsynced. A process that was killed wrote it, so it may not be on the device. */
+  /** Marks the file as needing a sync. Used after an unclean shutdown. */
   markUnsynced(): void {
     this.#isDirty = true
   }

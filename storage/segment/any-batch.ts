@@ -14,7 +14,7 @@ import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.
 
 /* Reads batches of any message format in segment files. All functions except `isIntactAt` need only the header. */
 
-/** How many bytes of a batch these functions read. Old messages may be shorter. */
+/** The maximum number of header bytes that this module reads. A legacy message may be shorter. */
 export const HEADER_BYTES_MAX = BATCH_HEADER_BYTES
 
 /** The size of the smallest batch. */

@@ -4,8 +4,8 @@ import type { OffsetIndex } from './offset-index.js'
 import type { TimeIndex } from './time-index.js'
 
 /**
- * The new indexes of a segment while they are rebuilt off the event loop. The segment keeps its old ones until the
- * draft is complete, because a part of a time index would make the segment look older than it is.
+ * Collects a segment's new index entries during a background rebuild. The old indexes stay in use until the rebuild is
+ * complete, because a partial time index would make the segment look older than it is.
  */
 export class IndexDraft {
   maxTimestamp = -1

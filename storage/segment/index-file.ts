@@ -25,7 +25,7 @@ const PENDING_FIRST = 8
  */
 export class IndexFile {
   readonly entryBytes: number
-  /** The place that `push` reserved for an entry, valid until the next call. */
+  /** The buffer and position at which to write the entry after `push`. Valid until the next call. */
   buffer: Buffer = noBytes
   at = 0
   /** The range of entries on the page that was read last. Both are 0 if no page was read. */
@@ -59,7 +59,7 @@ export class IndexFile {
     return this.#pendingCount
   }
 
-  /** All entries are in the file and on the device. */
+  /** Whether all entries are written and synced. */
   get isAtRest(): boolean {
     return this.#pendingCount === 0 && !this.#isDirty
   }
@@ -91,7 +91,7 @@ export class IndexFile {
     return page
   }
 
-  /** Reads all entries off the event loop. `count` must have been read before, and the index must not change. */
+  /** Reads all entries off the event loop. Access `count` first, and do not change the index during the read. */
   async readAll(): Promise<Buffer> {
     const storedBytes = this.#stored * this.entryBytes
     const bytes = Buffer.allocUnsafeSlow(this.count * this.entryBytes)
@@ -200,7 +200,7 @@ export class IndexFile {
     }
   }
 
-  /** The file has entries followed by zeros. Searches for the first entry that is all zeros. */
+  /** Excludes the file's trailing zeros from the entry count, by binary search for the first all-zero entry. */
   #skipZeros(): void {
     let low = 0
     let high = this.#stored - 1

@@ -1,7 +1,7 @@
 /** The range of cache keys for each owner. No index file has this many pages. */
 const PAGES_PER_OWNER = 0x40_0000
 
-/** Reads `target` from `position` of the file. */
+/** Fills `target` with the file's bytes from `position` on. */
 export type PageReader = (target: Buffer, position: number) => void
 
 /**
@@ -23,15 +23,15 @@ export class IndexPageCache {
   }
 
   /**
-   * Returns a cached page if it has at least `bytes` bytes: it may have been read when the file was shorter. Valid
-   * until the next call.
+   * Returns a cached page, valid until the next call. Returns null if the page is missing or shorter than `bytes`,
+   * which happens if the file has grown since the page was read.
    */
   peek(owner: number, page: number, bytes: number): Buffer | null {
     const cached = this.#pages.get(owner * PAGES_PER_OWNER + page)
     return cached !== undefined && cached.length >= bytes ? cached : null
   }
 
-  /** Reads and caches a page of `bytes` bytes at `position` of the file. Valid until the next call. */
+  /** Reads and caches a page of size `bytes` at file `position`. The result is valid until the next call. */
   load(owner: number, page: number, position: number, bytes: number, read: PageReader): Buffer {
     const key = owner * PAGES_PER_OWNER + page
     this.#pages.delete(key)

@@ -48,23 +48,23 @@ const REBUILD_BYTES = 64 * 1024
 const REBUILD_STEP_BYTES = 4 * 1024 * 1024
 
 /**
- * One segment: a log file and its indexes. Files are opened when they are needed, so an idle segment holds no
- * descriptors.
+ * One segment: a log file and its indexes. Files are opened on demand, so an idle segment holds no descriptors.
  *
- * Names are reused: after a truncation or a compaction, another segment has the same base offset, and in the end the
- * same `.deleted` name. So a segment gives up its files before they are removed or replaced, and then opens none.
+ * After a truncation or a compaction, a new segment can have the same base offset and thus the same file names,
+ * including the `.deleted` names. So `giveUpFiles` must be called before a segment's files are removed or replaced. It
+ * keeps the old segment from opening the new segment's files.
  */
 export class Segment implements IndexOwner {
   readonly baseOffset: number
   size: number
-  /** How many bytes of the log file are on the device. */
+  /** How many bytes of the log file are synced. */
   syncedSize: number
   readonly createdMs: number
   /** `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity before the first append. */
   appendMark = -Infinity
   /** Bytes that this process appended, including truncated ones. */
   appendedBytes = 0
-  /** Whether the segment has left the log. Reads that were located earlier still work until `giveUpFiles`. */
+  /** Whether the segment was removed from the log. Reads already under way still work until `giveUpFiles`. */
   isRemoved = false
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
@@ -116,7 +116,7 @@ export class Segment implements IndexOwner {
     return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
   }
 
-  /** Returns the path of one of the segment's files. Throws ENOENT after `giveUpFiles`, as names are reused. */
+  /** Returns the path of a segment file. Throws ENOENT after `giveUpFiles`: another segment may own the path. */
   pathOf(suffix: string): string {
     const path = `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
     if (!this.#hasFiles) throw movedError(path)
@@ -139,7 +139,7 @@ export class Segment implements IndexOwner {
     void [this.file.size, this.offsetIndex.count, this.timeIndex.lastTimestamp, this.maxTimestamp, this.firstTimestamp]
   }
 
-  /** Loads the data that a truncation to `offset` will read into the cache. */
+  /** Preloads the cache with the data needed for a truncation to `offset`. */
   loadForTruncation(offset: number): void {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.offsetIndex.slotOf(offset - 1)
@@ -154,7 +154,7 @@ export class Segment implements IndexOwner {
     return lastOffset - this.baseOffset <= RELATIVE_OFFSET_MAX
   }
 
-  /** Increases with each truncation and with `giveUpFiles`. A change invalidates all located slices. */
+  /** Incremented by each truncation and by `giveUpFiles`. A change invalidates earlier results of `locate`. */
   get truncations(): number {
     return this.#truncations
   }
@@ -289,7 +289,7 @@ export class Segment implements IndexOwner {
       }
       const end = await scanHeaders(this, 0, add)
       if (end === -1 || truncations !== this.#truncations || this.isRemoved) return
-      // These batches were appended since the scan has ended.
+      // Add the batches that were appended after the scan ended.
       for (const cursor = this.#cursorAt(end); cursor.next(); ) draft.add(cursor)
       draft.writeTo(this.offsetIndex, this.timeIndex)
       this.setTimestamps(draft.maxTimestamp, draft.maxTimestampOffset, draft.bytesSinceEntry)
@@ -368,12 +368,12 @@ export class Segment implements IndexOwner {
     return this.#hasAbortedIndex
   }
 
-  /** Adds the aborted transactions in [from, to) to `found`. Returns true if later segments have no more. */
+  /** Adds the aborted transactions in [from, to) to `found`. Returns true if later segments can be skipped. */
   collectAborted(from: number, to: number, found: AbortedTransaction[]): boolean {
     return this.#hasAbortedIndex && this.aborted.collect(from, to, found)
   }
 
-  /** Completes the indexes when the segment becomes inactive: adds the greatest timestamp and writes them out. */
+  /** Adds the max timestamp to the time index and flushes the indexes. Called when the segment becomes inactive. */
   seal(): void {
     if (this.size > 0 && this.maxTimestamp >= 0)
       this.timeIndex.maybeAppend(this.#maxTimestamp, this.#maxTimestampOffset)
@@ -391,13 +391,13 @@ export class Segment implements IndexOwner {
     if (this.#hasAbortedIndex) this.aborted.markUnsynced()
   }
 
-  /** Syncs the batches, and with `withIndexes` also the written index entries. */
+  /** Syncs the log file. If `withIndexes` is set, also syncs the index files. */
   async sync(withIndexes: boolean): Promise<void> {
     if (this.isRemoved) return
     const size = this.size
     const truncations = this.#truncations
     try {
-      // Start each sync in an async function, so that a synchronous throw leaves no other rejection unhandled.
+      // Wrap each call in an async function. A synchronous throw would leave the earlier promises unhandled.
       const runs: (() => Promise<void>)[] = []
       if (this.syncedSize < size) runs.push(() => this.file.sync())
       if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())
@@ -409,7 +409,7 @@ export class Segment implements IndexOwner {
       if (this.isRemoved) return
       throw error
     }
-    // After a truncation in the meantime, the synced bytes may have been replaced.
+    // Do not record the sync if the segment was truncated meanwhile: the synced bytes may have been replaced.
     if (truncations !== this.#truncations) return
     this.#isTruncationUnsynced = false
     this.syncedSize = Math.max(this.syncedSize, size)
@@ -455,7 +455,7 @@ export class Segment implements IndexOwner {
     this.close()
   }
 
-  /** Closes the log file, and the indexes unless they have entries that are not written yet. */
+  /** Closes the log file. Also closes the indexes if all their entries are written and synced. */
   closeIdleFiles(): void {
     this.#file?.close()
     this.#file = null
@@ -475,7 +475,7 @@ export class Segment implements IndexOwner {
     this.#abortedIndex = null
   }
 
-  /** Reads the greatest timestamp from the last entry of the time index, which sealing has added. */
+  /** Reads the max timestamp from the time index's last entry, which `seal` wrote. */
   #loadMaxTimestamp(): void {
     const count = this.timeIndex.count
     this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)

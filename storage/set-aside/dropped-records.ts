@@ -5,7 +5,7 @@ import type { KeptFile } from './write-entry.js'
 
 /** The point at which a log is truncated, and the offsets that it loses. */
 export interface TruncationPoint {
-  /** The index of the last segment that stays, and the size that it will have. */
+  /** The index of the last remaining segment, and its size after the truncation. */
   readonly index: number
   readonly position: number
   readonly startOffset: number
@@ -29,7 +29,7 @@ export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsi
   add(state, files, Math.max(cut.startOffset, state.logStartOffset), cut.endOffset, cause)
 }
 
-/** Sets all records from `startOffset` on aside. Segments are hard-linked, so the caller must remove them next. */
+/** Sets aside all records from `startOffset`. This hard-links the segments; the caller must then delete them. */
 export function setAllAside(state: LogState, cause: SetAsideCause, startOffset = state.localStartOffset): void {
   const files = startOffset < state.logEndOffset ? segmentFiles(state, 0) : []
   add(state, files, startOffset, state.logEndOffset, cause)

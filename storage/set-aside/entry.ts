@@ -8,8 +8,8 @@
  *       00000000000000000100.log         a whole segment, linked
  *     orders-1.1767225600003.part/       being written or being removed
  *
- * Kafka dictates the name of the outer folder. It refuses to start if a folder is not named like a partition, and it
- * opens, recovers and may truncate every other one, even with `-stray`. It skips only those of `__cluster_metadata`.
+ * The outer folder is named so that Kafka ignores it. Kafka refuses to start unless each folder is named like a
+ * partition. It recovers and may truncate all partition folders, even strays, except those of `__cluster_metadata`.
  */
 import { isMissing } from '../disk.js'
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
@@ -27,8 +27,8 @@ export interface SetAsideCause {
   /** A clause for the operator, such as "the leader does not have them". */
   readonly reason: string
   /**
-   * 'loss' if there is evidence that some of the records were committed, which alerts the operator. 'precaution' if the
-   * replica merely cannot rule that out.
+   * 'loss': some of the records appear to have been committed, so the operator is alerted. 'precaution': the replica
+   * does not know whether any were committed.
    */
   readonly kind: 'loss' | 'precaution'
   /** When the records were set aside, ms since 1970. */
@@ -45,7 +45,7 @@ export interface SetAsideManifest extends SetAsideCause {
   readonly endOffset: number | null
 }
 
-/** A folder of set-aside records. Without a readable manifest, its kind is `stray`, and it never expires. */
+/** A folder of set-aside records. An entry with no readable manifest has the kind `stray` and never expires. */
 export interface SetAsideEntry extends Omit<SetAsideManifest, 'kind'> {
   readonly kind: SetAsideKind
   /** The name of the folder. */

@@ -11,9 +11,9 @@ import {
 } from './entry.js'
 import { type KeptFile, writeEntry } from './write-entry.js'
 
-/** The records that are set aside in an open log directory. See entry.ts. */
+/** Manages a directory's set-aside records: records that were removed from a log but are kept for export. */
 export class SetAsideStore {
-  /** Called when a new entry is on the device, and with null when a log was marked as stray. */
+  /** Called with each new entry once it is synced. Called with null when a log is marked as stray. */
   onAdded: ((entry: SetAsideEntry | null) => void) | null = null
   readonly #io: DirectoryIo
   readonly #directory: string
@@ -31,7 +31,7 @@ export class SetAsideStore {
     return [...this.#entries.values()]
   }
 
-  /** Sets files of a log aside. Later changes of the log wait until the entry is synced, and never run if it fails. */
+  /** Sets a log's files aside. Later changes to the log run only after the new entry is successfully synced. */
   add(path: string, manifest: SetAsideManifest, files: readonly KeptFile[]): void {
     this.#io.runInOrder(path, (calls, folder) => this.#add(calls, folder, manifest, files))
   }
@@ -44,7 +44,7 @@ export class SetAsideStore {
 
   /** Looks for entries that other processes have added or removed, and removes incomplete ones. */
   async refresh(): Promise<void> {
-    // The rename of a stray log may still be in the queue.
+    // Wait for queued operations first, because they may include the rename of a stray log.
     await this.#io.whenWritten(this.#directory)
     await this.#io.runInBackground(calls => this.#refresh(calls))
   }

@@ -27,7 +27,7 @@ export interface NewEntry {
 }
 
 const COPY_BYTES = 1024 * 1024
-/** Longer topic names are shortened in ids, because the name of a folder has at most 255 bytes. */
+/** Topic names in entry ids are cut to this length, because a folder name is limited to 255 bytes. */
 const TOPIC_LENGTH_MAX = 200
 
 /**
@@ -91,7 +91,7 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
   return bytes
 }
 
-/** Tries to create a hard link. Any disk error counts as a refusal, because file systems use various codes. */
+/** Tries to create a hard link. Returns false on any disk error, as the code for "unsupported" varies. */
 function* tryLink(calls: FileCalls, from: string, to: string): FileSteps<boolean> {
   try {
     yield* done(calls.link(from, to))

@@ -1,6 +1,6 @@
 /** One system call that waits for a thread. */
 export interface PendingSystemCall {
-  /** Runs the call in the thread pool of the runtime, and calls `done` before it passes on the result. */
+  /** Runs the call in the runtime's thread pool. Calls `done` before delivering the result. */
   inPool(done: () => void): void
 }
 
@@ -30,15 +30,16 @@ interface CallLane<C> {
 const WORKERS_PER_LANE = 2
 
 /**
- * Shares threads between lanes, such as the reads of one log directory, so that no lane waits for another one.
+ * Schedules system calls so that a stalled device cannot block other devices. Calls are grouped into lanes; for
+ * example, the reads of one log directory form a lane.
  *
- * Calls run in a part of the runtime's thread pool. When that part is full they wait here, and the lanes take turns. A
- * call that hangs keeps its thread, so a stalled device soon holds the whole part. A lane that has stopped moving
- * therefore gets a worker thread. Each lane can hold only two workers, which bounds their number and their memory.
+ * Calls may use a fixed share of the runtime's thread pool. When that share is full, calls are queued and the lanes are
+ * served in turn. Hung calls keep their threads and can fill the whole share, so a lane that makes no progress gets a
+ * worker thread. Each lane is limited to two workers, to bound memory use.
  */
 export class CallLanes<C extends PendingSystemCall> {
   readonly #host: LaneHost
-  /** The lanes with calls that wait or run in workers. The one that was served last is at the end. */
+  /** The lanes that have waiting calls or calls running in workers, least recently served first. */
   readonly #lanes = new Map<string, CallLane<C>>()
   readonly #idle: CallWorker<C>[] = []
   #inPool = 0
@@ -49,7 +50,7 @@ export class CallLanes<C extends PendingSystemCall> {
     this.#host = host
   }
 
-  /** Runs a call in the pool, or queues it in the lane that `laneOf` names if the pool share is full. */
+  /** Runs a call in the thread pool. If `poolShare` calls are already running, queues the call in its lane. */
   run(call: C, laneOf: (call: C) => string): void {
     if (this.#inPool < this.#host.poolShare) {
       this.#runInPool(call)

@@ -6,12 +6,12 @@ import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-
 const FRESH_MS = 1000
 /** How long a range counts as cached after the kernel has confirmed it. */
 const CONFIRMED_MS = 200
-/** How many bytes one check covers. mincore is slower, so it checks that many only for sequential reads. */
+/** How many bytes one page cache check covers. The slower mincore uses this size only for sequential reads. */
 const WINDOW_BYTES = 1024 * 1024
-/** The smallest and the largest distance at which pages after a range are sampled. Each step quadruples it. */
+/** Pages after a range are sampled at distances that grow fourfold from this minimum to the maximum. */
 const AHEAD_BYTES_MIN = 256 * 1024
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024
-/** After a read that may have reached the device, the kernel is assumed to be reading ahead for this long. */
+/** How long kernel read-ahead is assumed to continue after a read that may have missed the page cache. */
 const FILLING_MS = 2000
 /** A position beyond the end of every file. */
 const BEHIND_END = 2 ** 40
@@ -20,17 +20,17 @@ const BEHIND_END = 2 ** 40
 const pages = new Uint8Array(new ArrayBuffer(1024))
 
 /**
- * Knows which bytes of one open file can be read without waiting for the device.
+ * Tracks which bytes of an open file are in the page cache, and so can be read without blocking.
  *
- * A read with RWF_NOWAIT is not enough for that. It does not wait for the bytes, but it starts the kernel's read-ahead
- * on the calling thread, which waits for the blocks that map the file, and for room in the queue of the device. That
- * happens on a miss, and also on a hit near the end of what was read ahead before. So the system must first confirm
- * the range and some pages behind it. RWF_NOWAIT then covers pages that were evicted since.
+ * RWF_NOWAIT alone is not enough. It does not wait for the data, but it runs the kernel's read-ahead on the calling
+ * thread, and read-ahead can block on file metadata or on a full device queue. Read-ahead is triggered by a miss, and
+ * also by a hit near the end of the previous read-ahead. So this class first asks the kernel whether the range and some
+ * following pages are cached. RWF_NOWAIT then guards against pages evicted after that check.
  *
- * There are two ways to ask. cachestat is several times as fast as mincore, but older kernels lack it, overlayfs
- * misleads it, and it counts pages that are still being read, for which sendfile would wait.
+ * The check uses cachestat or mincore. cachestat is several times faster, but older kernels lack it, it is wrong on
+ * overlayfs, and it counts pages that are still being read, on which sendfile would block.
  *
- * Bytes that were just appended need no confirmation. So a node whose readers keep up never loads the native package.
+ * Recently appended bytes are not checked, so a node whose readers keep up never loads the native package.
  */
 export class CachedPages {
   /** The bytes from this position on were appended since `#freshAt`. */
@@ -82,7 +82,8 @@ export class CachedPages {
       areResident(calls, descriptor, size, position, until)
     if (isResident !== true) {
       this.#confirmedUntil = -1
-      // A file system without RWF_NOWAIT may have a cache of its own, as ZFS does, which mincore does not see.
+      // Trust a miss only if RWF_NOWAIT works. Other file systems, such as ZFS, may have a cache that mincore cannot
+      // see.
       return isResident === false && hasNoWait ? false : null
     }
     this.#confirmedFrom = position
@@ -109,7 +110,7 @@ export class CachedPages {
   drop(descriptor: number, position: number, length: number): void {
     this.#confirmedAt = -Infinity
     this.#freshAt = -Infinity
-    // The length 0 would stand for the rest of the file.
+    // Skip an empty range, because the kernel takes length 0 to mean the rest of the file.
     if (length > 0) loadLinuxCalls()?.dropCached(descriptor, position, length)
   }
 

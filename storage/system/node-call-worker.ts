@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import type { CallWorker } from './call-lanes.js'
 
-/** A call of `node:fs`, by the name and the parameters of its asynchronous form. */
+/** A call to an asynchronous `node:fs` function: the function's name and its arguments. */
 export interface NamedCall {
   readonly name: string
   readonly parameters: readonly unknown[]
@@ -20,7 +20,7 @@ interface Answer {
   readonly error?: { readonly message: string }
 }
 
-/** The most bytes that one call reads or writes, because they are copied between threads. */
+/** The maximum size of one read or write. The size is limited because the data is copied between threads. */
 const COPY_BYTES_MAX = 1024 * 1024
 const IDLE_MS = 30_000
 
@@ -54,7 +54,7 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
   readonly #events: WorkerEvents
   #running: { readonly call: NamedCall; readonly done: (hasEnded: boolean) => void } | null = null
   #state: 'starting' | 'ready' | 'ended' = 'starting'
-  /** Whether the worker has answered since the last check for its expiry. */
+  /** Whether the worker has completed a call since the last idle check. */
   #isUsed = false
 
   constructor(events: WorkerEvents) {

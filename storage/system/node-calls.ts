@@ -27,7 +27,7 @@ interface Calls {
 
 /** How often waiting lanes are checked. A lane that made no progress between two checks gets a worker. */
 const CHECK_INTERVAL_MS = 15
-/** After a worker could not start, for example at the limit of threads, none is started for this time. */
+/** How long to stop creating workers after one fails to start, for example because of a thread limit. */
 const START_PAUSE_MS = 10_000
 const metadataFolder = '/__cluster_metadata-0'
 
@@ -101,7 +101,7 @@ class FileCall implements PendingSystemCall, NamedCall {
   }
 }
 
-/** Each log directory, and the metadata log in it, has one lane for reads, one for syncs and one for all else. */
+/** Picks a call's lane. Each log directory and the metadata log have three: reads, syncs and other calls. */
 function laneOf({ name, parameters: [file] }: FileCall): string {
   const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
   let place = ''

@@ -4,7 +4,7 @@ import { offLoop, opened } from './node-calls.js'
 
 export const isWindows = process.platform === 'win32'
 
-/** Linux's flag against updates of the access time, which can block a read. Only a file's owner may use it. */
+/** O_NOATIME avoids access time updates, which can block a read. Linux allows it only for the file's owner. */
 const noAccessTime = fs.constants.O_NOATIME ?? 0
 
 export function flagsOf(options: OpenOptions): number {
@@ -34,7 +34,7 @@ function needsAccessTime(error: unknown): boolean {
   return noAccessTime !== 0 && (error as NodeJS.ErrnoException).code === 'EPERM'
 }
 
-/** Writes `buffer[start, end)` at `position` of the file. The system may need several calls. */
+/** Writes `buffer[start, end)` at `position` in the file, continuing after partial writes. */
 export function writeFully(descriptor: number, buffer: Uint8Array, start: number, end: number, position: number): void {
   let at = start
   while (at < end) at += fs.writeSync(descriptor, buffer, at, end - at, position + at - start)
@@ -65,8 +65,8 @@ function withoutFirst(chunks: readonly Uint8Array[], bytes: number): Uint8Array[
 }
 
 /**
- * Closes the descriptors of evicted files off the event loop, one at a time. If `waitingMax` of them wait already, it
- * closes the next one at once, so that the process does not run out of descriptors.
+ * Closes the descriptors of evicted files off the event loop, one at a time. Once `waitingMax` descriptors are queued,
+ * further ones are closed synchronously, so that the process does not run out of descriptors.
  */
 export class DescriptorCloser {
   readonly #waitingMax: number

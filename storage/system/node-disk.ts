@@ -17,7 +17,7 @@ export interface NodeDiskOptions {
   readonly openFilesMax?: number
 }
 
-/** The file system of the operating system. Opens descriptors when they are needed, and closes some at the limit. */
+/** Creates a `Disk` on the real file system. It opens files on demand and keeps at most `openFilesMax` open. */
 export function nodeDisk(options: NodeDiskOptions = {}): Disk {
   const disk = new NodeDisk(options.openFilesMax ?? 4000)
   return isWindows ? new WindowsDisk(disk, blockThread) : disk
@@ -40,7 +40,8 @@ class NodeDisk implements Disk {
   readonly #table: FileTable
 
   constructor(openFilesMax: number) {
-    // Reserve part of the limit for closing in the background, but not on Windows, where open files block renames.
+    // Reserve some descriptors for files that are being closed in the background. Windows closes files synchronously
+    // instead, because open files block renames.
     const closingMax = isWindows ? 0 : Math.floor(openFilesMax / 16)
     this.#table = {
       open: new OpenFiles(Math.max(8, openFilesMax - closingMax)),

@@ -25,7 +25,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   readonly #flags: number
   readonly #cached = new CachedPages()
   #descriptor = NO_DESCRIPTOR
-  /** The number of operations that run off the event loop. The descriptor stays open while there are any. */
+  /** The number of asynchronous operations in flight. The descriptor stays open until they finish. */
   #busy = 0
   /** Set while a thread opens the descriptor again. */
   #reopening: Promise<void> | null = null
@@ -83,7 +83,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   isCached(position: number, length: number): boolean | null {
-    // Opening the descriptor again may wait for the device.
+    // Report the range as uncached if the descriptor is closed, because reopening the file may block.
     if (this.#descriptor === NO_DESCRIPTOR) return false
     return this.#cached.has(this.#use(), this.size, position, length)
   }
@@ -286,7 +286,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     try {
       if (this.#descriptor === NO_DESCRIPTOR) this.#adopt(openNow(this.path, this.#flags))
     } catch {
-      // The thread meets the same error, and reports it to the operations that wait.
+      // Ignore the error: the pending asynchronous open fails the same way and reports it.
     }
   }
 
@@ -311,7 +311,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     try {
       fs.ftruncateSync(descriptor, this.size)
     } catch {
-      // Report the error of the write. Recovery truncates the rest.
+      // Ignore this error, so that the original write error is reported. Recovery removes the partial write.
     }
   }
 }

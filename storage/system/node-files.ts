@@ -40,8 +40,8 @@ export function spaceOf(system: Pick<fs.StatsFs, 'blocks' | 'bavail' | 'bsize'>)
 }
 
 /**
- * Removes a file, or a folder with its content, off the event loop. It makes one call at a time. The recursive call of
- * Node.js starts one for each file at once, which fills the thread pool.
+ * Removes a file or a folder tree off the event loop, one system call at a time. Node's recursive `rm` is not used,
+ * because it removes all files concurrently and fills the thread pool.
  */
 export async function removeTree(path: string): Promise<void> {
   try {

@@ -2,9 +2,9 @@ import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
 
-/*
- * System calls of Linux that Node.js does not offer, made through the foreign function interface Koffi. Only its
- * package with the binary is installed, because the package `koffi` runs a script on install.
+/**
+ * Linux system calls that Node.js does not expose, made through the Koffi FFI. We depend only on Koffi's prebuilt
+ * binary packages, because the main `koffi` package runs an install script.
  */
 
 /** The versions of `@koromix/koffi-linux-*` that may be loaded. */
@@ -24,7 +24,7 @@ const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
 
-/** Each call returns what the system returns, or the negative error number. */
+/** Raw Linux system calls. Each returns the call's result, or a negative errno on failure. */
 export interface LinuxCalls {
   readonly pageBytes: number
   /** preadv2 with RWF_NOWAIT: reads only as far as the bytes are in the page cache. */
@@ -36,10 +36,10 @@ export interface LinuxCalls {
   /** Maps a part of a file without access to it, and returns the address. `position` is the start of a page. */
   map(descriptor: number, position: number, length: number): number
   unmap(address: number, length: number): void
-  /** mincore: sets the lowest bit of one byte of `pages` for each mapped page that can be read without waiting. */
+  /** mincore: fills `pages` with one byte per mapped page. Bit 0 is set if the page is in memory. */
   findResident(address: number, length: number, pages: Uint8Array): number
   sendFile(socket: number, descriptor: number, position: number, length: number): number
-  /** Sends bytes, and tells the system that more will follow at once, so that they share a packet. */
+  /** Sends bytes with MSG_MORE, so that the kernel can put them in one packet with the next send. */
   sendMore(socket: number, bytes: Uint8Array): number
 }
 
@@ -53,7 +53,7 @@ interface Koffi {
 
 let loaded: LinuxCalls | null | undefined
 
-/** Loads the native package at the first call; null where it cannot be used. */
+/** Returns the Linux system calls, loading the native package on first use; null if they are unavailable. */
 export function loadLinuxCalls(): LinuxCalls | null {
   if (loaded !== undefined) return loaded
   try {
@@ -77,7 +77,7 @@ export function requireLinuxCalls(
 ): LinuxCalls {
   const preadv2Number = preadv2Numbers[arch]
   if (platform !== 'linux' || preadv2Number === undefined) throw new Error(`no system calls on ${platform}-${arch}`)
-  // Bun and Deno end the process when a native package calls a function that they lack.
+  // Refuse Bun and Deno: they crash when a native package calls a function that they do not implement.
   if (versions.bun !== undefined || versions.deno !== undefined) throw new Error('system calls need Node.js')
   const name = `@koromix/koffi-linux-${arch}`
   return bindCalls(requireTested(require, name, name, callPackageVersions) as Koffi, preadv2Number)
@@ -96,13 +96,13 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const pageBytes = Number(libc.func('int getpagesize()')())
   /** A `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
-  /** The five 64-bit counts of cachestat. Both supported processors are little-endian. */
+  /** Receives the five 64-bit counters of cachestat. Both supported architectures are little-endian. */
   const counts = new Uint32Array(new ArrayBuffer(40))
   const checked = (result: number | bigint): number => (result === -1 ? -koffi.errno() : Number(result))
   return {
     pageBytes,
     readNoWait(descriptor, target, offset, length, position) {
-      // The system writes to a bare address, so nothing else checks these bounds.
+      // Check the bounds here, because the kernel gets only a raw address and could write outside the buffer.
       if (!(offset >= 0 && length >= 0 && offset + length <= target.length && position >= 0)) {
         throw new RangeError(`cannot read ${length} bytes at ${position} to offset ${offset} of ${target.length} bytes`)
       }

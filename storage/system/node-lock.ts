@@ -6,12 +6,12 @@ import type { Lock } from '../disk.js'
 const lockPackage = 'fs-native-extensions'
 
 /**
- * The versions of `fs-native-extensions` that may be loaded, with the least Node-API version that they run on. With an
- * older one, 1.6.0 ends the process with a segmentation fault.
+ * Maps each supported version of `fs-native-extensions` to the minimum Node-API version it needs. Version 1.6.0 crashes
+ * with a segmentation fault on an older Node-API.
  */
 export const lockPackageVersions: Readonly<Record<string, number>> = { '1.5.0': 8, '1.5.1': 8, '1.6.0': 10 }
 
-/** The native part of `fs-native-extensions`: open file description locks, which exclude fcntl locks of others. */
+/** The native API of `fs-native-extensions`. Its OFD locks conflict with other processes' fcntl locks. */
 export interface FileLocks {
   /** Takes the lock, or throws an Error with the code EAGAIN if it is held already. */
   tryLock(descriptor: number, offset: number, length: number, exclusive: boolean): void
@@ -60,7 +60,7 @@ function lockWithNative(path: string, locks: FileLocks): Lock | null {
     throw error
   }
   const lock = { release: () => fs.closeSync(descriptor) }
-  // A process that runs without the package holds no record lock, but has written its id to the owner file.
+  // Check the owner file too. An Ottla process without the native package uses that file instead of a lock.
   if (!fs.existsSync(ownerOf(path)) || !isOwnerAlive(ownerOf(path))) return lock
   lock.release()
   return null

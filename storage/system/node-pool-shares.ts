@@ -9,12 +9,12 @@ export interface PoolShares {
 
 const LIBUV_THREADS = 4
 const DENO_THREADS = 32
-/** Bun looks names up on threads of their own. */
+/** The limit on concurrent DNS lookups in Bun, which runs them outside the thread pool. */
 const BUN_LOOKUP_THREADS = 4
 
 let shares: PoolShares | undefined
 
-/** Files get three quarters of the pool, and lookups an eighth. Of a pool of four, they get two threads and one. */
+/** Splits the thread pool: about 3/4 for file I/O and 1/8 for DNS lookups. With 4 threads, that is 2 and 1. */
 export function poolShares(): PoolShares {
   return (shares ??= measureShares())
 }
@@ -31,13 +31,13 @@ function poolSize(): number {
   const asked = Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10)
   if (process.versions.bun !== undefined) return Math.max(2, Math.min(asked || Infinity, availableParallelism()))
   if (Number.isNaN(asked)) return LIBUV_THREADS
-  // The variable has no effect if the program sets it after the pool has started.
+  // Use the default size if the process has too few threads: UV_THREADPOOL_SIZE was set after the pool started.
   return asked > LIBUV_THREADS && threadsOfProcess() <= asked ? LIBUV_THREADS : asked
 }
 
 /** Counts the threads of this process. Returns Infinity if they cannot be listed. */
 function threadsOfProcess(): number {
-  // The first call that uses the pool starts all of its threads.
+  // Use the thread pool once, which starts all of its threads.
   access('/proc/self', () => {})
   try {
     return readdirSync('/proc/self/task').length

@@ -33,7 +33,7 @@ async function stat(path: string): ReturnType<DiskThreads['stat']> {
   }
 }
 
-/** A direct read must begin and end at blocks of the device, in the file and in memory. */
+/** The alignment that O_DIRECT requires for a read's file position, length and buffer. */
 const BLOCK_BYTES = 4096
 /** The buffer into which all probes read. Its content is never used. */
 let block: Uint8Array | undefined
@@ -59,7 +59,7 @@ async function readDirectly(path: string): Promise<boolean> {
   }
 }
 
-/** Allocates a page-aligned buffer for O_DIRECT. Only growable buffers are sure to start at a page. */
+/** Allocates a page-aligned buffer for O_DIRECT. Only growable buffers are guaranteed to be page-aligned. */
 function alignedBlock(): Uint8Array {
   const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [BLOCK_BYTES, { maxByteLength: BLOCK_BYTES }])
   return new Uint8Array(pages, 0, BLOCK_BYTES)

@@ -21,7 +21,7 @@ export class OpenFiles {
       this.#append(file)
       return
     }
-    // Go around twice, because the first pass may only clear the "used" flags. If all are busy, exceed the limit.
+    // Make two passes, since the first may only clear the "used" flags. If all files are busy, exceed the limit.
     for (let step = 0; step < 2 * this.#ring.length; step++) {
       this.#hand = (this.#hand + 1) % this.#ring.length
       const candidate = this.#ring[this.#hand]!

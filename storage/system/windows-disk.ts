@@ -32,7 +32,7 @@ const RETRY_MS_MAX = 2000
 const REMOVAL_RETRY_MS_MAX = 50
 const PAUSE_MS_MAX = 100
 
-/** Makes a disk of Windows behave like those of other systems. */
+/** Wraps a `Disk` on Windows to give it POSIX file semantics. */
 export class WindowsDisk implements Disk {
   readonly #system: SystemDisk
   readonly #pause: (ms: number) => void
@@ -109,7 +109,7 @@ export class WindowsDisk implements Disk {
   }
 
   setModifiedTime(path: string, timeMs: number): void {
-    // Windows may set the time again when a file that was written is closed.
+    // Close the file first, because Windows may update the modification time when a written file is closed.
     for (const file of this.#files.at(path)) file.release()
     this.#retryWhileBlocked(() => this.#system.setModifiedTime(path, timeMs))
   }
@@ -127,10 +127,10 @@ export class WindowsDisk implements Disk {
   readonly syncDirectoryAsync: Disk['syncDirectoryAsync'] = path => this.#system.syncDirectoryAsync(path)
   readonly modifiedTime: Disk['modifiedTime'] = path => this.#system.modifiedTime(path)
   readonly space: Disk['space'] = path => this.#system.space(path)
-  /** Windows gets no write queue, because files must be closed in the same step as a rename or a removal. */
+  /** Disables the write queue, because Windows must close a file and rename or remove it in a single step. */
   readonly threads = (): null => null
 
-  /** Repeats an operation while another program may be blocking it. */
+  /** Runs an operation, and retries for up to `totalMs` if another program seems to have the file open. */
   #retryWhileBlocked<T>(run: () => T, totalMs = RETRY_MS_MAX): T {
     for (let waitedMs = 0; ; ) {
       try {
@@ -207,7 +207,7 @@ interface FileHost {
   rename(from: string, to: string): void
 }
 
-/** A file that can give up its handle at any time between two calls. */
+/** A file whose OS handle can be closed between calls and is reopened on demand. */
 class WindowsFile implements File {
   path: string
   readonly #host: FileHost
@@ -239,7 +239,7 @@ class WindowsFile implements File {
     return this.#use().read(position, length)
   }
 
-  /** Reads on the event loop. A read in the thread pool would need the handle until it ends, and block a rename. */
+  /** Reads synchronously, because an asynchronous read would hold the handle open and block a rename. */
   async readIntoAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.readInto(target, offset, length, position)
   }

@@ -3,7 +3,7 @@ import { makeCrcTables, runCrc } from './crc-tables.js'
 
 type NativeCrc32 = (data: Uint8Array, value?: number) => number
 
-/** node:zlib has this function since Node 20.15 and 22.2. */
+/** The native CRC-32 of node:zlib, available since Node.js 20.15 and 22.2. */
 const native = (zlib as { crc32?: NativeCrc32 }).crc32
 
 let tables: Int32Array | null = null
@@ -19,7 +19,7 @@ export function crc32(buffer: Uint8Array, start: number, end: number): number {
   return native ? native(buffer.subarray(start, end)) : crc32ByTables(buffer, start, end)
 }
 
-/** Continues a CRC-32: the checksum of the bytes with checksum `before`, followed by `piece`. */
+/** Extends the CRC-32 `before` with the bytes of `piece`. */
 export function continueCrc32(before: number, piece: Uint8Array): number {
   if (native) return native(piece, before)
   tables ??= makeCrcTables(0xedb88320)

@@ -30,7 +30,7 @@ interface Level {
   readonly taps: readonly number[]
   /** The largest tap, rounded up to 16. So many bytes before the data must be zeros or the previous chunk. */
   readonly reach: number
-  /** The position of the data. */
+  /** The address of this level's input in the WebAssembly memory. */
   readonly dataAt: number
 }
 
@@ -44,7 +44,7 @@ const STEP_BYTES = 64
 const CHUNK_BYTES = 24 * 1024
 /** Inputs up to this size skip the `far` level, because `near` alone is faster for them. */
 const NEAR_BYTES_MAX = 10 * 1024
-/** Below this size, the tables are faster. */
+/** Inputs below this size use the table-based CRC, which is faster for them. */
 const TABLE_BYTES_MAX = 512
 
 const { local, advance, less, repeat, loadVector, storeVector } = op
@@ -83,7 +83,7 @@ export type CrcRunner = (register: number, buffer: Uint8Array, start: number, en
 
 const wholeSteps = (bytes: number) => bytes - (bytes % STEP_BYTES)
 
-/** Compiles the module. The CRC-32C `tables` process the last bytes. Throws without WebAssembly or SIMD. */
+/** Compiles the WebAssembly CRC-32C, which uses `tables` for the final bytes. Throws if SIMD is unavailable. */
 export function makeFoldedCrc(tables: Int32Array): CrcRunner {
   const functions = {
     foldNear: buildFold(near),

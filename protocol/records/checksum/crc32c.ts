@@ -25,7 +25,7 @@ interface NativeCrc {
 }
 
 const crcPackage = '@node-rs/crc32'
-/** The versions that may be loaded: those in package.json, and others that were tested. */
+/** The package versions that may be loaded: those in package.json, and other tested versions. */
 export const crcPackageVersions = ['1.10.8']
 /** The platform packages of `@node-rs/crc32` for the most common platforms. npm installs one of them. */
 const builds = ['linux-x64-gnu', 'linux-arm64-gnu', 'darwin-arm64', 'darwin-x64', 'win32-x64-msvc']
@@ -91,7 +91,7 @@ export function crc32cImplementations(): Crc32cImplementation[] {
     try {
       working.push(make())
     } catch {
-      // Not installed, or not supported by the engine. Use the next one.
+      // Skip an implementation that is not installed or that the engine does not support.
     }
   }
   return [...working, pure]
@@ -115,8 +115,5 @@ const chosen = fastest()
 /** The implementation that `crc32c` uses for small buffers. */
 export const crc32cName: Crc32cImplementation['name'] = chosen.name
 
-/**
- * The CRC-32C (Castagnoli) of `buffer[start, end)`, unsigned: the checksum of a v2 batch, which covers everything after
- * the checksum itself, and of producer snapshots.
- */
+/** Returns the unsigned CRC-32C (Castagnoli) of `buffer[start, end)`. Used by v2 batches and producer snapshots. */
 export const crc32c: Crc32c = chosen.crc32c

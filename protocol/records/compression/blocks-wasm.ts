@@ -1,16 +1,16 @@
 import { type Code, instantiate, op, type WasmExports, type WasmFunction } from '../wasm.js'
 
-/*
- * Decompresses blocks of lz4 and snappy in WebAssembly with SIMD.
+/**
+ * Decompresses lz4 and snappy blocks in WebAssembly with SIMD.
  *
- * These decoders only say that a block is invalid. The decoders in lz4.ts and snappy.ts then read the same block, so
- * they define the errors and limits. A decoder here must never accept a block that they refuse.
+ * These decoders reject an invalid block without giving a reason. The JavaScript decoders in lz4.ts and snappy.ts then
+ * decode the block again and report the error. These decoders must never accept a block that the JavaScript decoders
+ * reject.
  *
  * Bytes are copied in whole vectors, so a decoder reads and writes up to `SLACK_BYTES` beyond the end of its input and
- * output. Those bytes never become part of the result: a match may only begin in what this block has written.
+ * output. Those bytes never reach the result, because a match must start within the block's own output.
  *
- * Most choices that depend on the data are computed, not branched on. With JSON, the processor mispredicts such
- * branches so often that they take more time than the copies.
+ * The code avoids data-dependent branches. On JSON data, mispredicted branches would cost more than the copies.
  */
 
 /** The room that the decoders need after their input and after their output. */
@@ -21,7 +21,7 @@ const { equal, less, greater, atLeast, atLeastUnsigned, load8, load16, load32, l
 
 /** The parameters: a decoder reads `[at, end)` and writes `[to, toEnd)`. It returns the end of its output, or -1. */
 const [at, end, to, toEnd] = [local(0), local(1), local(2), local(3)]
-/** The start of the output, and the source and the end of the current copy. */
+/** `start` is the start of the output. The current copy reads at `from` and writes up to `stop`. */
 const [start, from, stop] = [local(4), local(5), local(6)]
 const [token, length, distance, byte, kind] = [local(7), local(8), local(9), local(10), local(11)]
 const signature = { parameters: 4, locals: 8, hasResult: true }
@@ -44,12 +44,12 @@ function widenPattern(): Code {
 
 const refuseMatchBeforeStart = () => refuseIf(atLeastUnsigned(subtract(distance, 1), subtract(to, start)))
 
-/** Adds the bytes that continue an lz4 `length`, up to the first one below 255. `at` may then be beyond `end`. */
+/** Adds lz4's length extension bytes to `length`. A byte below 255 is the last. May leave `at` beyond `end`. */
 function addLengthBytes(): Code {
   return repeat([set(byte, load8(at)), advance(at, 1), advance(length, byte)], and(equal(byte, 255), less(at, end)))
 }
 
-/** Reads the extra bytes of a match length of 15. The first byte is read without a branch, for speed. */
+/** Reads the extension bytes if the token's match length is 15. The first is read without a branch, for speed. */
 function extendMatchLength(): Code {
   return sequence(
     set(kind, equal(length, 15)),
@@ -121,7 +121,7 @@ function commonSnappyElement(): Code {
     set(at, add(byte, select(kind, kind, length))),
     set(length, select(equal(kind, 1), add(and(shiftRight(token, 2), 7), 4), length)),
     set(from, select(kind, subtract(to, distance), byte)),
-    // Treat a literal as a copy with distance 16. It passes both checks, because the input lies after the output.
+    // Give a literal the dummy distance 16. Literals pass both checks below, as the input lies after the output.
     set(distance, select(kind, distance, 16)),
     refuseIf(less(from, start)),
     refuseIf(equal(distance, 0)),

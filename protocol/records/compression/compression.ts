@@ -43,7 +43,7 @@ export function isCompressionLoaded(type: CompressionType): boolean {
   return type !== 'zstd' || isZstdLoaded()
 }
 
-/** Whether all types can be loaded without waiting. */
+/** Whether every compression codec is loaded or can be loaded synchronously. */
 export function areCompressionsAtHand(): boolean {
   return isZstdAtHand()
 }

@@ -1,12 +1,12 @@
 import * as zlib from 'node:zlib'
 
-/*
- * Decompresses gzip and zstd with native decoders of node:zlib that are kept, into memory of the caller.
+/**
+ * Decompresses gzip and zstd into the caller's buffer, reusing native node:zlib decoders between calls.
  *
- * `gunzipSync` and `zstdDecompressSync` allocate a decoder, its window and the result for each call, which can take as
- * long as decompressing a batch. No public function avoids that, so this module calls the handle inside a stream, as
- * those functions do. A handle that is called with the wrong arguments ends the process, so only the tested major
- * versions of Node.js get here, and neither Bun nor Deno.
+ * `gunzipSync` and `zstdDecompressSync` allocate a decoder, a window and a result on every call, which can take as long
+ * as the decompression itself. No public API avoids that, so this module calls a stream's internal handle directly.
+ * Wrong arguments to the handle crash the process, so the module is enabled only on tested major versions of Node.js,
+ * and never on Bun or Deno.
  */
 const testedMajorVersions = [20, 22, 24, 26]
 
@@ -45,8 +45,8 @@ export function hasKeptDecoder(type: KeptType): boolean {
 }
 
 /**
- * Decompresses gzip data, or one complete frame of zstd, to `target[0, room)` and returns the decompressed length.
- * Returns -1 if the data is invalid, is followed by other bytes, or leaves no byte of the room unused.
+ * Decompresses gzip data, or one complete zstd frame, to `target[0, room)` and returns the output length. Returns -1 if
+ * the data is invalid, has trailing bytes, or decompresses to `room` bytes or more.
  */
 export function inflateKept(type: KeptType, source: Uint8Array, target: Uint8Array, room: number): number {
   let stream = streams[type]

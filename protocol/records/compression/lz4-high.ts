@@ -8,7 +8,7 @@ import { viewOf } from './copy.js'
  *   2. from the last byte to the first, compute the cheapest encoding of the rest: one literal, or a match
  *   3. from the first byte to the last, write what was chosen
  *
- * The cost of a match does not depend on its distance, so the longest match at a position stands for all others there.
+ * The cost of a match does not depend on its distance, so only the longest match at each position is needed.
  */
 const BLOCK_BYTES_MAX = 64 * 1024
 const HASH_BITS = 15
@@ -26,8 +26,8 @@ interface Effort {
 }
 
 /**
- * The effort of each level, from level 0. Higher levels have the effort of the last one, as in Kafka. Level 9 is never
- * looked up here, because it selects the fast compressor.
+ * Search parameters, indexed by compression level. Levels beyond the table use the last entry, as in Kafka. The entry
+ * for level 9 is unused, because that level selects the fast compressor.
  */
 const efforts: readonly Effort[] = [
   { attempts: 2, lengthSufficient: 24 },
@@ -76,8 +76,8 @@ function newWorkspace(): Workspace {
 export type SequenceWriter = (literalsStart: number, at: number, distance: number, length: number) => boolean
 
 /**
- * Chooses the encoding of `source[start, end)` and passes each match to `write`. Returns where the last match ends: the
- * literals from there on are left to the caller. -1 if `write` returned false.
+ * Chooses the matches for `source[start, end)` and passes each to `write`. Returns the end of the last match, or -1 if
+ * `write` returned false. The caller writes the remaining bytes as literals.
  */
 export function chooseMatches(
   source: Uint8Array,

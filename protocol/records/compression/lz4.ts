@@ -5,8 +5,8 @@ import { chooseMatches } from './lz4-high.js'
 import { inflateBlockInWasm, takeScratch } from './scratch.js'
 
 /*
- * Compresses and decompresses LZ4 frames. This limits the size inside each block, can read the faulty frames of old
- * clients, and needs no package. Valid blocks are decompressed in WebAssembly (blocks-wasm.ts), if there is any.
+ * Compresses and decompresses LZ4 frames. This module enforces the size limit within each block, reads the faulty
+ * frames of old clients, and has no dependencies. It decompresses in WebAssembly (blocks-wasm.ts) where available.
  *
  *   magic 04 22 4D 18 | FLG | BD | [content size u64] | header checksum u8
  *   | blocks: size u32 (bit 31: stored plain), data, [checksum u32] | end mark 00000000 | [content checksum u32]
@@ -82,8 +82,8 @@ function eachBlock(
 }
 
 /**
- * Decompresses one frame into memory from `takeScratch`. Throws CORRUPT_MESSAGE, or MESSAGE_TOO_LARGE above `bytesMax`.
- * `ignoreHeaderChecksum` is for messages with magic 0, whose writers calculated it from the wrong bytes (KAFKA-3160).
+ * Decompresses one frame into scratch memory. Throws CORRUPT_MESSAGE, or MESSAGE_TOO_LARGE above `bytesMax`. Set
+ * `ignoreHeaderChecksum` for magic 0, because old clients computed that checksum incorrectly (KAFKA-3160).
  */
 export function lz4Inflate(
   source: Uint8Array,
@@ -183,7 +183,7 @@ const WRITTEN_BLOCK_BYTES = 64 * 1024
 /** The frame header that Kafka writes: version 1, independent blocks of up to 64 KiB, no checksums except its own. */
 const writtenHeader = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]
 
-/** The largest result of `lz4Deflate` for `bytes` of data. */
+/** The maximum output size of `lz4Deflate` for an input of size `bytes`. */
 export function lz4DeflatedBytesMax(bytes: number): number {
   return writtenHeader.length + bytes + 4 * Math.ceil(bytes / WRITTEN_BLOCK_BYTES) + 4
 }
@@ -274,7 +274,7 @@ function deflateBlock(
   return to < 0 ? 0 : to - targetStart
 }
 
-/** Like `deflateBlock`, but with more effort. `level` is that of `compression.lz4.level`. */
+/** Like `deflateBlock`, but slower and with better compression. `level` is `compression.lz4.level`. */
 function deflateBlockHigh(
   source: Uint8Array,
   start: number,

@@ -32,7 +32,7 @@ export function decompressInPieces(type: CompressionType, source: Uint8Array): G
 
 const TRAILER_BYTES = 8
 
-/** Decompresses all members of a gzip file. As in Kafka, whatever follows the last one is ignored. */
+/** Decompresses all members of a gzip file. As in Kafka, trailing bytes are ignored. */
 function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
   for (let at = 0; at === 0 || source.length - at > 18; ) {
     const start = gzipHeaderEnd(source, at)

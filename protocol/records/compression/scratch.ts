@@ -2,10 +2,10 @@ import type { WasmExports } from '../wasm.js'
 import { type BlockFormat, makeBlockDecoders, SLACK_BYTES } from './blocks-wasm.js'
 
 /*
- * The memory that is reused for compression and decompression. It belongs to the WebAssembly decoders, so that they
- * write their result where it is read. It is reserved on first use, and only the pages that were used are resident.
+ * Scratch memory for compression and decompression. It is the WebAssembly decoders' own memory, so their output can
+ * be read without a copy. It is reserved on first use, and only touched pages are resident.
  *
- *   | scratch, 4 MiB | one block for a target elsewhere, 1 MiB | one compressed block, 1 MiB |
+ *   | scratch, 4 MiB | output that is copied to another buffer, 1 MiB | compressed input, 1 MiB |
  */
 
 /** The size of the reused buffer. Larger requests get a new buffer each time. */
@@ -42,15 +42,15 @@ export function takeScratch(bytes: number): Buffer {
   return memory.scratch
 }
 
-/** Whether `bytes` is a part of the reused memory. */
+/** Whether `bytes` is a view into the shared scratch memory. */
 export function isScratch(bytes: Uint8Array): boolean {
   return bytes.buffer === memory?.bytes.buffer
 }
 
 /**
- * Decompresses the block `source[start, end)` to `target[to, toEnd)` in WebAssembly and returns its decompressed
- * length. Returns -1 if the block is invalid or too large, or if there is no WebAssembly; the caller then uses its own
- * decoder. In the scratch memory, some bytes after the result are overwritten, even beyond `toEnd`.
+ * Decompresses the block `source[start, end)` to `target[to, toEnd)` in WebAssembly and returns the output length.
+ * Returns -1 if the block is invalid or too large, or WebAssembly is unavailable; the caller then uses its own decoder.
+ * If `target` is the scratch buffer, some bytes after the output are overwritten, even beyond `toEnd`.
  */
 export function inflateBlockInWasm(
   format: BlockFormat,

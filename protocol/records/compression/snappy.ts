@@ -4,7 +4,7 @@ import { copyLiteral, copyMatch, type Views, viewOf } from './copy.js'
 import { inflateBlockInWasm } from './scratch.js'
 
 /*
- * Compresses and decompresses snappy. Valid blocks are decompressed in WebAssembly (blocks-wasm.ts), if there is any.
+ * Compresses and decompresses snappy. Decompression uses WebAssembly (blocks-wasm.ts) where available.
  *
  * Clients use the stream format of the Java library ("xerial"): a header, then blocks of up to 32 KiB of data.
  *
@@ -146,14 +146,14 @@ function inflateBlock(source: Uint8Array, start: number, end: number, target: Ui
   return plain
 }
 
-/** The largest result of `snappyDeflate` for `bytes` of data. */
+/** The maximum output size of `snappyDeflate` for an input of size `bytes`. */
 export function snappyDeflatedBytesMax(bytes: number): number {
   const blocks = Math.max(1, Math.ceil(bytes / BLOCK_PLAIN_BYTES))
   return STREAM_HEADER_BYTES + blocks * 36 + bytes + Math.ceil(bytes / 6)
 }
 
 const HASH_BITS = 12
-/** For each hash of four bytes, their last position plus one. Entries from before the current block are ignored. */
+/** Maps the hash of four bytes to their latest position + 1. Positions before the current block are ignored. */
 const lastSeen = new Int32Array(1 << HASH_BITS)
 
 /** Compresses `source` into a stream at `target[targetStart...]` and returns its size. */

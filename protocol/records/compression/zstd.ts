@@ -7,11 +7,11 @@ import { isScratch, takeScratch } from './scratch.js'
 
 /*
  * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the
- * first of these that is available: a native decoder that is kept (kept-decoders.ts), the package, and
- * `zstdDecompressSync`. A frame that the kept decoder refuses goes to the next one, which defines the error. Native
- * code, like Kafka's, overlooks some damage in Huffman-coded literals that the package refuses.
+ * first of these that is available: a reused native decoder (kept-decoders.ts), the package, and `zstdDecompressSync`.
+ * If the reused decoder rejects a frame, the next decoder retries it and reports the error. The package rejects some
+ * corrupt Huffman-coded literals that native decoders, including Kafka's, accept.
  *
- * All of them trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
+ * All decoders trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
  * first reads the block sizes, which gives the end and the largest possible result of each frame.
  *
  *   frame  28 B5 2F FD | descriptor | [window] | [dictionary id] | [content size]
@@ -76,7 +76,7 @@ export function isZstdLoaded(): boolean {
   return wasm !== null || loadAtOnce() || builtIn.zstdDecompressSync !== undefined
 }
 
-/** Whether `isZstdLoaded` would return true, without loading anything. */
+/** Whether zstd is loaded or can be loaded synchronously. Does not load it. */
 export function isZstdAtHand(): boolean {
   return wasm !== null || readFile !== null || builtIn.zstdDecompressSync !== undefined
 }
@@ -110,7 +110,7 @@ function loadAtOnce(): boolean {
     Module.init(bytes)
     if (isReady) wasm = found
   } catch {
-    // The package is not installed or has another version. The first use reports this.
+    // Ignore a missing or incompatible package here. The first use of zstd reports it.
   }
   return wasm !== null
 }
@@ -163,7 +163,7 @@ interface Frame {
   readonly bound: number
   /** Whether the frame header states the decompressed size. If so, `bound` is that exact size. */
   readonly isSizeKnown: boolean
-  /** The size of the decoder's history window. Null if the size is known, because no separate window is needed. */
+  /** The size of the decoder's history window. Null if `isSizeKnown`, because such a frame needs no window. */
   readonly windowBytes: number | null
 }
 
