@@ -86,7 +86,7 @@ export class ClusterReplication {
 
   /** Makes replicas fetch from their current leader, except those that must not rejoin the ISR yet. */
   follow(partitions: readonly Partition[], image: MetadataImage): void {
-    // After a leader resigns, the metadata names it as leader for a while. It must not fetch from itself.
+    // Skip a resigned leader that the metadata still lists as leader, or it would fetch from itself.
     const waits = (partition: Partition): boolean =>
       this.handOver?.isPaused(partition) === true || (partition.leaderId === this.#nodeId && !partition.isLeader)
     this.fetchers.update(
@@ -129,8 +129,8 @@ export class ClusterReplication {
     if (isOffline) return
     const assigned = directoryOfReplica(image, this.#nodeId)
     if (directory.metaProperties?.directoryId === assigned) return
-    // Leave a moving replica to FutureReplicas. The exception is a replica whose assigned directory is gone, because
-    // the controller may then have refused the report of the move.
+    // Skip a replica that is being moved, because FutureReplicas reports it. But do report it if its assigned directory
+    // is gone, because the controller may then have refused the report from FutureReplicas.
     if (future !== null && !isDirectoryGone(this.#image()!.cluster, image, this.#nodeId)) return
     const announced = this.#announcements.get(partition)
     if (announced === undefined || announced.directory !== future?.directory) this.reportDirectory(partition, directory)
@@ -180,7 +180,7 @@ export interface ClusterLink {
   readonly controller: ControllerChannel
   /** The epoch of this broker's registration. It is -1 before the registration, and then nothing is fetched. */
   readonly brokerEpoch: () => number
-  /** The listener of other brokers to connect to (`inter.broker.listener.name`), in capitals. */
+  /** The name of the inter-broker listener (`inter.broker.listener.name`), in upper case. */
   readonly interBrokerListener: string
   /** Enables handing over the replicas of a stalled log directory to other brokers. */
   readonly stalls?: StallLink

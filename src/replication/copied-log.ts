@@ -4,13 +4,13 @@ import { expectCopy } from './move-invariants.js'
 import { truncationTarget } from './partition/truncation-target.js'
 
 /**
- * Removes records from a copy in another log directory (AlterReplicaLogDirs) that the log does not have:
+ * Trims a future replica (AlterReplicaLogDirs) to the offset range of the current log:
  *
  *   log        |=========|
  *   copy   |===============|    becomes    |=========|
  *   copy   |====|                          |=|
  *
- * The log may get other records at those offsets later. Throws LogError.
+ * This is needed because the log may later reuse truncated offsets for other records. Throws LogError.
  */
 export function alignCopy(
   copy: PartitionLog,
@@ -45,9 +45,9 @@ export function alignLeftCopy(copy: PartitionLog, log: PartitionLog, cause: SetA
 }
 
 /**
- * Whether the copy of a tiered log must restart at the log's first local segment. It must if its next records are only
- * in the object store. It also must if it starts later than the log: after the move, the leader would delete the remote
- * segments before that start.
+ * Whether a tiered log's future replica must restart at the log's first local segment. There are two cases. Either the
+ * copy's next records are only in the object store, or the copy starts later than the log. In the second case, the
+ * leader would delete the earlier remote segments after the move.
  */
 export function missesRemotePart(copy: PartitionLog, log: PartitionLog): boolean {
   if (!log.state.hasRemotePart) return false

@@ -31,7 +31,7 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }
       if (endOffset >= highWatermark) continue
-      // Warn only if a checkpoint proves a loss. Otherwise the broker may have stopped before it created the log.
+      // Warn only if a checkpoint proves that records were lost. Without one, the log may never have been created.
       if (highWatermark > 0) shortened.push(name)
       if (highWatermark > 0 || replicas.length > 1) damaged.push({ topicId: topic.id, partition })
     }

@@ -124,9 +124,9 @@ export class DirectoryChooser {
   }
 
   /**
-   * Chooses the directory of a replica. In order of priority, that is the directory which has its log, the directory in
-   * the metadata, the preferred directory, or the directory with the fewest replicas. The last two choices avoid
-   * stalled and cordoned directories. Returns null if the replica must stay offline. Throws LogError.
+   * Chooses a replica's log directory. The priority is: the directory that already has its log, the directory in the
+   * metadata, the preferred directory, and the directory with the fewest replicas. The last two choices avoid stalled
+   * and cordoned directories. Returns null if the replica must stay offline. Throws LogError.
    */
   directoryFor(replica: PlacedReplica): LogDirectory | null {
     const { topic, index, assigned } = replica
@@ -150,13 +150,16 @@ export class DirectoryChooser {
     return best
   }
 
-  /** Raises the log's generation if a missing directory may come back with an older log. Throws LogError. */
+  /** Raises the log's generation if needed to outrank an older log in a missing directory. Throws LogError. */
   succeedMissingLog(directory: LogDirectory, log: PartitionLog, replica: PlacedReplica): void {
     const isKnown = directory.metaProperties?.directoryId === replica.assigned && log.logEndOffset > 0
     if (this.#isMissing(replica.assigned) || (this.#isAnyOffline && !isKnown)) this.#succeed(log, replica)
   }
 
-  /** Makes the log outrank all earlier logs. Their generations are at most the partition epoch, which moves raise. */
+  /**
+   * Gives the log a higher generation than any earlier log of the replica. Earlier generations never exceed the
+   * partition epoch, because each directory move increments that epoch.
+   */
   #succeed(log: PartitionLog, { partitionEpoch }: PlacedReplica): void {
     writeGeneration(log, { number: Math.max(readGeneration(log).number, partitionEpoch + 1), isCopy: false })
   }

@@ -13,7 +13,7 @@ import { expectCompleteCopy, expectSpareLog } from './move-invariants.js'
 import type { Partition } from './partition/partition.js'
 import { ignoreLogError } from './replication-error.js'
 
-/** Bytes copied in one step. Other work runs between two steps. */
+/** The number of bytes copied per step. The copy yields to the event loop between steps. */
 const CHUNK_BYTES = 1024 * 1024
 const SECOND_MS = 1000
 /** The backoff before a failed copy is retried. It doubles with each failure, up to the maximum. */
@@ -27,8 +27,8 @@ export interface FutureReplicasOptions {
   /** Called when the copy has replaced the log. `from` is the old directory. */
   readonly onPromoted: (partition: Partition, from: LogDirectory) => void
   /**
-   * Tells the controller which log directory a replica is in, or will be in, and calls `done` when the controller
-   * knows. If a directory fails, the controller elects other leaders for the replicas that it knows there (KIP-858).
+   * Reports a replica's current or future log directory to the controller, and calls `done` on confirmation. The
+   * controller needs this to elect new leaders when a directory fails (KIP-858).
    */
   readonly announce: (partition: Partition, directory: LogDirectory, done: () => void) => void
 }
@@ -59,7 +59,7 @@ export class FutureReplicas {
   readonly #isSynced = new WeakSet<Future>()
   /** The number of failed attempts for each move. */
   readonly #failures = new WeakMap<Future, number>()
-  /** Pairs of source and target directory on which a move waits for I/O. Other moves on such a route wait too. */
+  /** The (source, target) directory pairs that are waiting for I/O. All moves between such a pair are paused. */
   readonly #waitingRoutes = new Set<string>()
   /** The source logs of finished moves, kept until it is safe to delete them. */
   readonly #replaced = new Map<Partition, Future>()
@@ -67,7 +67,7 @@ export class FutureReplicas {
   readonly #deleting = new Set<Partition>()
   #isRunning = false
   #isClosed = false
-  /** The bytes copied ahead of the rate limit, as of the time `#excessAt`. */
+  /** The number of bytes copied in excess of the rate limit, last updated at `#excessAt`. */
   #excessBytes = 0
   #excessAt: Millis = 0
 
@@ -106,8 +106,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Continues the copy that a restart interrupted, and deletes copies of earlier targets. Those can remain if their
-   * directory was offline, or if a crash undid their deletion.
+   * Resumes a move that a restart interrupted, and deletes copies left in earlier target directories. Such copies can
+   * remain if their directory was offline, or if a crash undid their deletion.
    */
   resumeIn(directories: readonly LogDirectory[], partition: Partition): void {
     for (const directory of directories) {
@@ -155,7 +155,7 @@ export class FutureReplicas {
       return
     }
     this.#options.logger.error(fields, 'stopping the move of a replica: its log directory failed')
-    // We announced the new directory. Announce the old one again, or an offline replica stays in the ISR.
+    // Report the original directory again. Otherwise the controller would keep the offline replica in the ISR.
     if (this.#announced.has(future)) this.#options.announce(partition, directory, () => {})
   }
 
@@ -244,8 +244,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Logs a failed copy step and retries after a pause, without a limit as in Kafka. Does nothing if the move has ended
-   * or a log directory has failed.
+   * Logs a failed copy step and retries it after a backoff. As in Kafka, retries are unlimited. Does nothing if the
+   * move has ended or a log directory has failed.
    */
   #onFailure(partition: Partition, future: Future | null, error: unknown): void {
     if (future === null || partition.future !== future || partition.isRemoved || partition.isOffline) return
@@ -362,13 +362,11 @@ export class FutureReplicas {
     )
   }
 
-  /**
-   * Announces the new directory to the controller. Replaces the log once the controller knows and the copy is complete.
-   */
+  /** Reports the new directory to the controller. Switches logs once that is confirmed and the copy is complete. */
   #settle(partition: Partition, future: Future): void {
     const state = this.#announced.get(future)
     if (state === 'known') {
-      // Producers got acknowledgements for synced records, so the copy must have them synced too.
+      // Sync the copy before the switch if required, because producers were told that these records are synced.
       if (future.log.needsSync && !future.log.syncRest()) this.#sync(partition, future)
       else this.#promote(partition, future)
     }
@@ -394,7 +392,7 @@ export class FutureReplicas {
     partition.replaceLog(future.log, future.directory)
     this.#options.onPromoted(partition, from)
     const { io, path, offline } = future.directory
-    // If the target directory fails first, the old log stays for the next start. It has all acknowledged records.
+    // If the target fails before the rename is written, keep the old log, which has all acknowledged records.
     if (offline !== null) return
     this.#replaced.set(partition, { log: old, directory: from })
     if (io.isWritten(path)) this.deleteReplaced(partition)
@@ -418,7 +416,7 @@ function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
 
 type Future = NonNullable<Partition['future']>
 
-/** The highest leader epoch, with which an append accepts batches of every epoch. */
+/** The maximum leader epoch. Passing it to an append makes the log accept batches of any epoch. */
 const EVERY_EPOCH = 0x7fffffff
 
 /** Size of the complete batches at the start of `buffer`. */

@@ -13,7 +13,7 @@ export function chooseLog(logs: readonly PartitionLog[], named: PartitionLog | u
   return logs.reduce((best, other) => (continues(other, best) ? other : best), newest)
 }
 
-/** Compares two logs by generation. Logs moved by Kafka or an older release have none, so their records decide. */
+/** Compares logs by generation, then last epoch, then end offset. Kafka and older releases write no generation. */
 function isNewer(log: PartitionLog, other: PartitionLog): boolean {
   const lead = readGeneration(log).number - readGeneration(other).number
   if (lead !== 0) return lead > 0

@@ -26,7 +26,7 @@ export function expectSpareLog(
   assert.fail(`moves complete: ${spare.directoryPath} is the last log of its replica`)
 }
 
-/** Asserts that the replica which this broker gives up is not the only member of the ISR. */
+/** Asserts that this broker is not the only ISR member of a partition that it is about to hand over. */
 export function expectDispensable(name: string, nodeId: number, { isr }: Pick<PartitionImage, 'isr'>): void {
   if (isr.length === 1 && isr[0] === nodeId)
     assert.fail(`the last in-sync replica is not given up: ${name} on node ${nodeId}`)

@@ -7,7 +7,7 @@ export interface ProduceChecks {
 }
 
 export interface FetchChecks {
-  /** READ on the topic, which consumers need. */
+  /** Checks the READ permission on a topic, which consumers need. */
   readonly topic: RepeatedCheck
   /** Checks the CLUSTER_ACTION permission, which followers need in order to fetch. */
   readonly cluster: RepeatedCheck

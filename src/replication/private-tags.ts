@@ -1,6 +1,6 @@
-/*
- * Facts about replicas that Ottla's commands need and Kafka's responses have no field for. A broker adds such a field
- * only if the request asks for it, so other clients never see one.
+/**
+ * Private tagged fields, which give Ottla's CLI replica details that Kafka's responses lack. A broker adds such a field
+ * only on request, so other clients never see one.
  */
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { privateTag, type Tagged } from '../base/private-tag.js'

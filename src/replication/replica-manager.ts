@@ -45,7 +45,7 @@ import { absenceCode, type HostedTopic, TopicIndex } from './topic-index.js'
 
 export interface ReplicaManagerOptions {
   readonly nodeId: number
-  /** The log directories of the broker, loaded, including offline ones. */
+  /** All of the broker's log directories, including offline ones. They must already be loaded. */
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
   /** The clock for validating and assigning record timestamps. Defaults to `clock`. */
@@ -75,7 +75,7 @@ export interface ReplicaManagerOptions {
 
 /** The maximum number of delayed Fetch, Produce and DeleteRecords requests. */
 const PARKED_MAX = 200_000
-/** How long replicas are created or removed before other work gets its turn. */
+/** How long the broker creates or removes replicas before it yields to the event loop. */
 const SLICE_MS: Millis = 10
 
 /**
@@ -255,7 +255,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     }
   }
 
-  /** Iterates over the current replicas, and skips a replica that is removed or offline when it is reached. */
+  /** Iterates over a snapshot of the replicas, skipping any that are removed or offline by the time they come up. */
   *onlinePartitions(): Generator<Partition, void, void> {
     for (const partition of [...this.partitions()]) {
       if (!partition.isRemoved && !partition.isOffline) yield partition
@@ -340,7 +340,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     // Ignore the error if the log was replaced or deleted, because its pending syncs are then expected to fail.
     if (partition.log !== log || partition.isRemoved) return
     this.#onWriteFailure(partition, error)
-    // Fails the requests that wait for the sync.
+    // Go offline, which fails the requests that are waiting for the sync.
     if (!partition.isOffline) partition.goOffline()
     this.#options.turn.request()
   }
@@ -386,10 +386,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     await directory.checkpointHighWatermarks(log => this.highWatermarkOf(log))
   }
 
-  /**
-   * The high watermark of a log. It is null for a log without a replica, such as a copy or a log that the metadata has
-   * not named yet.
-   */
+  /** Returns a log's high watermark, or null if no replica uses the log (such as a future or unassigned log). */
   highWatermarkOf(log: PartitionLog): number | null {
     const partition = this.topics.byName(log.topic)?.hosted[log.partition]
     return partition?.log === log ? partition.highWatermark : null

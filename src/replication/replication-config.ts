@@ -1,10 +1,10 @@
 import type { Millis } from '../runtime/ports.js'
 
-/** Broker options that replication uses. Dynamic options change, so read them each time. */
+/** The broker options that replication uses. Do not cache the values, because some change at runtime. */
 export interface ReplicationConfig {
   /** Whether `registry.listener` is set. */
   readonly hasRegistry?: boolean
-  /** `consumer.fetch.max.wait.ms`; negative or missing for no limit. */
+  /** The cap on a consumer's `maxWaitMs` (`consumer.fetch.max.wait.ms`); negative or omitted for no cap. */
   readonly consumerFetchWaitMsMax?: number
   /** `fetch.max.bytes`. */
   readonly fetchMaxBytes: number
@@ -28,7 +28,7 @@ export interface ReplicationConfig {
   readonly replicaSocketTimeoutMs: Millis
   /** `replica.selector.class`; null if consumers read only from leaders. */
   readonly replicaSelectorClass: string | null
-  /** `leader.replication.throttled.rate`, `follower.…`, bytes per second; Infinity for no limit. */
+  /** The leader and follower `*.replication.throttled.rate` options in bytes per second; Infinity for no limit. */
   readonly leaderBytesPerSecondMax: number
   readonly followerBytesPerSecondMax: number
   /** `replication.quota.window.num`, and `replication.quota.window.size.seconds` in ms. */

@@ -37,7 +37,7 @@ export function absenceCode(topic: HostedTopic, partition: number): ErrorCode {
 
 const UUID_BYTES = 16
 
-/** Entries of each cache; a power of two. */
+/** The number of slots in each lookup cache. It must be a power of two. */
 const CACHE_SIZE = 1024
 /** The maximum length of a topic name. */
 const NAME_BYTES_MAX = 249

@@ -26,11 +26,11 @@ type Handle<Q extends Fields, R extends Fields, Services> = (
 ) => ResponseOf<Api<Q, R>> | Promise<ResponseOf<Api<Q, R>>>
 
 /**
- * Declares a handler. The function returns the response or a promise of it. An ApiError that it throws becomes the
- * error code of the response (see `errorResponse`), any other error UNKNOWN_SERVER_ERROR. It checks the client's
- * `permissions` itself, because each API has its own way to report a denial.
+ * Declares a handler, which returns the response or a promise of it. A thrown ApiError becomes the response's error
+ * code (see `errorResponse`). Any other error becomes UNKNOWN_SERVER_ERROR. The handler must check the client's
+ * `permissions` itself, because each API reports a denial differently.
  *
- * Byte fields of `request` are views, valid until the function returns or first awaits. Copy what must stay longer.
+ * Byte fields of `request` are views, valid until the handler returns or first awaits. Copy them to keep them longer.
  */
 export function handler<Q extends Fields, R extends Fields, Services>(
   api: Api<Q, R>,
@@ -42,7 +42,7 @@ export function handler<Q extends Fields, R extends Fields, Services>(
   }
 }
 
-/** Declares the handler of an API whose requests all need one operation on the cluster. */
+/** Declares a handler for an API that always requires one specific ACL operation on the cluster resource. */
 export function clusterHandler<Q extends Fields, R extends Fields, Services>(
   api: Api<Q, R>,
   operation: AclOperation,
@@ -54,7 +54,7 @@ export function clusterHandler<Q extends Fields, R extends Fields, Services>(
   })
 }
 
-/** The APIs for which Kafka's message does not name the missing operation. */
+/** The APIs for which Kafka's authorization error message omits the required ACL operation. */
 const WITH_PLAIN_MESSAGE = [
   'DescribeQuorum',
   'ControllerRegistration',
@@ -71,7 +71,7 @@ export function requireCluster(permissions: Permissions, { name }: Pick<Api, 'na
   throw new ApiError(errorCode, isPlain ? errorMessage : `Request ${name} needs ${operation} permission.`)
 }
 
-/** Returns the authorizer among the services, or null. All handlers use it, so their types do not declare it. */
+/** Returns the authorizer from `services`, or null. Every handler has it implicitly, without declaring it. */
 export function authorizerOf(services: unknown): Authorizer | null {
   return (services as Partial<AuthorizerServices> | undefined)?.authorizer ?? null
 }

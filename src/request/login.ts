@@ -117,7 +117,7 @@ export class Login {
     return this.#expiresAt !== Infinity && now - this.#renewedAt >= REAUTHENTICATION_MS_MIN
   }
 
-  /** Takes the next message of the client. Call it only while `isExchanging`. Never rejects. */
+  /** Processes the client's next SASL message. Call this only while `isExchanging` is true. Never rejects. */
   authenticate(message: Buffer): SaslAuthenticateResponse | Promise<SaslAuthenticateResponse> {
     const step = this.#step(message)
     return step instanceof Promise ? step.then(result => this.#respond(result)) : this.#respond(step)

@@ -23,8 +23,8 @@ export interface RawHandler<Services> {
   // biome-ignore lint/suspicious/noExplicitAny: a table of handlers holds every shape
   readonly api: Api<any, any>
   /**
-   * Handles one request. Before it returns, it commits a response or defers it; a request without a response needs
-   * neither. It may throw ProtocolError before that, which closes the connection.
+   * Handles one request. It must commit or defer the response before it returns, unless the request has no response.
+   * Until then it may throw ProtocolError, which closes the connection.
    */
   readonly handleRaw: (services: Services, request: RawRequest) => void
 }
@@ -86,8 +86,8 @@ export interface Responses {
   /** Queues the response in `buffer[at, end)`. Its bytes may still be changed until the end of the turn. */
   commit(end: number): void
   /**
-   * Queues a whole response. With `release`, the caller accounts for the memory of the chunks; `release` is called when
-   * they have been sent.
+   * Queues a complete response. If `release` is given, the caller tracks the chunks' memory, and `release` is called
+   * once they have been sent.
    */
   send(chunks: readonly Uint8Array[], release?: () => void): void
   /**
@@ -95,17 +95,17 @@ export interface Responses {
    * what `defer` returned for the request, or null.
    */
   takesFiles?(place: Response | null): boolean
-  /** Sends a whole response at once, with ranges of files among its chunks. For `release` see `send`. */
+  /** Immediately sends a response made of buffers and file ranges. Calls `release` when it has been sent. */
   sendFiles?(place: Response | null, parts: readonly (Uint8Array | FileRange)[], release: () => void): void
-  /** Reserves the place of a later response. `keptBytes`: memory that the request keeps until then. */
+  /** Reserves a queue slot for a deferred response. The request holds `keptBytes` of memory until it is answered. */
   defer(order: RequestOrder, keptBytes: number): Response
 }
 
 /** A response that comes later. Call either `send` or `sendNothing`, once. */
 export interface Response {
-  /** The connection is closed; the response will be dropped. */
+  /** True if the connection has closed, in which case the response will be dropped. */
   readonly isClosed: boolean
-  /** Sends the response, a whole frame. For `release` see `Responses.send`. */
+  /** Sends the response as a complete frame. Calls `release`, if given, once the chunks have been sent. */
   send(chunks: readonly Uint8Array[], release?: () => void): void
   /** Completes a request that has no response, such as Produce with acks=0. */
   sendNothing(): void

@@ -4,7 +4,7 @@ import type { Login } from './login.js'
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1
 
-/** The facts about a connection that client metrics subscriptions are matched against. */
+/** The connection properties used to match client metrics subscriptions. */
 export interface ClientConnection {
   readonly clientPort: number
   /** The name and version of the client software, as sent in ApiVersions (KIP-511). */
@@ -17,7 +17,7 @@ export interface RequestContext {
   readonly apiVersion: number
   readonly correlationId: number
   readonly clientId: string | null
-  /** The name of the listener on which the request came, as in `listeners`. */
+  /** The name of the listener that received the request, as configured in `listeners`. */
   readonly listenerName: string
   /** Whether the request came on a broker listener or a controller listener. */
   readonly listenerKind: 'broker' | 'controller'

@@ -2,7 +2,7 @@ import type { ListenerKind } from '#protocol/schema.js'
 
 /** Limits on the number of connections. */
 export interface ConnectionCountLimits {
-  /** `max.connections`, for all listeners of a kind together. Further connections wait, unread, until others close. */
+  /** `max.connections`, applied to broker and controller listeners separately. Excess connections wait unread. */
   readonly connectionsMax: number
   /** `listener.name.<listener>.max.connections`, for listeners that set it. */
   readonly connectionsMaxByListener: ReadonlyMap<string, number>

@@ -35,7 +35,7 @@ export class PartialFrame {
     this.#host = host
   }
 
-  /** Makes sure that the frame has a buffer with room for at least one more byte; false if it has to wait for one. */
+  /** Ensures that the request buffer has room for another byte. Returns false if it must wait for memory. */
   makeRoom(size: number, coming: number): boolean {
     const frame = this.buffer
     if (frame !== null && this.filled < frame.length) return true
@@ -83,7 +83,7 @@ export class PartialFrame {
     return this.direct
   }
 
-  /** Copies bytes of the request from `source[at, end)`, as far as they fit. Returns the position after them. */
+  /** Copies as much of `source[at, end)` as fits into the request buffer. Returns the new position in `source`. */
   fill(size: number, source: Buffer, at: number, end: number): number {
     const frame = this.buffer!
     const taken = Math.min(end - at, Math.min(frame.length, size) - this.filled)
@@ -130,7 +130,7 @@ export class PartialFrame {
 
 /** Bytes that were read from the socket, but belong to requests that may not start yet. */
 export class HeldInput {
-  /** The held bytes are those from the index `at` on. The whole buffer is charged to the memory budget. */
+  /** The buffered input, which starts at index `at`. The whole buffer is charged to the memory budget. */
   buffer: Buffer = NO_BYTES
   at = 0
   /** True while the connection is processing `buffer`. */

@@ -66,15 +66,15 @@ export interface ConnectionHost {
   onClosed(connection: ServerConnection, error: Error | null): void
 }
 
-/** Handles requests. */
+/** Receives the complete request frames of all connections. */
 export interface FrameHandler {
-  /** When a request of this API may start. */
+  /** Returns the ordering rule that decides when a request of this API may start. */
   orderOf(kind: ListenerKind, apiKey: number): RequestOrder
   /** Handles the request in `buffer[start, end)`. The bytes stay valid until the records of this turn are written. */
   onFrame(connection: ServerConnection, buffer: Buffer, start: number, end: number): void
 }
 
-/** After a frame of this size, the next read is kept small, so that little of the next large frame must be copied. */
+/** After a request of this size, another large one is likely. The next read is kept small to minimize copying. */
 const LARGE_FRAME_BYTES = 256 * 1024
 export const PEEK_BYTES = 8 * 1024
 /**
@@ -135,11 +135,11 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #paused = false
   /** True once no more requests are accepted; `#paused` then stays true. Earlier requests still get their responses. */
   #refused = false
-  /** True from the first Fetch of a follower on. */
+  /** True once a follower has sent a Fetch on this connection. */
   #isFollower = false
-  /** True from the end of the TLS handshake on. */
+  /** True once the TLS handshake has completed. */
   #isSecure = false
-  /** Set while a quota keeps new requests from starting. It fires at `#mutedUntil`, which never decreases. */
+  /** The timer that ends quota throttling, or null. It fires at `#mutedUntil`, which never decreases. */
   #unmute: Timer | null = null
   #mutedUntil: Millis = 0
   readonly #closeListeners = new Set<() => void>()
@@ -215,7 +215,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The memory that a slow client ties up with a partly sent request and unread responses. */
   get stalledBytes(): number {
     const unread = this.transport.bytesWaiting
-    // The request does not count while it waits for a buffer, because the client cannot send the rest until then.
+    // Exclude a request that is waiting for a buffer, because that delay is not the client's fault.
     if (this.#host.buffers.isWaiting(this)) return unread
     return (this.#partial.buffer?.length ?? 0) + this.#held.buffer.length + unread
   }
@@ -225,7 +225,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.#partial.requestBytes > 0
   }
 
-  /** Calls `forget` once when the connection is closed. The function returned cancels this. */
+  /** Registers `forget` to be called once when the connection closes. Returns a function that unregisters it. */
   onceClosed(forget: () => void): () => void {
     if (this.closed) {
       forget()
@@ -459,7 +459,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     budget.forget(this)
     buffers.forget(this)
     this.#held.release(budget)
-    // Wake the next waiter for memory, in case this connection was woken and will not use its turn.
+    // Wake the next connection that waits for memory, in case this connection was woken but no longer needs any.
     budget.pass()
     this.#closeIfDone()
   }

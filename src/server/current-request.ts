@@ -10,7 +10,7 @@ export function shortClientId(buffer: Buffer, start: number): string {
   return buffer.toString('utf8', start + 10, start + 10 + Math.min(buffer.readInt16BE(start + 8), SHORT_ID_BYTES_MAX))
 }
 
-/** The request that is being handled. All requests share this object, so that the data path creates none. */
+/** The request being handled. One object is reused for all requests, to avoid allocations on the hot path. */
 export class CurrentRequest implements RawRequest {
   buffer: Buffer = Buffer.alloc(0)
   start = 0

@@ -24,7 +24,7 @@ const FIND_COORDINATOR_KEY = 10
 const API_VERSIONS_KEY = 18
 const ADD_PARTITIONS_TO_TXN_KEY = 24
 const WRITE_TXN_MARKERS_KEY = 27
-/** Only brokers send AddPartitionsToTxn in this version or later. */
+/** The first AddPartitionsToTxn version that is sent only by brokers. */
 const VERIFICATION_FROM = 4
 
 /** During a login, an unexpected request above this size is not decoded and gets no error response. */
@@ -222,7 +222,7 @@ export class Dispatcher<Services> implements FrameHandler {
     if (entry.responsesNow++ === 0) this.#responded.push(entry)
   }
 
-  /** The time, read once per turn. */
+  /** Returns the current time, cached for the rest of the turn. */
   #turnStart(): Millis {
     if (this.#startedIn !== this.#turn.number) {
       this.#startedIn = this.#turn.number

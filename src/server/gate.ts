@@ -26,7 +26,7 @@ export interface ListenerSecurity {
   readonly failureDelayMs: Millis
 }
 
-/** Takes the connections of one listener through the TLS handshake and the SASL login, and gives them a session. */
+/** Authenticates a listener's connections through TLS and SASL, and assigns each its principal. */
 export class Gate {
   readonly #security: ListenerSecurity
   readonly #clock: Clock

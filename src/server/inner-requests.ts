@@ -108,7 +108,7 @@ export class HandledRequests<Services extends { readonly controller: ControllerR
   }
 }
 
-/** Encodes and decodes a value, so that both sides have objects of their own, as over a connection. */
+/** Deep-copies a message by encoding and decoding it, so that sender and receiver share no objects. */
 function copyMessage<Out, In>(
   codec: { read(reader: Reader): Out; write(writer: Writer, value: In): void },
   value: In,

@@ -22,8 +22,8 @@ interface Pending {
 }
 
 /**
- * Limits the time and memory of the connections of one listener that have not logged in. Over a limit, the oldest or
- * the largest connection is closed, not the newest. So clients that do log in get through.
+ * Limits the time and memory that a listener's unauthenticated connections may use. When a limit is exceeded, the
+ * oldest or largest connection is closed rather than the newest, so that legitimate clients can still log in.
  */
 export class PendingLogins<C> {
   readonly #pending = new Map<C, Pending>()

@@ -10,7 +10,7 @@ export interface ApiCounters {
   requestBytes: number
   responseBytes: number
   responses: number
-  /** Total time from receiving requests to having their responses, ms. */
+  /** The total and the maximum time from receiving a request until its response is ready, in milliseconds. */
   timeMs: Millis
   timeMsMax: Millis
   /** Receives the response times for the percentiles; null while metrics are off. */

@@ -27,7 +27,7 @@ export interface QueuedRequests {
   count: number
 }
 
-/** Receives events of deferred responses. */
+/** Is notified when a deferred response is ready, for metrics. */
 export interface ResponseObserver {
   /** Records a response of `bytes` bytes to a request that was received at `startedAt`. */
   onResponse(bytes: number, startedAt: number): void
@@ -44,10 +44,10 @@ export interface ResponseObserver {
  *          ^ out and chunks      ^ slots
  */
 export class ResponseQueue implements Responses {
-  /** After `reserve`, the response is written here from `at` on. */
+  /** The buffer and position at which to write the response. Valid after `reserve`. */
   buffer: Buffer = NO_BYTES
   at = 0
-  /** The number of deferred requests without a response: in all, and by their RequestOrder. */
+  /** The number of unanswered deferred requests, in total and per RequestOrder. */
   pending = 0
   pendingSerial = 0
   pendingAlone = 0
@@ -134,8 +134,8 @@ export class ResponseQueue implements Responses {
   }
 
   /**
-   * Queues a whole response. With `release`, the caller accounts for the memory of the chunks; `release` is called when
-   * they have been sent.
+   * Queues a complete response. If `release` is given, the caller tracks the chunks' memory, and `release` is called
+   * once they have been sent.
    */
   send(chunks: readonly Uint8Array[], release?: () => void): void {
     if (this.#closed) {
@@ -148,7 +148,7 @@ export class ResponseQueue implements Responses {
   }
 
   /**
-   * Whether `sendFiles` may be called. It may not if `onWrite` needs the bytes, or if an earlier response is unsent.
+   * Whether `sendFiles` may be called. Returns false if `onWrite` needs the bytes, or if an earlier response is unsent.
    * That response cannot be flushed early, because it may acknowledge records that are not written yet.
    */
   takesFiles(place: Response | null): boolean {
@@ -295,7 +295,7 @@ export class ResponseQueue implements Responses {
     })
   }
 
-  /** Drops all responses, also those that are still to come, and gives their memory back. */
+  /** Drops all queued and future responses, and frees their memory. */
   close(): void {
     if (this.#closed) return
     if (this.pending > 1) this.#queued.count -= this.pending - 1

@@ -62,12 +62,12 @@ export interface ListenerOptions {
 class ConnectionCounters {
   open = 0
   accepted = 0
-  /** Connections that were closed because of `max.connections.per.ip`. */
+  /** The number of connections closed because of `max.connections.per.ip`. */
   refusedByIp = 0
   /** The number of connections closed because of `max.connections`. */
   refusedByCount = 0
   closedIdle = 0
-  /** Connections that were closed because they held memory that others waited for, and made no progress. */
+  /** The number of connections closed for holding memory without making progress while memory was short. */
   closedStalled = 0
   /** The number of connections closed because of an invalid request. */
   closedBad = 0
@@ -88,7 +88,7 @@ const SWEEP_MS_MIN = 50
 const STALLED_MS = 10_000
 /** The memory limit of each RequestBuffers size class, as a fraction of the memory budget but not charged to it. */
 const REQUEST_BUFFERS_SHARE = 1 / 2
-/** Log lines about refused connections, per second. */
+/** The maximum number of log lines per second about refused connections. */
 const REFUSALS_PER_SECOND = 5
 
 /** Manages a node's listeners and their connections. A single timer detects idle connections. */
@@ -110,7 +110,7 @@ export class Server implements ConnectionHost {
   readonly #refusals: RateLimitedLog
   readonly #mistakes: OnceLog
   readonly #rates: ConnectionRates | null
-  /** The gate of each listener with TLS or SASL, by listener name. */
+  /** The authentication gate of each TLS or SASL listener, by listener name. */
   readonly #gates = new Map<string, Gate>()
   /** Connections over `connection_creation_rate`, and the timers that close them. */
   readonly #throttled = new Map<Connection, Timer>()
@@ -126,7 +126,7 @@ export class Server implements ConnectionHost {
 
   #toFlush: ServerConnection[] = []
   #toResume: ServerConnection[] = []
-  /** Request buffers whose records are being written, and the `requestBytes` of each. */
+  /** Request buffers to free once their records are written, and the memory charged for each. */
   #written: Buffer[] = []
   #writtenBytes: number[] = []
 
@@ -157,7 +157,7 @@ export class Server implements ConnectionHost {
     return this.#limits
   }
 
-  /** Applies changed options to new connections. If there are more than `connectionsMax`, closes some at once. */
+  /** Applies new limits to future connections. Immediately closes connections in excess of `connectionsMax`. */
   updateLimits(limits: ServerLimits): void {
     this.#limits = limits
     this.buffers.queuedBytesMax = limits.queuedBytesMax
@@ -309,7 +309,7 @@ export class Server implements ConnectionHost {
   #closeExcess(kind: ListenerKind): void {
     const excess = this.#counts.excess(kind, this.#limits)
     if (excess === 0) return
-    // A closed connection counts until its socket is closed.
+    // Connections that are already closing still count as excess, so subtract them from the number to close.
     let closing = 0
     let longestIdle: ServerConnection | null = null
     for (const connection of this.#connections) {

@@ -30,7 +30,7 @@ export interface AcknowledgedPartition {
   result: StateResult
 }
 
-/** Why a client cannot use a partition; NONE if it can. */
+/** Checks that the partition exists and that the client may read it. Returns an error code, or NONE. */
 export function accessCode(topic: HostedTopic | undefined, index: number, permissions: Permissions): ErrorCode {
   if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
   if (!permissions.allows('READ', 'TOPIC', topic.name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED

@@ -29,7 +29,7 @@ import type { ShareSessionPartition } from './share-sessions.js'
 
 export const AcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 
-/** A response may always have this size, even if memory is short. */
+/** The response size that is always allowed, even under memory pressure. */
 const RESPONSE_BYTES_MIN = 64 * 1024
 /** How long a fetch waits for one partition's disk read before it moves on to the other partitions. */
 const READ_WAIT_MS_MAX: Millis = 500
@@ -38,7 +38,7 @@ export interface FetchedPartition {
   readonly asked: ShareSessionPartition
   share: SharePartition | null
   errorCode: ErrorCode
-  /** True if the partition was ready for this fetch to acquire records, whether or not it had any. */
+  /** True if this fetch tried to acquire records from the partition, even if it found none. */
   isTried: boolean
   records: Buffer | null
   acquired: readonly AcquiredRange[]
@@ -152,7 +152,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
         // A read stops at the end of its segment. If the segment is closed, waiting cannot add more records.
         if (missing <= 0 || location.segment !== share.partition.log.state.active) return true
       } catch (error) {
-        // Do not wait for `minBytes` after a ColdRead: records that have left the page cache are a backlog.
+        // After a ColdRead, do not wait for `minBytes`: uncached records mean that the group has a backlog.
         if (!(error instanceof ColdRead)) this.#fail(fetched, error)
         return true
       }

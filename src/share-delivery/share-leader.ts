@@ -62,7 +62,7 @@ export class ShareLeader {
     const account = options.stateBudget.open()
     this.#options = options
     this.#cluster = new ClusterView(config, options.image)
-    // No limit is needed: each share partition has one entry, and the memory account limits share partitions.
+    // This queue needs no size limit: it has one entry per share partition, and their memory is already limited.
     this.#locks = new ParkingPlace(dataClock, Infinity)
     this.#warnings = new OnceLog(options.clock, (fields, message) => logger.warn(fields, message))
     this.#shares = new SharePartitions({
@@ -181,7 +181,7 @@ export class ShareLeader {
       this.#warnings.warn({ group: groupId }, `refused a share session because a limit is reached: ${limits}`)
       throw new ApiError(ErrorCode.SHARE_SESSION_LIMIT_REACHED)
     }
-    // Kafka has no error code for an unknown mode.
+    // Reject an unknown acquire mode with a generic error, because Kafka has no specific code for it.
     if (mode !== AcquireMode.BATCH_OPTIMIZED && mode !== AcquireMode.RECORD_LIMIT) {
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     }
@@ -226,7 +226,7 @@ export class ShareLeader {
     return response.message(errorCode, operation.config.lockDurationMs, throttleMs)
   }
 
-  /** Whether the share partition is loaded on this broker, so that its start offset is fixed. */
+  /** Whether the share partition is loaded on this broker, which means that its start offset has been chosen. */
   hasStartOffset({ groupId, topicId, partition }: ShareKey): boolean {
     return this.#shares.find(groupId, this.#options.replicas.topics.byId(topicId)?.hosted[partition])?.inFlight != null
   }

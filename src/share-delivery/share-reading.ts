@@ -97,7 +97,7 @@ export function parseBatches(buffer: Buffer, length: number, fetchOffset: number
   }
 }
 
-/** Marks the batches of aborted transactions, without their markers. Throws LogError. */
+/** Sets `isAborted` on the data batches of aborted transactions. Skips control batches. Throws LogError. */
 export function markAborted(
   batches: readonly ReadBatch[],
   buffer: Buffer,

@@ -9,7 +9,7 @@ export const OPEN_EPOCH = 0
 export const CLOSE_EPOCH = -1
 const EPOCH_MAX = 2 ** 31 - 1
 
-/** The most partitions in one session. A limit is needed because a client can add partitions that do not exist. */
+/** The maximum number of partitions per session. Without it, a client could add any number of unknown ones. */
 const PARTITIONS_MAX = 100_000
 /** The estimated memory of a session, and of each of its partitions. */
 const SESSION_BYTES = 600
@@ -32,7 +32,7 @@ export interface ShareSession {
   readonly connection: SessionConnection
   /** The epoch of the next request; CLOSE_EPOCH when the session has ended. */
   epoch: number
-  /** The number of requests for records so far. */
+  /** The number of fetches in this session so far. It rotates the order in which partitions are read. */
   fetches: number
 }
 

@@ -82,9 +82,9 @@ export class ColdWait {
 
   #emptyUntilFor(load: FetchLoad): Millis {
     const { startedAt, waitsUntil, isFollower } = this.#terms
-    // Never extend a follower's wait. It asks for a short wait when producers depend on its next fetch.
+    // Do not extend a follower's `maxWaitMs`. Followers keep it short when producers are waiting for their next fetch.
     if (!load.isRemote) return isFollower && waitsUntil > startedAt ? waitsUntil : startedAt + EMPTY_WAIT_MS
-    // With `maxWaitMs` 0, count from the start of this fetch. Otherwise the client would poll in a busy loop.
+    // If `maxWaitMs` is 0, restart the remote timeout with each fetch, or the client would poll in a busy loop.
     const since = waitsUntil > startedAt ? Math.min(startedAt, load.askedAt!) : startedAt
     return since + load.request.partition.remote.fetchWaitMs
   }
@@ -106,7 +106,7 @@ export class ColdWait {
     const moving = this.#moving.size - (this.#bytes > this.#remoteBytes ? this.#movingRemote : 0)
     const lingersUntil = moving > 0 ? this.#lingersUntil : -Infinity
     if (this.#remoteBytes > 0) return lingersUntil
-    // Half of a load queue's memory counts as enough, because the loads might never reach a larger `minBytes`.
+    // Also respond once the loads fill half of the queue's memory, because a large `minBytes` may be unreachable.
     const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#recordLoads.queueBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
   }

@@ -38,7 +38,7 @@ const LEADER_FROM = 16
 const READ_UNCOMMITTED = 0
 const READ_COMMITTED = 1
 
-/** A response may always have this size, even if memory is short. */
+/** The response size that is always allowed, even under memory pressure. */
 const RESPONSE_BYTES_MIN = 64 * 1024
 /** The largest share of the free memory that one response may use. */
 const BUDGET_SHARE = 0.5
@@ -105,7 +105,7 @@ export class FetchHandler {
     return replicaId >= 0 && this.#throttle.isThrottled(partition, replicaId)
   }
 
-  /** How long the fetch of a consumer waits for records. */
+  /** Caps a consumer's `maxWaitMs` at `consumer.fetch.max.wait.ms`. */
   consumerWaitMs(maxWaitMs: Millis): Millis {
     return this.#waitMsMax >= 0 ? Math.min(maxWaitMs, this.#waitMsMax) : maxWaitMs
   }
@@ -215,7 +215,7 @@ export class FetchHandler {
         known.push(partition)
         continue
       }
-      // An empty topic name looks like an unknown topic id, but versions without topic ids do not have that error.
+      // An empty topic name yields UNKNOWN_TOPIC_ID. Translate that error for versions that have no topic ids.
       const isUnnamed = code === ErrorCode.UNKNOWN_TOPIC_ID && version < TOPIC_IDS_FROM
       partition.fail(isUnnamed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : code)
       // Kafka sends an empty list, not null, for unknown partitions.
@@ -225,7 +225,7 @@ export class FetchHandler {
     return { known, unknown }
   }
 
-  /** Makes a follower's fetch include the partitions of its session that changed while it was waiting. */
+  /** Updates a waiting follower fetch with the session partitions that have changed in the meantime. */
   #refresh(operation: FetchOperation): void {
     const { followerSession, version, channel, parameters } = operation
     if (followerSession === null) return
@@ -325,7 +325,7 @@ export class FetchHandler {
   #respond(operation: FetchOperation): void {
     const { version, correlationId } = operation
     const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation))
-    // Versions without sessions have no top-level error code, and no errors that need one.
+    // Old versions have no top-level error code. They need none, because only fetch sessions cause such errors.
     const head = {
       version,
       correlationId,
@@ -420,7 +420,7 @@ export class FetchHandler {
     return from === 0 && length === location.length && this.#ahead.take(location, target, at)
   }
 
-  /** Schedules a read-ahead if the response has a single range of records, which came from the page cache. */
+  /** Schedules a read-ahead, but only if the response holds exactly one record range, read from the page cache. */
   #readAhead(pieces: readonly RecordPiece[]): void {
     const [piece, ...others] = pieces
     if (piece === undefined || others.length > 0 || piece.partition.load !== null) return
@@ -436,9 +436,8 @@ export class FetchHandler {
 }
 
 /**
- * Whether the response sends large ranges from the page cache to the socket without a copy. Only consumers qualify. The
- * socket refers to the pages until the peer has read them, and followers also fetch uncommitted records, whose pages
- * may be overwritten after a truncation.
+ * Whether to send large ranges from the page cache to the socket with zero-copy. Followers are excluded because they
+ * also fetch uncommitted records. A truncation could overwrite those pages while the socket still references them.
  */
 function sendsFiles({ parameters, response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
   // Small responses are faster from the read-ahead buffer than from the file.

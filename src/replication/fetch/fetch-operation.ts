@@ -32,12 +32,12 @@ export class FetchOperation implements Parkable, LoadWaiter {
   readonly correlationId: number
   readonly parameters: FetchParameters
   readonly context: FetchContext
-  /** Partitions to read, in the order in which they share the size limit. */
+  /** The partitions to read, in order. Earlier partitions have first claim on the response size limit. */
   partitions: readonly FetchPartition[]
   /** Partitions that do not exist, or that the client may not read. They are last in the response. */
   unknown: readonly FetchPartition[]
   readonly channel: Channel
-  /** The place of a delayed response in the connection's queue. */
+  /** The reserved slot in the connection's response queue, if the response is deferred. */
   response: Response | null = null
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
@@ -114,7 +114,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     return this.context.kind === 'incremental' ? this.context.session.followerSession : null
   }
 
-  /** A partition changed: completes the fetch if it has enough records now. */
+  /** Called when a partition changes. Completes the fetch if it now has enough records. */
   onMoved(moved: FetchPartition): void {
     if (this.parkedAt === -1) return
     if (this.#isEnough(moved)) this.#finish(true)
@@ -136,10 +136,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     }
   }
 
-  /**
-   * Whether the fetch must complete: after an error, a change of leadership, or with `minBytes` readable. See Kafka's
-   * DelayedFetch.
-   */
+  /** Whether the fetch must complete because of an error, a leader change, or enough data for `minBytes`. */
   #isEnough(moved: FetchPartition): boolean {
     const partition = moved.waitsAt!
     if (partition.isRemoved || partition.isOffline) return true
@@ -210,7 +207,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     this.response?.sendNothing()
   }
 
-  /** Whether the response has an error, a diverging epoch or a preferred replica, which must not wait. */
+  /** Whether to respond without waiting, because of an error, a diverging epoch or a preferred read replica. */
   get #mustRespondNow(): boolean {
     return this.partitions.some(
       each => each.errorCode !== ErrorCode.NONE || each.divergingEpoch !== -1 || each.preferredReadReplica !== -1,

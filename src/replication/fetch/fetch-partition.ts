@@ -43,7 +43,7 @@ export class FetchPartition implements WaitingFetch {
   hint: LeaderHint | null = null
   /** The replica that the consumer should read from; -1 for this broker. */
   preferredReadReplica = -1
-  /** Size of the records in the response; `location` is their position. */
+  /** The size of the records to return. `location` is their position in the log. */
   bytes = 0
   location: ReadLocation | null = null
   /** The log that `location` belongs to. */
@@ -61,7 +61,7 @@ export class FetchPartition implements WaitingFetch {
   boundOffset = -1
 
   operation: FetchOperation | null = null
-  /** The number of the FetchOperation that last counted the readable bytes here, and the bytes that it counted. */
+  /** `countedBytes` caches the readable bytes. `countedBy` identifies the FetchOperation that counted them. */
   countedBy = 0
   countedBytes = 0
   /** The follower's fetch session that contains this partition. */
@@ -83,7 +83,7 @@ export class FetchPartition implements WaitingFetch {
     else if (this.waitsAt !== null) this.operation?.onMoved(this)
   }
 
-  /** Takes over the parameters of a new request in the session. */
+  /** Copies the fetch parameters from a newer request in the same session. */
   updateFrom(other: FetchPartition): void {
     this.currentLeaderEpoch = other.currentLeaderEpoch
     this.fetchOffset = other.fetchOffset
@@ -92,7 +92,6 @@ export class FetchPartition implements WaitingFetch {
     this.maxBytes = other.maxBytes
   }
 
-  /** Resets the result. */
   clearResult(): void {
     this.errorCode = 0
     this.highWatermark = -1

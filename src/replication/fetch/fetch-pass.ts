@@ -39,7 +39,7 @@ export class FetchPass {
   /** For each log directory, the estimated bytes that are being loaded for a later response. */
   #expected: Map<DirectoryIo, number> | null = null
 
-  /** `bytesMax` limits the response, except for its first batch. `onUnexpected` receives errors that are bugs. */
+  /** `bytesMax` limits the response size, but the first batch may exceed it. `onUnexpected` reports bugs. */
   constructor(
     loads: RecordLoads,
     parameters: FetchParameters,
@@ -83,7 +83,7 @@ export class FetchPass {
     const { fetchOffset } = asked
     const parameters = this.#parameters
     asked.isUnchecked = true
-    // A follower must not learn a high watermark before its log was compared with this one.
+    // Send offsets only to consumers. A follower must pass the divergence check before it gets a high watermark.
     if (isConsumer(parameters.replicaId)) {
       asked.highWatermark = partition.highWatermark
       asked.logStartOffset = log.logStartOffset
@@ -133,7 +133,7 @@ export class FetchPass {
     }
     const { bytes, nextOffset } = load.portion(limit, minOneBatch)
     if (bytes === 0) {
-      // The response is nearly full, and these records wait for the next one.
+      // The loaded records do not fit into this response, so keep them for the next fetch.
       this.#expectedRemoteBytes += load.bytes
       return
     }

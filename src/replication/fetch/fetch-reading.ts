@@ -12,15 +12,15 @@ export function readBound(partition: Partition, { replicaId, isReadCommitted }: 
   return isReadCommitted ? partition.lastStableOffset : partition.highWatermark
 }
 
-/** Throws ApiError if this replica must not answer this reader. */
+/** Checks that this replica may serve the fetch, given its role, its epoch and the sender. Throws ApiError. */
 export function requireReader(asked: FetchPartition, partition: Partition, parameters: FetchParameters): void {
   partition.requireEpoch(asked.currentLeaderEpoch, parameters.onlyLeader)
   requireReplica(asked, partition, parameters)
 }
 
 /**
- * Rejects fetches of brokers that are not followers. A follower that was just added retries. Also rejects fetches from
- * before the broker's latest registration, because the broker may have lost records since.
+ * Rejects a replica fetch from a broker that is not a known follower. The error is retriable, in case the follower was
+ * just added. Also rejects a fetch with a stale broker epoch, because that broker may have lost records since.
  */
 function requireReplica(
   asked: FetchPartition,
@@ -74,7 +74,7 @@ export function locateRecords(
 ): boolean {
   const location = (asked.location ??= readLocation())
   if (!log.locate(asked.fetchOffset, limit, asked.boundOffset, true, location)) return true
-  // If the first batch does not fit, return no records, unless the response would be empty.
+  // Skip a first batch that exceeds the limit. It is sent only if the response has no other records yet.
   if (location.length > limit && !minOneBatch) {
     asked.abortedTransactions = null
     return true
@@ -126,7 +126,7 @@ export function isConsumer(replicaId: number): boolean {
 
 /** The parameters that apply to all partitions of a fetch. */
 export interface FetchParameters {
-  /** -1 and -2 for consumers, -3 for a copy in another log directory, otherwise the broker id of a follower. */
+  /** A follower's broker id, or -1 or -2 for a consumer, or -3 for a future replica. */
   readonly replicaId: number
   readonly replicaEpoch: number
   readonly isReadCommitted: boolean

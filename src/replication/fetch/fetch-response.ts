@@ -289,7 +289,7 @@ export class FetchResponseWriter {
   }
 }
 
-/** Returns the index after the partitions of the topic at `start`. Only adjacent partitions are grouped. */
+/** Returns the end index of the run of adjacent partitions that share the topic of `partitions[start]`. */
 function endOfTopic(partitions: readonly FetchPartition[], start: number): number {
   const { topicId, topicName } = partitions[start]!
   let end = start + 1
@@ -327,7 +327,7 @@ function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loa
   return bytes >= (load === null ? rangeBytesMin : LOADED_BYTES_MIN)
 }
 
-/** Upper limit for the size of the buffers. */
+/** Computes an upper bound for the buffer space that the response needs. */
 function bytesMax(
   partitions: readonly FetchPartition[],
   head: FetchResponseHead,

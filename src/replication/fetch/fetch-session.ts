@@ -12,7 +12,7 @@ const FINAL_EPOCH = -1
 const EPOCH_MAX = 0x7fffffff
 const NO_SESSION = 0
 
-/** A session may be evicted for any new one after this time without a fetch. */
+/** After this much idle time, a session may be evicted to make room for any new session. */
 const EVICTION_MS = 120_000
 /** Maximum number of partitions in all sessions together. */
 const CACHED_PARTITIONS_MAX = 500_000
@@ -56,7 +56,7 @@ export type FetchContext =
     }
   | { readonly kind: 'error'; readonly errorCode: number }
 
-/** Key of a partition in its session: with the topic id if the request has ids, otherwise with the name. */
+/** Builds a partition's key within a session. Uses the topic id if the request has one, otherwise the name. */
 function sessionKey(partition: ForgottenPartition): string {
   return `${partition.index}:${partition.topicId === ZERO_UUID ? partition.topicName : partition.topicId}`
 }
@@ -73,7 +73,7 @@ export class FetchSessions {
   #cachedPartitions = 0
   evictions = 0
 
-  /** `slots`: `max.incremental.fetch.session.cache.slots`. */
+  /** `slots` is the maximum number of sessions (`max.incremental.fetch.session.cache.slots`). */
   constructor(slots: number, random: Random) {
     this.#slots = slots
     this.#random = random

@@ -33,7 +33,7 @@ export class LeaderThrottle {
     return partition.leader?.isr.has(followerId) === false && this.#quota.isExceeded(this.#parts.clock.now())
   }
 
-  /** Counts records that are sent to a follower. */
+  /** Charges the bytes sent to a follower to the replication quota. */
   record(results: readonly FetchPartition[]): void {
     for (const { topic, index, bytes } of results) {
       const partition = bytes > 0 ? topic?.hosted[index] : undefined

@@ -10,7 +10,7 @@ import type { Clock } from '../../runtime/ports.js'
 export const AHEAD_BYTES_MAX = 128 * 1024
 /** Reading ahead pauses after this many unused reads in a row. That happens when several consumers alternate. */
 const UNUSED_READS_MAX = 4
-/** The length of a pause in reading ahead, counted in responses. */
+/** The number of responses for which read-ahead stays paused. */
 const PAUSE_RESPONSES = 64
 
 /**
@@ -29,13 +29,13 @@ export class ReadAhead {
   #unusedReads = 0
   #pause = 0
 
-  /** `onUnexpected` receives errors that are bugs. */
+  /** `onUnexpected` is called with any error that indicates a bug. */
   constructor(clock: Clock, onUnexpected: (error: unknown) => void) {
     this.#clock = clock
     this.#onUnexpected = onUnexpected
   }
 
-  /** Copies the located records to `target` at `at` if they were read ahead. Returns whether they were. */
+  /** Copies the records at `location` from the read-ahead buffer to `target`. Returns false on a miss. */
   take(location: ReadLocation, target: Buffer, at: number): boolean {
     const isHeld = this.#held.take(location, target, at)
     if (isHeld) this.#unusedReads = 0
@@ -43,8 +43,8 @@ export class ReadAhead {
   }
 
   /**
-   * Schedules a read of the range that follows `location`, with the same size. The range starts after the last complete
-   * batch of `location`, whose bytes are in `buffer` at `at`.
+   * Schedules a read-ahead of the same size as `location`, starting after its last complete batch. `buffer` holds the
+   * bytes of `location` at position `at`.
    */
   follow(log: PartitionLog, location: ReadLocation, buffer: Buffer, at: number): void {
     if (location.length > AHEAD_BYTES_MAX) return

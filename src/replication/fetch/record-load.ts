@@ -105,11 +105,11 @@ export class RecordLoad {
   /** Whether this finished load can serve a fetch that may read up to the offset `bound`. */
   answers(bound: number): boolean {
     if (!this.#isIntact) return false
-    // An empty result, which compaction can cause, is valid only for the same read limit.
+    // Compaction can make a load empty. Reuse an empty load only for a fetch with the same upper offset limit.
     return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
   }
 
-  /** How many of the bytes go into a response with room for `limit`. The first batch is never cut. */
+  /** Returns how many loaded bytes fit within `limit`. The first batch is included whole or not at all. */
   bytesWithin(limit: number, minOneBatch: boolean): number {
     if (this.bytes <= limit) return this.bytes
     const firstBytes = Math.min(this.bytes, sizeInBytes(this.buffer!, 0))

@@ -16,7 +16,7 @@ const BUDGET_SHARE = 1 / 8
 const LOAD_SHARE = 1 / 4
 /** Yield to the event loop after starting this many loads. Loads of cached data would otherwise never yield. */
 const STARTS_MAX = 200
-/** Smaller buffers do not come from the pool, whose smallest buffer has about this size. */
+/** The minimum size for using the buffer pool. It is about the size of the pool's smallest buffer. */
 const POOLED_BYTES_MIN = 16 * 1024
 
 /** A load that no fetch has asked for is dropped after this time. */

@@ -16,7 +16,7 @@ export interface FetchedPart {
   readonly logStartOffset: number
   /** The last epoch that both logs may share, and its end offset on the leader. Null unless the logs diverge. */
   readonly diverging: EpochEnd | null
-  /** Batches, of which the last may be incomplete. Null or empty without records. */
+  /** The fetched batches; null or empty if there are none. The last batch may be incomplete. */
   readonly records: Buffer | null
 }
 
@@ -100,13 +100,13 @@ export interface FetcherOptions {
 
 /** First pause after an error. It doubles with each error, up to `backoffMs`. */
 const BACK_OFF = doubling(25)
-/** How long a pending fetch may take before a fetch with new partitions interrupts it. */
+/** How long a pending fetch may keep waiting before it is aborted so that new partitions can be fetched. */
 const HELD_MS: Millis = 10
 /** Minimum time between two interrupted fetches. */
 const INTERRUPT_MS: Millis = 100
 /**
- * Bounds for how long the leader may hold a fetch that omits a partition because its log is being synced. The wait
- * starts at the minimum and doubles with each fetch.
+ * The range of fetch wait times while a partition is left out of fetches because its log is syncing. The wait starts at
+ * the minimum and doubles with each fetch.
  */
 const SYNC_WAITS = doubling(1, 16)
 /**
@@ -114,7 +114,7 @@ const SYNC_WAITS = doubling(1, 16)
  * would be wasted.
  */
 const WRITE_WAIT_MS: Millis = 3
-/** Pause of throttled replicas while the quota is exceeded. */
+/** How long throttled replicas pause when the quota is exceeded. */
 const THROTTLE_MS: Millis = 100
 
 /**
@@ -143,7 +143,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   #link: 'none' | 'connecting' | 'open' = 'none'
   #connectAt: Millis = 0
   readonly #connectBackOff = new BackOff(BACK_OFF)
-  /** When the pending fetch was sent; NaN without one. */
+  /** The time at which the pending fetch was sent; NaN if no fetch is pending. */
   #sentAt: Millis = Number.NaN
   /** When the pending fetch will be interrupted, and when the last interruption happened. */
   #interruptAt: Millis = Infinity
@@ -238,7 +238,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#session.add(state)
     this.#markDirty(state)
     if (replica.isReady !== false) this.#begin(state, effects)
-    // The first fetch tells the leader which records the follower has, so they must be written and synced.
+    // Write and sync the log before the first fetch, because that fetch acknowledges all existing records.
     if (state.hasBegun && !replica.needsSync) return
     this.#awaitSync(state)
     effects.push({ type: 'sync', state })
@@ -279,8 +279,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   /**
-   * Schedules the interruption of the pending fetch. That fetch lacks the new partitions, and the leader could hold it
-   * for `replica.fetch.wait.max.ms`.
+   * Schedules aborting the pending fetch, so that newly added partitions can be fetched. They could otherwise wait for
+   * up to `replica.fetch.wait.max.ms`.
    */
   #interrupt(effects: FetcherEffect[], now: Millis): void {
     if (!this.#isFetching) return
@@ -360,8 +360,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       const state = this.#session.find(topicId, index)
       if (state === undefined) continue
       if (state.isResponseCurrent && state.delayedUntil <= now) this.#take(state, part, effects, now)
-      // This part of the response is dropped. The leader does not repeat a high watermark that it has sent, so start a
-      // new session.
+      // Drop this partition's data and reset the session. Within the same session, the leader would not resend the high
+      // watermark.
       else this.#session.reset()
     }
   }
@@ -387,7 +387,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
         this.#reset(state, afterOutOfRange, effects, now)
         return
       case ErrorCode.FENCED_LEADER_EPOCH:
-        // The metadata with the new epoch has not arrived here yet.
+        // Stop fetching until this broker receives the metadata with the leader's new epoch.
         this.#fail(state)
         effects.push({ type: 'log', state, message: 'the leader has a newer epoch', code })
         return

@@ -27,8 +27,8 @@ export function fetcherNumber(topic: string, partition: number, count: number): 
 }
 
 /**
- * Assigns the followers on this broker to fetchers. Each leader has up to `num.replica.fetchers` fetchers, which are
- * created for their first replica and closed after their last one.
+ * Assigns this broker's follower replicas to fetchers, with up to `num.replica.fetchers` fetchers per leader. A fetcher
+ * is created on demand, and closed when its last replica is removed.
  */
 export class FetcherManager {
   readonly #parts: FetcherManagerParts

@@ -54,14 +54,14 @@ export interface FetcherParts {
   readonly tier: () => Pick<Tier, 'findBeginning'> | null
 }
 
-/** The first version of ListOffsets that can return the earliest offset that is not uploaded yet. */
+/** The first ListOffsets version that supports the "earliest pending upload" lookup. */
 const PENDING_UPLOAD_FROM = 11
 /** The timeout for connecting to the leader. */
 const CONNECT_MS_MAX: Millis = 3000
 /** How often a fetcher checks whether this broker has registered and received a broker epoch. */
 const UNREGISTERED_MS: Millis = 20
 
-/** Fetch errors that only an operator can fix, each with the advice for the log. */
+/** Fetch errors that only an operator can fix, mapped to the advice to log. */
 const LASTING_ERRORS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
   [ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'the principal of this broker needs CLUSTER_ACTION on the cluster'],
@@ -429,7 +429,7 @@ export class Fetcher {
     this.run({ type: 'disconnected' })
   }
 
-  /** Sets the timer for the machine's deadline. An earlier timer is kept, which is cheaper than moving it per fetch. */
+  /** Arms the timer for the next deadline. Keeps a timer that fires sooner, to avoid resetting it on every fetch. */
   #watch(): void {
     const { deadline } = this.#machine
     if (this.#isClosed || deadline >= this.#timerAt) return

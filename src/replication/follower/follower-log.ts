@@ -6,7 +6,7 @@ import type { Partition } from '../partition/partition.js'
 
 /** The data that the leader's Fetch response contains for one partition. */
 export interface LeaderData {
-  /** Batches, of which the last may be incomplete. */
+  /** The fetched batches. The last batch may be incomplete. */
   readonly records: Buffer | null
   readonly highWatermark: number
   readonly logStartOffset: number

@@ -13,7 +13,7 @@ export interface FollowerReplica extends FollowerEpochs {
   readonly latestEpoch: number
   /** Whether `flush.messages` requires a sync before the follower reports its new log end offset. */
   readonly needsSync: boolean
-  /** False while the epochs of the log are not loaded, or its records are in the queue of the log directory. */
+  /** True when the log's leader epochs are loaded and it has no queued writes. */
   readonly isReady?: boolean
   /** The replica is in `follower.replication.throttled.replicas`. */
   readonly isThrottled: boolean
@@ -50,12 +50,12 @@ export class FollowerFetchState {
   delayedUntil: Millis = 0
   /** The number of consecutive backoffs for this partition. Each backoff is twice as long as the previous one. */
   delays = 0
-  /** The state changed since the last request. */
+  /** True if the fetch state has changed since the last request. */
   isDirty = false
-  /** The replica no longer follows this leader. */
+  /** True once the replica has stopped following this leader. */
   isOver = false
 
-  /** Whether the fetch session contains the replica, and the values that were sent last. */
+  /** Whether the replica is in the fetch session. The `sent` fields hold the values last sent to the leader. */
   isInSession = false
   sentFetchOffset = -1
   sentLogStartOffset = -1

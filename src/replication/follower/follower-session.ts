@@ -65,7 +65,7 @@ export class FollowerSession {
     return this.#topics.get(topicId)?.get(index)
   }
 
-  /** Adds a changed replica to the next request, or removes it from the session unless `isWanted`. */
+  /** If `isWanted`, queues the replica's changes for the next request. Otherwise removes it from the session. */
   update(state: FollowerFetchState, isWanted: boolean): void {
     if (!isWanted) this.#drop(state)
     else if (state.differs) this.#changed.add(state)
@@ -92,7 +92,7 @@ export class FollowerSession {
     const named = [...this.#changed]
     this.#changed.clear()
     for (const state of named) {
-      // The request contains the partition, so the session must not forget it.
+      // Cancel any pending removal from the session, because this request adds the partition again.
       this.#forgotten.delete(sessionKey(state))
       this.#members.add(state)
       state.markSent()

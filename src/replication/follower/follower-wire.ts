@@ -16,12 +16,12 @@ import type { SessionRequest } from './follower-session.js'
 const FETCH_KEY = 1
 const REPLICA_STATE_FROM = 15
 const REPLICA_STATE_TAG = 1
-/** Size of the tagged field ReplicaState: int32, int64, no tagged fields. */
+/** The encoded size of the ReplicaState field: an int32, an int64 and an empty tag section. */
 const REPLICA_STATE_BYTES = 13
 
 const UUID_BYTES = 16
 const VARINT_BYTES_MAX = 5
-/** Size of a partition in a request, and of a topic without its partitions. */
+/** The encoded sizes of a partition entry and of a topic entry (excluding its partitions) in a request. */
 const PARTITION_BYTES = 33
 const TOPIC_BYTES = UUID_BYTES + VARINT_BYTES_MAX + 1
 const FORGOTTEN_BYTES = 4
@@ -106,7 +106,7 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
   return target.subarray(0, at)
 }
 
-/** Writes an array of topics with their partitions and returns its end. `write` writes `bytes` bytes per partition. */
+/** Writes the topics array and returns the end position. `write` encodes one partition in `bytes` bytes. */
 function writeTopics<P>(
   target: Buffer,
   at: number,

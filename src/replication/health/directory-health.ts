@@ -10,7 +10,7 @@ import type { Millis } from '../../runtime/ports.js'
 export const DIRECTORY_STATES = ['healthy', 'slow', 'stalled'] as const
 export type DirectoryState = (typeof DIRECTORY_STATES)[number]
 
-/** The time between two ticks while the directory is in use, and while it is idle. */
+/** The health check intervals for an active directory and for an idle directory. */
 const TICK_MS: Millis = 50
 const IDLE_TICK_MS: Millis = 1000
 /** A directory is idle after this long without appends and operations. */
@@ -55,7 +55,7 @@ class Wait {
   }
 }
 
-/** Decides from the operations of a log directory whether it is healthy, slow or stalled, and when to probe it. */
+/** Classifies a log directory as healthy, slow or stalled from its I/O latency, and schedules probes. */
 export class DirectoryHealth {
   state: DirectoryState = 'healthy'
   /** When the next tick is due. */
@@ -69,7 +69,7 @@ export class DirectoryHealth {
   #completedAt: Millis = 0
   /** When a slow sync or probe last completed. Reads and writes prove no progress: the page cache may serve them. */
   #progressAt: Millis = 0
-  /** When an operation last had waited for QUEUE_AFTER_MS, for SLOW_MS, and for half of the limit. */
+  /** The last times at which an I/O wait reached QUEUE_AFTER_MS, SLOW_MS and half the stall timeout, respectively. */
   #delayedAt: Millis = -Infinity
   #slowAt: Millis = -Infinity
   #stuckAt: Millis = -Infinity

@@ -29,7 +29,7 @@ export class DirectoryWatch {
     probe: new IoTimes(),
   }
   state: DirectoryState = 'healthy'
-  /** When the state became `stalled`; Infinity in other states. */
+  /** The time at which the directory stalled; Infinity if it is not stalled. */
   stalledAt: Millis = Infinity
   stalls = 0
   readonly #parts: DirectoryWatchParts

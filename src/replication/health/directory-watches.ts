@@ -9,7 +9,7 @@ export interface DirectoryWatchesParts {
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
   readonly logger: Logger
-  /** `log.dir.stall.timeout.ms` */
+  /** How long a directory may make no progress before it counts as stalled (`log.dir.stall.timeout.ms`). */
   readonly stallTimeoutMs: Millis
   /** Called when a directory stalls, and when the stall ends. */
   readonly onStallChange: () => void
@@ -54,7 +54,7 @@ export class DirectoryWatches {
     return this.of(directory).state
   }
 
-  /** When the directory stalled; Infinity if it is not stalled. */
+  /** Returns the time at which the directory stalled, or Infinity if it is not stalled. */
   stalledAt(directory: LogDirectory): Millis {
     return this.of(directory).stalledAt
   }

@@ -12,7 +12,7 @@ export interface ReplicaMetadata {
   readonly config: Pick<PartitionConfig, 'minInsyncReplicas' | 'uncleanLeaderElectionEnable'>
 }
 
-/** Whether the metadata has LOST as the directory of the replica. */
+/** Whether the metadata assigns the replica to the LOST directory. */
 export function isMarkedLost({ nodeId, image }: ReplicaMetadata): boolean {
   return image.directories[image.replicas.indexOf(nodeId)] === DirectoryId.LOST
 }
@@ -33,7 +33,7 @@ export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): bool
   // Hand over a replica outside the ISR too. Otherwise it could join the ISR while the partition is idle.
   if (!image.isr.includes(nodeId)) return true
   if (!image.isr.some(id => id !== nodeId && canLead(id))) return false
-  // With unclean elections, stay: if all in-sync replicas left at once, Kafka's controller would elect a lagging one.
+  // Keep the replica if an unclean election is possible: should the whole ISR leave, a lagging replica would win.
   const hasLaggard = image.replicas.some(id => !image.isr.includes(id) && canLead(id))
   if (hasLaggard && config.uncleanLeaderElectionEnable === true) return false
   // A follower leaves only if the ISR stays at or above min.insync.replicas. Otherwise commits would remain blocked.

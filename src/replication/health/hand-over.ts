@@ -10,7 +10,7 @@ import type { ServingStates } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
-  /** Assigns the replica to the directory LOST. Calls back with whether the controller has done that. */
+  /** Asks the controller to assign the replica to the LOST directory. Tells `done` whether that was accepted. */
   mark(partition: Partition, done: (isAccepted: boolean) => void): void
   /** Assigns the replica to its real directory. Calls back when the controller knows it. */
   unmark(partition: Partition, done: () => void): void
@@ -55,7 +55,7 @@ interface HandOverState {
 
 /** The interval between checks while a directory is not serving, or a replica is still handed over. */
 const CHECK_MS: Millis = 200
-/** After a hand-over, a leader waits this long for the new metadata. Then it resigns without it. */
+/** How long a leader waits for new metadata after a hand-over before it stops leading anyway. */
 const RESIGN_MS: Millis = 1000
 
 /**
@@ -109,7 +109,7 @@ export class HandOver {
     this.checkSoon()
   }
 
-  /** Call this when a directory has stalled or recovered. */
+  /** Schedules an immediate check of all replicas. Call this when a directory has stalled or recovered. */
   checkSoon(): void {
     this.#checkBy(this.#parts.clock.now())
   }
@@ -257,7 +257,7 @@ function newState(stage: Stage): HandOverState {
   return { stage, askedInEpoch: -1, leftAt: Infinity, hasLed: false, isPaused: false }
 }
 
-/** The counts of one check, and the partitions for the batched actions at its end. */
+/** The results of one pass over the replicas: counters, and the partitions to elect or resume afterwards. */
 interface Round {
   left: number
   returned: number

@@ -12,7 +12,7 @@ export interface PreferredElectionsParts {
 }
 
 const PREFERRED = 0
-/** The most partitions in one request. */
+/** The maximum number of partitions in one ElectLeaders request. */
 const BATCH_MAX = 1000
 const TIMEOUT_MS: Millis = 30_000
 

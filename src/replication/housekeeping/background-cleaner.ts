@@ -9,7 +9,7 @@ import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
 
 const SECOND_MS = 1000
-/** How long retention runs before other work gets its turn. */
+/** How long retention runs before it yields to the event loop. */
 const SLICE_MS = 5
 
 /** The log cleaner of one log directory, and its schedule. */
@@ -63,13 +63,13 @@ export class BackgroundCleaner {
       for (const worker of this.#workers) this.#schedule(worker, this.#config.cleanerBackoffMs)
   }
 
-  /** Starts no further round; a running one stops at its next step. */
+  /** Stops the cleaner. A running compaction is aborted at its next step. */
   close(): void {
     this.#isClosed = true
     for (const { timer } of this.#workers) timer?.cancel()
   }
 
-  /** Runs work that compacts or shortens logs, while no round is running. */
+  /** Runs `work` while the cleaner is idle, so that `work` can safely compact or trim logs. */
   exclusively(work: () => Promise<void>): Promise<void> {
     return this.#enqueue(this.#workers, work)
   }
@@ -130,13 +130,13 @@ export class BackgroundCleaner {
     }
   }
 
-  /** The offset up to which a log may be compacted. A log that is copied to another directory is not compacted. */
+  /** Returns the offset up to which a log may be compacted. Nothing is compacted during a directory move. */
   #compactionEndOf(log: PartitionLog): number {
     const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
     return partition?.log === log && partition.future === null ? partition.lastStableOffset : log.logStartOffset
   }
 
-  /** Lets other work run, and waits for the next second once `log.cleaner.io.max.bytes.per.second` is reached. */
+  /** Yields to the event loop. At the `log.cleaner.io.max.bytes.per.second` limit, sleeps until the next second. */
   #pace(bytes: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const proceed = (): void => {

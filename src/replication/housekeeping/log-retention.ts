@@ -103,7 +103,7 @@ export class LogRetention {
     if (plan === null || isIdle(plan)) return
     if (plan.rolls) await log.prepare()
     await log.io.whenRoom()
-    // Leave a compacted log to the log cleaner. Its next round finds the timestamps in memory.
+    // Let the log cleaner apply retention to a compacted log. The timestamps that it needs are now in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
 }

@@ -6,7 +6,7 @@ import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { Chore, Housekeeping } from './housekeeping.js'
 
-/** The longest time between two checks of deleted files. It is limited because the wall clock may jump ahead. */
+/** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
 const SECOND_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
@@ -126,7 +126,7 @@ export function* checkInSync(replicas: ReplicaManager): Generator<void, void, vo
   for (const partition of [...replicas.partitions()]) {
     if (!partition.isLeader) continue
     isrs.maybeShrink(partition)
-    // A follower outside the ISR can hold back the high watermark too, until it has lagged for too long.
+    // Recompute the high watermark, because a follower outside the ISR stops holding it back once it lags too long.
     partition.advanceHighWatermark()
     yield
   }

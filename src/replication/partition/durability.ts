@@ -8,11 +8,11 @@ import type { Partition, PartitionHost } from './partition.js'
  *               done end                   required end          log end
  */
 class StoreProgress {
-  /** The end of the last append that needs this step; 0 on a follower, and if no append needs it. */
+  /** The offset that this write or sync must reach; 0 on a follower, or if no append has needed it. */
   requiredEnd = 0
-  /** All records before this offset have passed the step. Only a truncation lowers it. */
+  /** The offset up to which this write or sync has completed. Only a truncation lowers it. */
   doneEnd = 0
-  /** True from gathering a batch that needs this step until the step is started. */
+  /** True if a staged batch needs this write or sync, and the step has not been started yet. */
   isWanted = false
 
   get isComplete(): boolean {
@@ -23,7 +23,7 @@ class StoreProgress {
     return this.requiredEnd <= this.doneEnd || endOffset <= this.doneEnd
   }
 
-  /** Lowers `endOffset` to exclude the records that wait for this step, but not below `lowest`. */
+  /** Caps `endOffset` at the first record still waiting for this write or sync. The cap is at least `lowest`. */
   limit(endOffset: number, lowest: number): number {
     return this.isComplete ? endOffset : Math.min(endOffset, Math.max(this.doneEnd, lowest))
   }
@@ -42,7 +42,7 @@ export class Durability {
   readonly synced = new StoreProgress()
   /** Counts truncations. A write or sync that began before a truncation proves nothing about later records. */
   truncations = 0
-  /** True on a follower whose high watermark covers its latest change of the log, which may not be stored yet. */
+  /** True while a follower receives already committed records, so its high watermark may be ahead of its disk. */
   isCatchingUp = false
   /** The pending write or sync of a replica that became leader while catching up. It blocks serving. */
   #storing: Promise<void> | null = null
@@ -68,7 +68,7 @@ export class Durability {
     return this.written.limit(this.synced.limit(this.#partition.log.logEndOffset, lowest), lowest)
   }
 
-  /** Starts to store the records that a new leader has inherited from its time as a follower or from a crash. */
+  /** On becoming leader, starts persisting records that are still unwritten or unsynced, such as after a crash. */
   onLeading(): void {
     const { log } = this.#partition
     if (this.isCatchingUp) this.#storeBeforeServing()
@@ -127,7 +127,7 @@ export class Durability {
     else directory.io.whenWritten(directory.path).then(count, () => {})
   }
 
-  /** Notes which steps a new batch needs before it is stored. */
+  /** Records whether a new batch must wait for a queued write or a sync before it counts as stored. */
   onAppended({ lastOffset, needsSync, isQueued }: AppendInfo): void {
     if (needsSync) {
       this.synced.requiredEnd = lastOffset + 1

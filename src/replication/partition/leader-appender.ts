@@ -25,8 +25,8 @@ export interface ProducerToVerify {
 }
 
 /**
- * The limit for batches of coordinators that may exceed `max.message.bytes`. Recovery, the log cleaner and followers
- * accept at most 256 MiB.
+ * The size limit for coordinator batches that are exempt from `max.message.bytes`. It must stay below 256 MiB, the
+ * largest batch that recovery, the log cleaner and followers accept.
  */
 const COORDINATOR_BATCH_BYTES_MAX = 128 * 1024 * 1024
 
@@ -61,7 +61,7 @@ export class LeaderAppender {
   }
 
   /**
-   * Call this before the append of a transactional batch, from a client or a coordinator (KIP-890):
+   * Starts transaction verification (KIP-890). Call this before appending any transactional batch:
    *
    * ```
    * const guard = appender.beginVerification(producer, nowMs)
@@ -69,7 +69,7 @@ export class LeaderAppender {
    * appender.appendFromCoordinator(batch, nowMs, 0, guard)
    * ```
    *
-   * Returns null if there is nothing to verify: the transaction has batches in this partition, or verification is
+   * Returns null if there is nothing to verify: the transaction is already open in this partition, or verification is
    * disabled. A marker or a truncation makes the guard invalid, and then the append throws INVALID_TXN_STATE. After a
    * new leader epoch it throws NOT_LEADER_OR_FOLLOWER, so that the client tries again. Throws ApiError or LogError
    * (INVALID_PRODUCER_EPOCH).
@@ -146,8 +146,8 @@ export class LeaderAppender {
   }
 
   /**
-   * Appends a batch of a coordinator on this broker, or a transaction marker. `transactionVersion` is for markers, and
-   * `guard` for transactional records (see `beginVerification`). Throws as `appendFromClient`.
+   * Appends a local coordinator's batch or a transaction marker. Markers need `transactionVersion`, and transactional
+   * records need the `guard` from `beginVerification`. Throws the same errors as `appendFromClient`.
    */
   appendFromCoordinator(
     batch: Buffer,

@@ -12,7 +12,7 @@ export interface FollowerState {
   /** Log end offset of the leader at the follower's last fetch. */
   leaderEndAtFetch: number
   lastFetchAt: Millis
-  /** When the follower last had all records of the leader. */
+  /** The time at which the follower was last fully caught up with the leader. */
   caughtUpAt: Millis
   /** Broker epoch of the last fetch: -1 if the fetch did not contain one, null before the first fetch. */
   brokerEpoch: number | null
@@ -44,8 +44,8 @@ export interface LeaderOptions {
  *   in sync   --------------+ |
  *                        ^ high watermark: all in-sync replicas have the records before it
  *
- * It never decreases. While the ISR is smaller than `min.insync.replicas` it stops, so that the eligible leader
- * replicas (ELR, KIP-966) keep all committed records.
+ * The high watermark never decreases. It does not advance while the ISR is smaller than `min.insync.replicas`, so that
+ * the eligible leader replicas (ELR, KIP-966) keep all committed records.
  *
  * There is one exception. A new leader begins with an old high watermark, from its checkpoint or from its time as a
  * follower, so the records that it has inherited above that offset may have been acknowledged. If the ELR is empty, no
@@ -159,7 +159,7 @@ export class LeaderState {
     return brokerEpoch !== -1 && this.#brokers.liveEpochOf(id) > brokerEpoch
   }
 
-  /** Records a fetch from `fetchOffset`, which is the follower's log end offset. `leaderEnd` is the leader's. */
+  /** Updates a follower's state after a fetch at `fetchOffset`. `leaderEnd` is the leader's log end offset. */
   onFollowerFetch(
     id: number,
     fetch: { readonly fetchOffset: number; readonly logStartOffset: number; readonly brokerEpoch: number },
@@ -203,9 +203,9 @@ export class LeaderState {
   }
 
   /**
-   * Whether a follower outside the ISR is about to join it. The high watermark waits for such a follower, which could
-   * otherwise never reach it. The result depends on time and on the follower's broker, so the high watermark is also
-   * recalculated periodically and whenever a broker changes.
+   * Whether a follower is about to join the ISR. The high watermark waits for such a follower, or the follower might
+   * never catch up with it. The result depends on time and on broker state, so the high watermark is also recalculated
+   * periodically and whenever a broker changes.
    */
   #isAboutToJoin(id: number, state: FollowerState, leaderEnd: number, now: Millis): boolean {
     if (!this.#isCaughtUp(state, leaderEnd, now) || !this.#isEligible(id, state)) return false

@@ -83,7 +83,7 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
       : reader === 'committed'
         ? log.lastStableOffset(highWatermark)
         : highWatermark
-  // A new leader does not know yet which of its records are committed.
+  // A new leader's high watermark may be stale until it reaches the start offset of the current epoch.
   const mayLag = reader !== 'replica' && partition.leaderEpochStartOffset > highWatermark
   switch (timestamp) {
     case LATEST:

@@ -16,23 +16,19 @@ const COMPACT_WAITERS_MIN = 256
 const SWEEP_WAITERS_MIN = 1024
 
 /**
- * Waiters in order of their offsets. Whenever their number has doubled, those that gave up are removed. So the queue
- * stays small even if the offset does not advance for a long time, for example without a controller.
+ * A queue of waiters, sorted by offset. Abandoned waiters are purged whenever the queue has doubled in size. So it
+ * stays small even if the offset is stuck for a long time, for example while there is no controller.
  */
 export class OffsetWaiters {
   #waiters: OffsetWaiter[] = []
   #first = 0
   #sweepAt = SWEEP_WAITERS_MIN
 
-  /** Number of waiters in the queue. */
   get size(): number {
     return this.#waiters.length - this.#first
   }
 
-  /**
-   * Inserts a waiter by its offset. That is usually at the end, but a producer that sends records again waits for an
-   * earlier offset.
-   */
+  /** Inserts a waiter in offset order. It usually goes at the end, but a retried batch waits for an earlier offset. */
   add(waiter: OffsetWaiter): void {
     if (this.#waiters.length >= this.#sweepAt) this.#sweep()
     let at = this.#waiters.length

@@ -66,12 +66,12 @@ export class Partition {
   readonly durability: Durability
   readonly waiting = new WaitingRequests()
 
-  /** The log is always in `directory`. A move replaces both, so check them again after any wait. */
+  /** The replica's log and its directory. A directory move replaces both, so reread them after any await. */
   log: PartitionLog
   directory: LogDirectory
   /** The options of the topic. `updateConfig` passes each change on to the logs, the appender and the leader. */
   config: PartitionConfig
-  /** The copy in another directory that will replace the log. It never ends after the log. FutureReplicas sets it. */
+  /** The future replica during a directory move. It is never ahead of the log. FutureReplicas sets it. */
   future: { readonly log: PartitionLog; readonly directory: LogDirectory } | null = null
   /** The state of the leader. It is null on a follower, after `resign`, and after the replica is removed. */
   leader: LeaderState | null = null
@@ -85,11 +85,11 @@ export class Partition {
   isOffline = false
   /** True once the topic is deleted or the replica is reassigned. If the replica returns, it gets a new Partition. */
   isRemoved = false
-  /** True from an unclean election of another replica until this replica rejoins the ISR. ReplicaUpdater sets it. */
+  /** True if another replica won an unclean election, until this one rejoins the ISR. ReplicaUpdater sets it. */
   isPassedOver = false
 
   readonly #host: PartitionHost
-  /** The controller's latest decision. Neither epoch ever decreases, and a leader epoch has only one leader. */
+  /** The latest leader and ISR from the controller. Epochs never decrease, and each leader epoch has one leader. */
   #state: ControllerState = { leader: -1, leaderEpoch: -1, partitionEpoch: -1, replicas: [], isr: [] }
   /** False while the current leader epoch may be missing in the log's epoch history. See `logWithEpoch`. */
   #isEpochAssigned = true
@@ -273,7 +273,7 @@ export class Partition {
     this.requireEpoch(epoch, true)
   }
 
-  /** Throws Kafka's ApiError if the replica is offline, has another epoch, or is a follower despite `onlyLeader`. */
+  /** Throws ApiError if the replica is offline, `epoch` does not match, or `onlyLeader` is set on a follower. */
   requireEpoch(epoch: number, onlyLeader: boolean): void {
     if (this.isOffline) throw apiError('KAFKA_STORAGE_ERROR', `Partition ${this.name} is in an offline log directory`)
     if (epoch !== -1 && epoch !== this.leaderEpoch) {
@@ -319,7 +319,7 @@ export class Partition {
   /** Loads the data that `truncateTo(offset)` needs from the disk. Returns null if it is in memory already. */
   prepareTruncation(offset: number): Promise<unknown> | null {
     const ofLog = this.log.prepareTruncation(offset)
-    // Ignore a failure of the copy. Its directory reports it and cancels the move, while the follower continues.
+    // Ignore a failure of the future replica. That failure cancels the move, but must not stop the follower.
     const ofCopy = this.future?.log.prepareTruncation(offset)?.catch(() => {}) ?? null
     return ofCopy === null ? ofLog : Promise.all([ofLog, ofCopy])
   }
@@ -359,7 +359,7 @@ export class Partition {
     this.wakeLater()
   }
 
-  /** Replaces the log with its copy in another directory, which has the same records, synced as far as required. */
+  /** Switches to the log's copy in another directory. The copy must be complete, and synced if that is required. */
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
     log.adoptProducers(this.log)
     log.highestRemoteOffset = this.log.highestRemoteOffset
@@ -439,7 +439,7 @@ export class Partition {
     if (this.waiting.hasFetches) this.#host.markWaking(this)
   }
 
-  /** Read limit of read_committed consumers. */
+  /** The offset up to which read_committed consumers may read. */
   get lastStableOffset(): number {
     const offset = this.log.lastStableOffset(this.highWatermark)
     expectOrderedOffsets(this.log, offset, this.highWatermark)
@@ -456,8 +456,8 @@ export class Partition {
   }
 
   /**
-   * Raises the log start offset to `offset`, or to the high watermark for -1 (DeleteRecords). Returns that offset.
-   * Throws ApiError or LogError.
+   * Implements DeleteRecords: raises the log start offset to `offset`, where -1 means the high watermark. Returns the
+   * resolved offset. Throws ApiError or LogError.
    */
   deleteRecords(offset: number): number {
     this.requireLeader(-1)

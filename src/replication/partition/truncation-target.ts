@@ -8,9 +8,9 @@ export interface FollowerEpochs {
 }
 
 /**
- * Returns the offset to which a follower truncates its log. The leader has said that the latest epoch which both logs
- * may share, `epoch`, ends at `endOffset` in its log. Below the returned offset the logs are equal, or the next
- * response of the leader truncates further.
+ * Returns the offset to which a follower truncates its log. `epoch` is the latest epoch that both logs may share, and
+ * `endOffset` is where it ends on the leader. If the logs still differ below the result, the next fetch response causes
+ * another truncation. In this example, `1@0` means that epoch 1 starts at offset 0:
  *
  *   leader    {1@0 .. 40} {3@40 ..}             epoch 1 ends at 40
  *   follower  {1@0 .. 50} {2@50 .. 70}          truncates to 40

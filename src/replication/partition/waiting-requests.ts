@@ -5,7 +5,7 @@ import { OffsetWaiters } from './offset-waiters.js'
 export interface WaitingFetch {
   nextWaiting: WaitingFetch | null
   previousWaiting: WaitingFetch | null
-  /** The partition changed: checks whether the fetch can complete. May remove it from the list. */
+  /** Called when the partition changes. The fetch may then complete and remove itself from the list. */
   onMoved(): void
 }
 

@@ -21,7 +21,7 @@ const FIRST_PRODUCER_ID = 7_000_000_000_000_000
 const PRODUCER_IDS = 2 ** 40
 const SEQUENCE_MAX = 2 ** 30
 
-/** The record header in which a writer states how long it has been retrying, in ms as text. */
+/** The record header that says how long a writer has been retrying. Its value is milliseconds as decimal text. */
 export const WAITED_HEADER = 'ottla.waited.ms'
 const PRECEDENCE_MS_MIN: Millis = 20
 const PRECEDENCE_MS_MAX: Millis = 2000

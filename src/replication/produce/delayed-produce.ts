@@ -18,9 +18,8 @@ export function lostLeadershipCode(needsAll: boolean): ErrorCode {
 }
 
 /**
- * A Produce request whose response must wait: until all in-sync replicas have its records (acks=all), or until the
- * records are on the device (`flush.messages`). The response is already written. If a partition fails, its error code
- * is replaced.
+ * A Produce request that waits for replication (acks=all) or for a disk sync (`flush.messages`). Its response is
+ * encoded in advance. If a partition fails, the error code is patched into that response.
  */
 export class DelayedProduce implements Parkable {
   readonly deadline: Millis
@@ -39,7 +38,7 @@ export class DelayedProduce implements Parkable {
     this.deadline = deadline
   }
 
-  /** Waits for the records of a partition before `endOffset`. Its error code is at `errorAt` in the response. */
+  /** Adds a partition that must reach `endOffset`. `errorAt` is the position of its error code in the response. */
   add(partition: Partition, endOffset: number, errorAt: number, needsAll: boolean): void {
     this.#parts.push(new DelayedPartition(this, partition, endOffset, errorAt, needsAll))
     this.#left++
@@ -49,7 +48,7 @@ export class DelayedProduce implements Parkable {
     for (const part of this.#parts) part.start()
     if (this.#left === 0) this.#finish()
     if (this.#isDone) return
-    // Parking fails if too many requests wait. The request then has no timeout, but still completes with its records.
+    // Register the timeout. If too many requests are waiting, this fails, and the request waits without a timeout.
     this.#parking.park(this)
   }
 

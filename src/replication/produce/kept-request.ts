@@ -2,8 +2,8 @@ import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { RequestContext } from '../../request/request-context.js'
 
 /**
- * A request that is handled over several turns. It keeps its buffer if it has one of its own, and is copied if it is in
- * the buffer that all connections share.
+ * Keeps a request's bytes valid across event loop turns. Takes over the request's own buffer if there is one, and
+ * otherwise copies the bytes out of the shared receive buffer.
  */
 export class KeptRequest implements RawRequest {
   readonly buffer: Buffer

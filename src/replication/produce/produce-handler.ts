@@ -42,9 +42,9 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Batches of at least this size are charged to the event loop's time budget. For small, uncompressed batches, reading
- * the clock would cost too much. A request with METERED_PARTITIONS partitions is always charged, because each partition
- * may roll its log, which is slow.
+ * Processing time is charged to the event loop's time budget for batches of at least this size. Timing small,
+ * uncompressed batches would cost too much. A request with many partitions (METERED_PARTITIONS) is always timed,
+ * because each partition may need a slow segment roll.
  */
 const METERED_BYTES_MIN = 32 * 1024
 const METERED_PARTITIONS = 256
@@ -113,7 +113,7 @@ export class ProduceHandler {
   #need: Need | null = null
   /** The batches that were skipped because their log directory is not ready; null if there are none. */
   #skipped: DirectoryWait | null = null
-  /** When the request times out. It is set by its first wait for a directory. */
+  /** The request's deadline; null until the request first waits for a log directory. */
   #timeoutAt: Millis | null = null
   /** The results of earlier turns of the request; null during its first turn. */
   #findings: Findings | null = null
@@ -260,7 +260,7 @@ export class ProduceHandler {
     }
   }
 
-  /** Checks the schema ids or the records of a batch, and adds the result to the findings. */
+  /** Checks a batch's schema ids or records, and stores the result in `#findings`. */
   async #check(raw: RawRequest, i: number, need: Need): Promise<void> {
     const { clock, work, runJob, schemaCheck } = this.#options
     const findings = this.#findings!
@@ -418,7 +418,7 @@ export class ProduceHandler {
     return topics.byNameBytes(raw.buffer, at, request.topicBytes[topic]!)
   }
 
-  /** The error code that a partition gets without reading its log; NONE if the batch may be appended. */
+  /** Runs the checks that do not need the partition's log. Returns an error code, or NONE if they pass. */
   #checkPartition(raw: RawRequest, i: number, topic: HostedTopic | undefined, allowInternal: boolean): ErrorCode {
     const code = this.#checkRequest(raw, i, topic)
     if (code !== ErrorCode.NONE) return code
@@ -433,8 +433,8 @@ export class ProduceHandler {
   }
 
   /**
-   * Whether the client may not write to the topic. A denial lasts for the whole request, so that a batch whose
-   * transaction was not verified is never appended.
+   * Whether the client lacks permission to write to the topic. A denial is cached for the whole request. Otherwise an
+   * ACL change could admit a batch that was left out of transaction verification.
    */
   #isDenied(raw: RawRequest, i: number, topic: HostedTopic | undefined, checks: ProduceChecks): boolean {
     const request = this.#request

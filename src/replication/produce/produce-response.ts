@@ -119,7 +119,7 @@ function endOf(request: ProduceRequestReader, topic: number): number {
   return topic + 1 < request.topicCount ? request.topicFirst[topic + 1]! : request.partitionCount
 }
 
-/** Number of topics in the response: those with partitions. */
+/** Counts the topics in the response, which omits topics without partitions. */
 function countNamed(request: ProduceRequestReader): number {
   let count = 0
   for (let topic = 0; topic < request.topicCount; topic++) {
@@ -186,7 +186,7 @@ export function changeToError(target: Buffer, errorAt: number, version: number, 
   if (version >= LOG_START_FROM) writeInt64(target, errorAt + 18, -1)
 }
 
-/** Changes the error code in a written response. The offsets stay, because the records are in the log. */
+/** Patches the error code in an encoded response. Keeps the offsets, because the records were appended. */
 export function changeErrorCode(target: Buffer, errorAt: number, code: number): void {
   writeInt16(target, errorAt, code)
 }

@@ -51,7 +51,7 @@ export class TransactionVerification {
   readonly #batches: readonly TransactionalBatch[]
   /** The result for each batch, by its position in the request. */
   readonly #verdicts = new Map<number, VerificationResult>()
-  /** The batches for which the coordinator must be asked. */
+  /** The batches that need verification by the transaction coordinator. */
   #asked: TransactionalBatch[] = []
   readonly #unavailable = new Map<Partition, ErrorCode>()
 

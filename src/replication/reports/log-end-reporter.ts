@@ -20,7 +20,7 @@ export interface LogEndReporterParts {
   readonly directories: readonly LogDirectory[]
   readonly topics: Pick<TopicIndex, 'byId'>
   readonly logger: Logger
-  /** Asks for a heartbeat before the next regular one. */
+  /** Requests an extra heartbeat, without waiting for the heartbeat interval. */
   readonly onNews: () => void
 }
 
@@ -45,7 +45,7 @@ export class LogEndReporter implements MetadataSubscriber {
     this.#parts = parts
   }
 
-  /** Finds damaged replicas in the first metadata. It must run after logs are loaded and before any are created. */
+  /** Finds damaged replicas once, at startup. It must run after logs are loaded but before new logs are created. */
   readonly damageCheck: MetadataSubscriber = {
     name: 'damaged replicas',
     onMetadata: (_, image) => {
@@ -84,7 +84,10 @@ export class LogEndReporter implements MetadataSubscriber {
     this.#repeated.clear()
   }
 
-  /** Returns the content of the next heartbeat. A fenced broker sends no log ends, as unfencing elects most leaders. */
+  /**
+   * Builds the report for the next heartbeat. A fenced broker omits its log ends, because most of its partitions get a
+   * leader anyway when it is unfenced.
+   */
   take(isUnfenced: boolean): LogEnds {
     const chosen: Partition[] = []
     for (const waiting of isUnfenced ? [this.#fresh, this.#repeated] : []) {
@@ -102,7 +105,7 @@ export class LogEndReporter implements MetadataSubscriber {
     return { ends, damaged: this.#damaged?.slice(0, REPLICAS_MAX) ?? [] }
   }
 
-  /** Forgets the damaged replicas of a heartbeat that the controller has accepted. */
+  /** Stops reporting the damaged replicas that were listed in an accepted heartbeat. */
   confirm({ damaged }: LogEnds): void {
     this.#damaged?.splice(0, damaged.length)
   }
@@ -138,7 +141,7 @@ function describeLogEnd({ topic, index, leaderEpoch, directory, log, highWaterma
   }
 }
 
-/** Lists the last leader epochs of a log, without a current epoch that has no records yet. Throws LogError. */
+/** Lists a log's most recent leader epochs. Omits the current epoch if it has no records yet. Throws LogError. */
 export function listLastEpochs(log: PartitionLog): LogEnd['epochs'] {
   if (log.logEndOffset === 0) return []
   const entries = log.epochEntries().filter(([, startOffset]) => startOffset < log.logEndOffset)

@@ -1,9 +1,9 @@
 /**
- * Decides whether a replica sets records aside before it drops them, and whether the operator is alerted.
+ * Decides whether records that a replica drops are set aside (kept on disk), and whether the operator is alerted.
  *
  * Records above a follower's high watermark may still be committed: its high watermark lags by one fetch, and after a
- * crash it is as old as the last checkpoint. So records are kept unless there is proof that they are not needed. The
- * high watermark serves only as evidence of a loss.
+ * crash it is as old as the last checkpoint. So records are kept unless they are provably not needed. The high
+ * watermark can show that committed records were lost, but never that records are safe to delete.
  */
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { Partition } from '../partition/partition.js'
@@ -39,7 +39,10 @@ export function restartCause(partition: Partition, timeMs: number): SetAsideCaus
   return { kind: 'precaution', reason: "the leader's log starts behind them after an unclean election", timeMs }
 }
 
-/** The reason to set aside a reassigned replica, or null. A metadata snapshot may hide an unclean election. */
+/**
+ * Returns the reason to set aside a reassigned replica's log, or null to delete it. The log is also kept if the change
+ * came from a metadata snapshot, because a snapshot does not show whether an unclean election happened.
+ */
 export function removalCause(isPassedOver: boolean, isFromSnapshot: boolean, timeMs: number): SetAsideCause | null {
   if (isPassedOver) return { kind: 'loss', reason: 'the replica was reassigned after an unclean election', timeMs }
   if (!isFromSnapshot) return null

@@ -1,9 +1,12 @@
 import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 
 export interface SetAsideLimits {
-  /** `log.set.aside.retention.ms`; -1 for no limit. */
+  /** How long set-aside records are kept (`log.set.aside.retention.ms`); -1 for no limit. */
   readonly retentionMs: number
-  /** `log.set.aside.retention.bytes`; -1 for no limit. Null means half of the disk, and applies only to precautions. */
+  /**
+   * `log.set.aside.retention.bytes`; -1 for no limit. Null allows half the disk and deletes only `precaution` entries
+   * when that is exceeded.
+   */
   readonly retentionBytes: number | null
 }
 

@@ -1,5 +1,5 @@
 /*
- * A follower does not copy records that are only in the object store. It restarts its log after them, for which it
+ * A follower does not copy records that are only in the object store. To restart its log after those records, it
  * needs the leader epochs and the producer state. Each remote segment stores both as of its end offset:
  *
  *   leader     ... only remote ...|--- local ------------
@@ -48,7 +48,7 @@ export class Beginnings {
     this.#parts = parts
   }
 
-  /** See Tier.findBeginning. */
+  /** Reads the leader epochs and producer state that a follower needs to restart its log near `target`. */
   async find({ topic, index }: Replica, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null> {
     const parts = this.#parts
     const of = { topic: topic.name, topicId: topic.id, partition: index }

@@ -1,6 +1,6 @@
 /**
- * Invariants of tiered storage, which are checked before anything is deleted. They look at the outcome of a decision,
- * and not at the rules that have made it. A violation is a bug: the task stops before the deletion, and reports it.
+ * Invariants of tiered storage, checked before anything is deleted. They verify the result of a decision independently
+ * of the rules that produced it. A violation is a bug: the task reports it and does not delete.
  */
 import { strict as assert } from 'node:assert'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
@@ -32,7 +32,7 @@ export function expectDispensable(
   }
 }
 
-/** Asserts that all records before a new log start offset are past `retention.ms`, unless a size limit is set. */
+/** Asserts that all records before `startOffset` have exceeded `retention.ms`. Skipped with a size limit. */
 export function expectExpired(
   segments: PartitionSegments,
   lineage: Lineage,
@@ -66,7 +66,7 @@ export function expectOrphans(segments: PartitionSegments, keys: readonly string
   }
 }
 
-/** Asserts that a follower restarts at an offset that both the finished segment and the leader's epoch reach. */
+/** Asserts that a follower's restart offset is not past the uploaded segment or the end of the target epoch. */
 export function expectBeginningWithin(
   segment: RemoteSegment,
   target: RemoteTarget,

@@ -21,7 +21,7 @@ export interface TierCounts {
   fetchRequests: number
   fetchErrors: number
   fetchBytes: number
-  /** Attempts of followers to restart their log after the remote records, and the failures among them. */
+  /** How often followers tried to rebuild their state from remote segments, and how often that failed. */
   restartRequests: number
   restartErrors: number
   /** Orphaned objects and unfinished uploads that were removed. */
@@ -32,7 +32,7 @@ export interface TierCounts {
 export interface TierStatus {
   readonly remoteBytes: number
   readonly remoteSegments: number
-  /** Closed segments that are not copied yet. */
+  /** The total size and the number of closed segments that are not uploaded yet. */
   readonly copyLagBytes: number
   readonly copyLagSegments: number
   /** How long the oldest segment that is due for copying has waited; 0 if none waits. */

@@ -10,7 +10,7 @@ import { type ReadSourceBatch, SourceReader } from './source-reader.js'
 
 /** The maximum number of batches being built or sent concurrently. */
 const WRITES_MAX = 8
-/** A lasting failure is logged about once a minute. */
+/** One warning is logged per this many failures, which is about once a minute. */
 const FAILURES_PER_WARNING = 30
 const BACK_OFF = doubling(20, 2000)
 
@@ -29,7 +29,7 @@ interface Unwritten extends DeadLetterRange {
   readonly resolve: (mayArchive: boolean) => void
 }
 
-/** The ranges of one share partition that wait to be written. The limit on records in flight bounds their number. */
+/** A share partition's queue of unwritten dead letters. The in-flight record limit bounds its length. */
 interface LetterQueue {
   readonly key: ShareKey
   readonly ranges: Unwritten[]
@@ -51,7 +51,7 @@ export class DeadLetterWriter {
     this.#parts = parts
   }
 
-  /** See `DeadLetters.write`. */
+  /** Queues one dead letter per offset. Resolves with true once the records may be archived, or false if aborted. */
   write(
     key: ShareKey,
     { firstOffset, lastOffset, deliveryCount, cause }: DeadLetterRange,

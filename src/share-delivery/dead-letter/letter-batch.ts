@@ -31,7 +31,7 @@ export interface LetterBatch {
   readonly uncopied: number
 }
 
-/** Builds the dead letters for the first offsets of `ranges`: as many as fit into a batch, and at least one. */
+/** Builds one batch of dead letters from the start of `ranges`. It holds as many as fit, but at least one. */
 export async function buildLetters(ranges: readonly DeadLetterRange[], parts: LetterBatchParts): Promise<LetterBatch> {
   const { source, bytesMax, timestamp } = parts
   const records: NewRecord[] = []

@@ -8,7 +8,7 @@ import { abandonedState, releasedState, rollBack } from './transitions.js'
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
 
 export interface Acknowledgement extends InclusiveRange {
-  /** One type for all offsets, or one for each. */
+  /** Either a single acknowledge type for the whole range, or one type per offset. */
   readonly acknowledgeTypes: readonly number[]
 }
 

@@ -87,7 +87,7 @@ export function undoAcquire(inFlight: InFlight, memberId: string, acquired: read
   }
 }
 
-/** Undoes all acquisitions that have no write in progress. Reloading would do the same, as locks are not stored. */
+/** Drops all locks except those with a pending write. This mimics a reload, because locks are not persisted. */
 export function forgetLocks(inFlight: InFlight): void {
   for (const run of inFlight.runs) if (run.state === RecordState.ACQUIRED && run.nextState === null) takeBack(run)
 }
@@ -189,9 +189,9 @@ class Acquisition {
   }
 
   /**
-   * Acquires the available records of a batch for redelivery. One bad record must not use up the delivery attempts of
-   * its neighbours. So after half of the attempts, the batch is delivered alone, in parts that halve each time. The
-   * last attempt delivers a single record.
+   * Acquires a batch's available records for redelivery. One bad record must not use up the delivery attempts of its
+   * neighbours. So once half of the attempts are used, the batch is delivered without other batches, and each further
+   * attempt delivers half as many records. The last attempt delivers a single record.
    */
   #takeAgain(batch: DeliveryBatch, firstOffset: number, lastOffset: number): void {
     const limit = this.#deliveryCountLimit

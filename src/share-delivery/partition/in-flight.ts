@@ -97,7 +97,7 @@ export class InFlight {
     return count
   }
 
-  /** Adds the offsets before `endOffset` as available records. */
+  /** Extends the in-flight range up to `endOffset`. The added records are available. */
   extendTo(endOffset: number): void {
     if (endOffset <= this.endOffset) return
     this.runs.push({
@@ -126,7 +126,7 @@ export class InFlight {
     return low
   }
 
-  /** Splits the run that contains `firstOffset`, and returns the part from there up to at most `lastOffset`. */
+  /** Splits off and returns a run that starts at `firstOffset` and ends at or before `lastOffset`. */
   cut(firstOffset: number, lastOffset: number): RecordRun {
     let index = this.indexOf(firstOffset)
     if (this.runs[index]!.firstOffset < firstOffset) this.#split(index++, firstOffset)

@@ -2,13 +2,13 @@
 import { strict as assert } from 'node:assert'
 import type { InclusiveRange } from './in-flight.js'
 
-/** Asserts that records are available, neither locked nor finished, before they are locked for a member. */
+/** Asserts that the records about to be locked for a member are in the AVAILABLE state. */
 export function expectDeliverable({ firstOffset, lastOffset }: InclusiveRange, isAvailable: boolean): void {
   if (isAvailable) return
   assert.fail(`acknowledged share records are not delivered again: ${firstOffset} to ${lastOffset} are not available`)
 }
 
-/** Asserts that the start offset skips no other records when it moves past a finished range. */
+/** Asserts that no unfinished records lie between the start offset and the finished range that it moves past. */
 export function expectNothingSkipped(startOffset: number, { firstOffset }: InclusiveRange): void {
   // Skip the check for offsets above 2^53. The stored state may contain them, but a number cannot hold them exactly.
   if (firstOffset <= startOffset || !Number.isSafeInteger(firstOffset)) return

@@ -73,7 +73,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly waiters = new Set<ShareWaiter>()
   /** Whether a fetch is reading from the disk. Other fetches must not read now, as they would get the same records. */
   isReading = false
-  /** The last read found no batch although `hasRecords` was true: the log ends with a gap. */
+  /** True if the log ends with an offset gap, so that the last read found no batch despite `hasRecords`. */
   isAtGap = false
   nextWaiting: WaitingFetch | null = null
   previousWaiting: WaitingFetch | null = null
@@ -176,7 +176,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     return this.inFlight !== null && !this.isReading && this.isOpen && canAcquire(this.inFlight, config)
   }
 
-  /** Read limit: last stable offset or high watermark. */
+  /** The offset up to which the group may read: the last stable offset or the high watermark. */
   readBound(config: DeliveryConfig): number {
     return config.isReadCommitted ? this.partition.lastStableOffset : this.partition.highWatermark
   }
@@ -346,8 +346,8 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   }
 
   /**
-   * Sets whether the group still has members here. An unused share partition closes when its writes have finished. Its
-   * locks end at once, so that a member who arrives before the close finds the same records as after a reload.
+   * Sets whether the group still has members on this broker. An unused share partition closes once its writes finish.
+   * Its locks are dropped immediately, so a member that joins before the close sees the same state as after a reload.
    */
   setUsed(isUsed: boolean): void {
     this.#isUsed = isUsed

@@ -6,7 +6,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { DeliveryConfig } from '../share-config.js'
 import { type InFlight, type RecordRun, RecordState, unlock } from './in-flight.js'
 
-/** The pause before the failed write of a lock expiry is retried. */
+/** The retry delay after a lock expiry could not be written to the share coordinator. */
 const RETRY_MS: Millis = 1000
 
 /** The next state of records that are rejected or have reached the delivery limit. */

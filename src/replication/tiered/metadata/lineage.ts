@@ -26,9 +26,9 @@ export function lastEpochOf(segment: RemoteSegment): number {
 }
 
 /**
- * Compares a segment with a replica's lineage from `fromOffset` on, and returns the last offset at which they agree.
- * Returns `fromOffset - 1` if they differ at once. Where the replica has lost its oldest epochs, any epoch up to its
- * first known epoch counts as agreeing.
+ * Compares a segment's leader epochs with a replica's, starting at `fromOffset`. Returns the last offset at which they
+ * match, or `fromOffset - 1` if there is none. For offsets whose epochs the replica has lost, any epoch up to its first
+ * known epoch counts as a match.
  */
 export function findSharedEnd(segment: RemoteSegment, { epochs, logEndOffset }: Lineage, fromOffset: number): number {
   const end = Math.min(segment.endOffset + 1, logEndOffset)

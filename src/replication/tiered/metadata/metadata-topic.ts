@@ -46,11 +46,12 @@ export class MetadataTopic implements Catalog {
   #topicId: string | null = null
   #sources: MetadataPartition[] = []
   /**
-   * The candidates for the partition count by which records are placed, the preferred count first. If partitions were
-   * added to the topic, the original count still applies. A record that contradicts a candidate removes it.
+   * The partition counts that may have been used to hash records to metadata partitions, most likely first. The
+   * original count still applies after partitions are added. A count is ruled out when a record's partition contradicts
+   * it.
    */
   #counts: number[] = []
-  /** True if the topic's partition count differs from the option. Lookups then wait until the whole topic is read. */
+  /** True if the actual and configured partition counts differ. Lookups then wait until the whole topic is read. */
   #isCountInDoubt = false
   /** The leaders to which `poll` has a request in progress. */
   readonly #polled = new Set<number>()
@@ -81,7 +82,7 @@ export class MetadataTopic implements Catalog {
     return this.#topic() !== undefined
   }
 
-  /** Whether all partitions were read, so that a segment that is not listed does not exist. */
+  /** Whether the whole metadata topic is loaded. Only then does a missing entry mean that no such segment exists. */
   get isComplete(): boolean {
     return this.exists && this.#counts.length > 0 && this.#sources.every(({ isLoaded }) => isLoaded)
   }
@@ -127,8 +128,8 @@ export class MetadataTopic implements Catalog {
   }
 
   /**
-   * Writes records of one partition, and resolves when this broker has read them back. After a rejection they may still
-   * take effect. A repeated write may store them twice, which changes nothing.
+   * Writes metadata records for one partition, and resolves when this broker has read them back. The records may take
+   * effect even if the promise rejects. Retrying is safe, because duplicates are ignored.
    */
   async write(records: readonly SegmentRecord[]): Promise<void> {
     const { writing, clock } = this.#parts

@@ -34,7 +34,7 @@ export class PartitionSegments {
   readonly #highestByEpoch = new Map<number, number>()
   #lowestStartOffset = Infinity
   #deletedEndOffset = -1
-  /** The highest end offset of a segment that was deleted from the front of the log, as retention does. */
+  /** The highest end offset among the segments deleted from the start of the log, for example by retention. */
   #expiredEndOffset = -1
   /** The ids of the latest segments that were deleted before their upload had finished. */
   readonly #abandonedIds: string[] = []
@@ -122,7 +122,7 @@ export class PartitionSegments {
     }
   }
 
-  /** Finds the best range at `fromOffset`. It prefers a segment that matches `lineage` to its end, then the longest. */
+  /** Picks the segment range at `fromOffset`. Prefers a segment that fully matches `lineage`, then the longest. */
   #rangeAt(lineage: Lineage, fromOffset: number): SegmentRange | null {
     let best: SegmentRange | null = null
     for (const segment of this.finished.holding(fromOffset)) {

@@ -81,7 +81,7 @@ function countWhile(index: Buffer, entryBytes: number, isBefore: (at: number) =>
   return bisect(0, index.length / entryBytes, i => isBefore(i * entryBytes))
 }
 
-/** Returns two byte positions in the segment between which the batch with `offset` starts. */
+/** Uses the offset index to find the byte range in which the batch containing `offset` must start. */
 export function positionsAround(index: Buffer, segment: RemoteSegment, offset: number): [from: number, to: number] {
   const relative = offset - segment.startOffset
   const next = countWhile(index, OFFSET_ENTRY_BYTES, at => readInt32(index, at) <= relative) * OFFSET_ENTRY_BYTES

@@ -12,7 +12,7 @@ import { type ObjectStore, StoreFailure } from '../../../object-store/object-sto
 import { damaged, objectName, readExactly } from './damage.js'
 import type { Compression, SegmentManifest } from './manifest.js'
 
-/** The largest chunk, which must fit into memory for decompression. Aiven's plugin recommends 4 MiB. */
+/** The maximum chunk size, as a chunk is decompressed in memory. Aiven's plugin recommends 4 MiB chunks. */
 const CHUNK_BYTES_MAX = 64 * 1024 * 1024
 const CHUNKS_MAX = 1_048_576
 /** The fixed part of the encoded frame sizes: the count, the smallest size, the width and the last size. */
@@ -81,7 +81,10 @@ async function framePositions(
   return positions
 }
 
-/** Decodes frame sizes: `i32 count | i32 smallest | i8 width | each size but the last, minus smallest | i32 last`. */
+/**
+ * Decodes the frame sizes. The layout is `i32 count | i32 smallest | i8 width | deltas | i32 last`. Each size except
+ * the last is stored as a `width`-byte delta from the smallest size.
+ */
 function decodeSizes(encoded: Buffer, count: number, name: string): (index: number) => number {
   const width = count > 1 ? (encoded[8] ?? 0) : 1
   const bytes = count > 1 ? SIZES_OVERHEAD_BYTES + (count - 1) * width : 4 + 4 * count

@@ -42,7 +42,7 @@ export function joinIndexes(indexes: SegmentIndexes): Buffer {
   return Buffer.concat([offsetIndex, timeIndex, producerSnapshot, leaderEpochs, transactionIndex ?? Buffer.alloc(0)])
 }
 
-/** The manifest of an uncompressed segment, with the order of fields that the plugin writes. */
+/** Encodes the manifest of an uncompressed segment, with the same field order as Aiven's plugin. */
 export function encodeManifest(segment: RemoteSegment, indexes: SegmentIndexes, chunkBytes = CHUNK_BYTES): Buffer {
   const { of, size } = segment
   let end = 0

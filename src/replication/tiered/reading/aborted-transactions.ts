@@ -15,11 +15,11 @@ export interface AbortedRange {
 }
 
 /**
- * Collects the aborted transactions with records from `from` up to `toMax`, or only up to `toMin` if there are many.
- * `toMax` must not exceed the last stable offset.
+ * Collects the aborted transactions that overlap `[from, toMax)`. If there are many, the range shrinks to `[from,
+ * toMin)`. `toMax` must not exceed the last stable offset.
  *
- * A transaction is indexed in the segment of its abort marker, which may be a much later or a local segment. So the
- * search continues until it finds a marker whose last stable offset is at or after the end of the range.
+ * A transaction is indexed in the segment that holds its abort marker. That segment may come much later, or be local.
+ * So the search continues until it finds a marker whose last stable offset is at or after the end of the range.
  */
 export async function collectAborted(
   { files, pace }: ReadTools,

@@ -61,7 +61,7 @@ export class BatchCursor {
     this.#lease.requireOpen()
   }
 
-  /** Reads the batch header at `position`. Returns false at the end or if it is not loaded. Throws StoreFailure. */
+  /** Parses the batch header at `position`. Returns false if no header is in memory there. Throws StoreFailure. */
   peek(): boolean {
     const { held, position } = this
     const { log, segment } = this.of

@@ -24,7 +24,7 @@ export class CachedChunk implements LimitedTask {
   state: 'planned' | 'reading' | 'ready' | 'gone' = 'planned'
   buffer: Buffer | null = null
   unpinnedAt: Millis = 0
-  /** Resolves with the error of the read, or with null. */
+  /** Resolves when the read ends: with its error, or with null on success. */
   readonly ended: Promise<unknown>
   readonly run: () => Promise<void>
 
@@ -49,7 +49,7 @@ export interface Loan {
 
 /** The fraction of the cache that responses may reference directly. It is small because clients may read slowly. */
 const LENT_SHARE = 1 / 8
-/** When idle chunks exceed this share of the cache, new chunks reuse their buffers, to avoid garbage collections. */
+/** Once idle chunks fill this fraction of the cache, their buffers are recycled, to reduce garbage collection. */
 const IDLE_SHARE = 1 / 4
 
 /** A reader that waits for memory. */
@@ -125,7 +125,7 @@ export class ChunkCache {
     return chunks
   }
 
-  /** By how much `pinnedBytes` grows if these chunks are pinned. */
+  /** Returns the number of bytes that pinning these chunks would add to `pinnedBytes`. */
   costOf(chunks: readonly CachedChunk[]): number {
     let bytes = 0
     for (const chunk of chunks) if (chunk.state === 'planned' || this.#idle.has(chunk)) bytes += chunk.cost

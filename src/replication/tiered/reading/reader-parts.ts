@@ -25,7 +25,7 @@ export interface RemoteReaderParts {
 
 /** Counters for remote reads, accumulated since the broker started. */
 export class ReadCounts {
-  /** Reads of records that found all their bytes in memory, and those that had to wait for the store. */
+  /** Cache hits and misses for record reads. A read is a hit only if all of its bytes were in memory. */
   chunkHits = 0
   chunkMisses = 0
   /** Cache hits and misses for manifests and indexes. */
@@ -38,7 +38,7 @@ export class ReadCounts {
   throttleMs: Millis = 0
   /** Reads that were refused because the queue had reached `remote.log.reader.max.pending.tasks`. */
   refusals = 0
-  /** ListOffsets lookups that have timed out. */
+  /** The number of ListOffsets lookups that have timed out. */
   expiredLookups = 0
 }
 

@@ -25,7 +25,7 @@ export interface RemoteRequest {
   readonly isReadCommitted: boolean
 }
 
-/** The state of a sequential reader, which each load passes on to the load of the following records. */
+/** The state of a sequential reader. Each load passes it on to the next load. */
 export interface ReadAheadState {
   readonly place: BatchPlace | null
   /** The number of bytes to prefetch for this reader. */
@@ -62,7 +62,7 @@ export class RemoteLoad implements BatchPrefix {
   wantedAt: Millis
   /** How long a fetch has waited for the load. */
   waitedMs: Millis = 0
-  /** After a failure, the store is not asked again before this time. */
+  /** The earliest time at which the load may start. It implements the backoff after a failure. */
   startsAt: Millis = -Infinity
   /** An ApiError or LogError for the client; null if the load has not failed. */
   error: unknown = null
@@ -199,7 +199,7 @@ export class RemoteLoad implements BatchPrefix {
     return aborted === null || !this.#isTransactional ? [] : abortedWithin(aborted, this.request.fetchOffset, offset)
   }
 
-  /** Copies `length` bytes of the records, from the byte `from` on. Call this before `RemoteReader.take`. */
+  /** Copies `length` loaded bytes, starting at byte `from`, into `target`. Call this before `RemoteReader.take`. */
   copy(target: Buffer, at: number, from: number, length: number): void {
     this.lease.requireOpen()
     this.#held!.copy(target, at, this.position + from, length)

@@ -101,7 +101,7 @@ export class RemoteLoads {
     return load
   }
 
-  /** Records that a reader has taken the records before `nextOffset`, and prepares the load that continues there. */
+  /** Marks a load as consumed up to `nextOffset`, and prepares the next load at that offset. */
   take(load: RemoteLoad, nextOffset: number): void {
     const request = { ...load.request, fetchOffset: nextOffset, boundOffset: load.askedBoundOffset }
     const { segment, log } = load
@@ -245,7 +245,7 @@ function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
   if (load.state === 'running') return false
   if (load.log !== request.partition.log) return true
   if (load.state === 'dormant') return false
-  // Retry a load that failed as read-ahead, because the cause of its error may be long gone.
+  // Retry a failed prefetch that no fetch has asked for yet, because its error may be outdated.
   if (load.error !== null) return load.askedAt === null
   return !load.answers(request) || load.request.bytesMax < request.bytesMax
 }

@@ -59,7 +59,7 @@ export class RemoteReader {
     setMaxListeners(0, signal)
     this.#parts = parts
     const slotsMax = (): number => config().get('remote.log.reader.threads')
-    // Reads for which a client waits are urgent, so read-ahead gets only the remaining slots.
+    // Use strict priority: reads that a client is waiting for go first, and read-ahead gets the remaining slots.
     const slots = (this.#slots = new Limiter(slotsMax, 'strict'))
     this.#indexes = new IndexCache({ slots, clock, budget, counts, bytesMax: () => this.#indexBytesMax })
     const bytesMax = Math.ceil(budget.bytesMax * CHUNKS_SHARE)

@@ -88,7 +88,7 @@ function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
   return bisect(0, epochs.length, i => epochs[i]![1] <= offset)
 }
 
-/** The first offset from `offset` on at which the segment ends, or its leader epoch differs from the replica's. */
+/** Scans from `offset` and returns where the segment diverges from the replica's epochs, or else where it ends. */
 function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: number): number {
   const { epochs, endOffset } = segment
   for (let at = offset; at <= endOffset; ) {

@@ -90,7 +90,7 @@ export class TimeSearch {
     for await (const cursor of this.#batches(stretch, stretch.startOffset, least)) {
       const { buffer, at } = cursor.held!
       const largest = maxTimestampAt(buffer, at)
-      // The batch's largest timestamp may be in a record before the log start offset. Then search its other records.
+      // If the record with the batch's largest timestamp is before the log start offset, search the remaining records.
       let found = await this.#findIn(cursor, largest, stretch.startOffset)
       if (found !== null) best = found
       else while ((found = await this.#findIn(cursor, least(), stretch.startOffset)) !== null) best = found
@@ -98,7 +98,7 @@ export class TimeSearch {
     return best
   }
 
-  /** Yields the cursor at each batch from `offset` on whose maximum timestamp is at least `least()`. */
+  /** Scans from `offset`, and yields the cursor at each batch whose maximum timestamp is at least `least()`. */
   async *#batches(stretch: Stretch, offset: number, least: () => number): AsyncGenerator<BatchCursor, void, void> {
     const { files } = this.#tools
     const cursor = new BatchCursor(await files.open(stretch.segment), this.#lease, FIRST_READ_BYTES)

@@ -5,7 +5,7 @@ import type { Millis } from '../../../runtime/ports.js'
 export class CopyBacklog {
   segments = 0
   bytes = 0
-  /** Each mark says that the segments before `nextOffset` have been due for upload since `since`. Oldest first. */
+  /** Each entry gives the time at which the segments before `nextOffset` became due for upload. Oldest first. */
   #marks: { readonly nextOffset: number; readonly since: Millis }[] = []
 
   /** Updates the backlog. `closed` has all segments not uploaded yet, and `due` is the prefix that is due now. */

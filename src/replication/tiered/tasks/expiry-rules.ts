@@ -38,8 +38,8 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
 }
 
 /**
- * The bytes that a range counts towards `retention.bytes`. A partial segment counts as 0, because its size is unknown.
- * Kafka counts the whole segment, and so deletes too much if the segments of two leaders overlap.
+ * Returns the size that a range contributes to `retention.bytes`. A partial segment counts as 0, because its size is
+ * unknown. Kafka counts the whole segment, and so deletes too much if the segments of two leaders overlap.
  */
 function certainBytesOf({ segment, fromOffset, endOffset }: SegmentRange): number {
   return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
@@ -53,7 +53,7 @@ export interface Leadership {
   readonly failedIds: ReadonlySet<string>
   /** An unused segment above the log start offset is deleted only if its state last changed before this time. */
   readonly settledBeforeMs: number
-  /** Records that are older than this are past `retention.ms`. */
+  /** Records with a timestamp before this time have exceeded `retention.ms`. */
   readonly expiredBeforeMs: number
 }
 

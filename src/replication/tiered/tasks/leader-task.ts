@@ -17,7 +17,7 @@ import { findForgottenCopy } from './forgotten-copies.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TieringContext } from './task-context.js'
 
-/** While uploads and deletions both fail, only every tenth run uploads, because each attempt leaves a record behind. */
+/** While uploads and deletions both fail, upload only once in this many runs. Each try adds a metadata record. */
 const RUNS_PER_ATTEMPT = 10
 /** A warning is logged when a segment has waited this long to be uploaded. */
 const LATE_MS: Millis = 600_000
@@ -147,7 +147,7 @@ export class LeaderTask {
     await this.#withLog(() => this.#reportOtherHistory())
   }
 
-  /** Warns if the store has records that an unclean election has lost. They would follow this epoch's start offset. */
+  /** Warns if the store holds records lost in an unclean election. Checks the segments at this epoch's start. */
   #reportOtherHistory(): void {
     const lineage = lineageOf(this.#log)
     const finished = this.#segments?.finished
@@ -179,7 +179,7 @@ export class LeaderTask {
 
   /* ---- Copying ---- */
 
-  /** Uploads segments for up to one task interval. Returns true if it ran out of time, so that more may be due. */
+  /** Uploads segments for up to one task interval. Returns true if time ran out and more segments may remain. */
   async #copyForInterval(): Promise<boolean> {
     const { clock, intervalMs } = this.#context
     const until = clock.now() + intervalMs
@@ -222,7 +222,7 @@ export class LeaderTask {
       endOffset: copy.nextOffset - 1,
       maxTimestampMs: copy.largestTimestamp,
       size: copy.size,
-      // Records in the oldest formats have no epoch.
+      // Use epoch 0 for records in the oldest message formats, which have no leader epoch.
       epochs: epochs.length > 0 ? epochs : [[0, baseOffset]],
       isTransactionIndexEmpty: copy.indexes.transactionIndex === null,
       customMetadata: null,
@@ -240,7 +240,7 @@ export class LeaderTask {
     logger.debug({ partition: this.#partition.name, baseOffset, bytes: segment.size }, 'copied a segment')
     await this.#withLog(() => {
       noteRemoteOffset(context, this.#partition)
-      // Without this check, the same segment would be copied again and again.
+      // Fail if the metadata does not show the upload, because the segment would otherwise be uploaded endlessly.
       if (log.isTiered && Math.max(log.highestRemoteOffset, log.logStartOffset - 1) < segment.endOffset) {
         throw new Error(`the metadata does not list the copy of the segment at offset ${baseOffset}`)
       }
@@ -364,8 +364,8 @@ export class LeaderTask {
   }
 
   /**
-   * Selects the segments of a topic that is no longer tiered. Deleting them needs `remote.log.delete.on.disable`,
-   * because tiering may only be off after a rollback to older metadata.
+   * Selects the remote segments to delete for a topic that is no longer tiered. Selects none unless
+   * `remote.log.delete.on.disable` is set, because a metadata rollback may have turned tiering off by accident.
    */
   #untiered(segments: PartitionSegments): RemoteSegment[] {
     const { config, name } = this.#partition

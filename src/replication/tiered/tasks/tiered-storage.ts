@@ -62,7 +62,7 @@ export class TieredStorage implements MetadataSubscriber {
   constructor(parts: TieredStorageParts) {
     const { settings, config, clock, logger } = parts
     const { signal } = this.#stop
-    // The tasks of all partitions may wait for the metadata topic at once, which Node.js would report as a leak.
+    // Disable Node's listener leak warning, because every partition's task may listen on this signal at once.
     setMaxListeners(0, signal)
     this.#parts = parts
     this.catalog = new MetadataTopic({
