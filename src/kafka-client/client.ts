@@ -106,7 +106,7 @@ export class Client implements Transport {
     return this.toBroker(first!.leader, api, request)
   }
 
-  /** Sends a request to a group's coordinator. Rejects if a status that `outcomesOf` extracts is an error. */
+  /** Sends a request to a group's coordinator. Rejects if `outcomesOf` finds an error in the response. */
   toCoordinator<Q extends Fields, R extends Fields>(
     group: string,
     api: Api<Q, R>,

@@ -11,8 +11,8 @@ import { addressText } from './address.js'
 import { checked, Failure, Status } from './failure.js'
 
 /**
- * The lowest and highest version to use for these APIs. Later versions name topics by id or have another shape. Earlier
- * ones create topics, or lack what the commands need.
+ * The version range to use for each of these APIs. Newer versions use topic ids or have a different structure. Older
+ * versions auto-create topics or lack fields that the commands need.
  */
 const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
   Produce: [3, 11],

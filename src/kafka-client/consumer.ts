@@ -45,11 +45,11 @@ interface Reply {
   readonly results: readonly LeaderFetch[]
 }
 
-/** Reads partitions without joining a group. Each leader has one request at a time, so an idle one delays no other. */
+/** Reads partitions without joining a group. Leaders are fetched independently, one request each at a time. */
 export class Consumer {
   readonly #transport: Transport
   readonly #options: ConsumerOptions
-  /** The cursors in fetch order. One that got records moves to the end, so that no partition starves. */
+  /** The cursors in fetch order. A cursor that receives records moves to the back, so no partition starves. */
   readonly #cursors: Map<string, PartitionCursor>
   readonly #busy = new Set<PartitionCursor>()
   readonly #failures = new Map<PartitionCursor, { readonly retry: Retry; readonly error: unknown }>()
@@ -68,7 +68,7 @@ export class Consumer {
     return [...this.#cursors.values()]
   }
 
-  /** Yields the batches of one response after the other, until all cursors are at their ends. */
+  /** Yields one iterable of batches per fetch response, until every cursor has reached its end. */
   async *responses(): AsyncGenerator<AsyncIterable<ConsumedBatch>> {
     while (!this.#options.signal.aborted) {
       if ((this.#metadataAge?.leftMs ?? 0) <= 0) await this.#refresh()

@@ -1,4 +1,4 @@
-/** The TLS settings and the login of the commands. All functions reject with a message for the user. */
+/** Loads the commands' TLS and SASL settings. All errors have user-facing messages. */
 import { readFileSync } from 'node:fs'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../config/broker-config.js'
@@ -23,7 +23,7 @@ export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<Di
   return (await readCommandConfig(path, undefined, bytes)).security
 }
 
-/** Reads the properties file of a Java client, if there is one. `mskIam`: the value of --msk-iam. */
+/** Reads an optional Java client properties file. `mskIam` is the value of --msk-iam. */
 export async function readCommandConfig(path: string | undefined, mskIam?: string, bytes?: Uint8Array) {
   // Prefer `bytes` to reading the file again, because the path may be a pipe.
   try {
@@ -65,7 +65,7 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   for (const [name, value] of effective) if (name.startsWith(prefix)) options.set(name.slice(prefix.length), value)
   // Skip the host name check: we connect to the listening address, but the certificate has the advertised one.
   options.set('ssl.endpoint.identification.algorithm', '')
-  // Listeners ignore ssl.protocol, so the node may have a value that a client cannot use.
+  // Drop ssl.protocol. Listeners ignore it, so the node's value may be unusable for a client.
   options.delete('ssl.protocol')
   const settings = await loadTlsSettings(options)
   // A single node needs no trust store, so also trust the CA in its key store.

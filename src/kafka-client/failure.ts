@@ -3,7 +3,7 @@ import { closestName } from '../config/closest-name.js'
 
 export const Status = { OK: 0, FAILED: 1, USAGE: 2, UNREACHABLE: 3, INTERRUPTED: 130 } as const
 
-/** Ends a command with a message and an exit status. */
+/** An error that ends a command with a message and an exit status. */
 export class Failure extends Error {
   override readonly name = 'Failure'
   readonly status: number
@@ -37,7 +37,7 @@ const HINTS: Partial<Record<ErrorName, string>> = {
   SECURITY_DISABLED: 'Set authorizer.class.name on all nodes.',
 }
 
-/** The failure for an error in a response. `subject` is what was refused, such as "topic 'orders'". */
+/** Converts a response's error to a Failure. `subject` names the resource, such as "topic 'orders'". */
 export function refusal({ errorCode, errorMessage }: ApiOutcome, subject: string): Failure {
   const name = errorName(errorCode)
   const parts = [`${subject}: ${name}.`, errorMessage?.replace(/([^.])$/, '$1.'), HINTS[name]]

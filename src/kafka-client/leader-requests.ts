@@ -27,7 +27,7 @@ export const EARLIEST_LOCAL = -4
 export const LATEST_TIERED = -5
 
 const CONSUMER = -1
-/** With this replica id, followers respond too, and with the end of their log instead of the high watermark. */
+/** The replica id that makes followers answer too, with their log end offset instead of the high watermark. */
 const DEBUGGING_CONSUMER = -2
 const UNKNOWN = -1
 const ALL_REPLICAS = -1
@@ -97,12 +97,12 @@ async function list(
 export interface FetchPosition extends PartitionWithLeader {
   readonly topicId: string
   readonly offset: number
-  /** The leader epoch of the record before `offset`. With it, the leader checks that its log has that record. */
+  /** The leader epoch of the record before `offset`. The leader uses it to detect log divergence. */
   readonly lastFetchedEpoch?: number
 }
 
 export interface FetchLimits {
-  /** Read only up to the oldest open transaction. Only such a response lists the aborted transactions. */
+  /** Whether to fetch as read_committed. Only then does the response list aborted transactions. */
   readonly isCommitted: boolean
   /** How long the leader may wait for records. */
   readonly waitMs: number
@@ -112,7 +112,7 @@ export interface FetchLimits {
 }
 
 export interface LeaderFetch extends ApiOutcome {
-  /** Batches, of which the last one may be cut off. */
+  /** The record batches. The last batch may be truncated. */
   readonly records: Uint8Array
   readonly abortedTransactions: readonly AbortedTransaction[] | null
   readonly highWatermark: number
@@ -190,7 +190,7 @@ export async function produceToLeader(
   return batches.map(batch => results.get(nameOf(batch)) ?? { ...LEFT_OUT, baseOffset: UNKNOWN })
 }
 
-/** The ids of the topics of one request. */
+/** Maps between the topic names and topic ids of one request. */
 class TopicIds {
   readonly #ids = new Map<string, string>()
   readonly #names = new Map<string, string>()
@@ -212,7 +212,7 @@ class TopicIds {
   }
 }
 
-/** The batches of a fetched partition. Markers and batches of aborted transactions are not visible to consumers. */
+/** Yields a partition's fetched batches. `isVisible` is false for control batches and aborted batches. */
 export function* fetchedBatches(bytes: Uint8Array, aborted: readonly AbortedTransaction[] | null) {
   const upcoming = (aborted ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset)
   const aborting = new Set<number>()

@@ -14,7 +14,10 @@ import { type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './tra
 /** How often a pending request checks for a timeout or a change of its leader. */
 const CHECK_MS: Millis = 25
 
-/** Returns the local node that sends to `broker`, or without one, the node whose metadata is used. May throw. */
+/**
+ * Picks the local node that sends requests to `broker`. Called without an argument, it picks the node that supplies the
+ * metadata. May throw.
+ */
 export type Senders = (broker?: number) => Pick<Broker, 'parts' | 'call'>
 
 export interface NodeTransportOptions {
@@ -25,9 +28,9 @@ export interface NodeTransportOptions {
 }
 
 /**
- * Sends requests from within a node, with its permissions and without a connection to the node itself. It finds the
- * leaders in the node's metadata. A request is given up when its leader changes, because a frozen leader keeps its
- * connections open.
+ * Sends requests from inside a node, with the node's permissions and metadata. Requests to the node itself need no
+ * connection. A request is abandoned when its partition's leader changes, because a frozen leader would keep the
+ * connection open.
  */
 export class NodeTransport implements Transport {
   readonly timeoutMs: Millis

@@ -58,7 +58,7 @@ export async function getTopics(transport: Transport, names: readonly string[]):
   return topics
 }
 
-/** The partitions with these numbers in each topic, or all. Rejects if one does not exist. */
+/** Returns the given partitions of each topic, or all if `numbers` is omitted. Rejects if one is missing. */
 export async function getPartitions(transport: Transport, names: readonly string[], numbers?: readonly number[]) {
   const topics = await getTopics(transport, names)
   return topics.flatMap(topic =>

@@ -78,7 +78,7 @@ export class Producer {
     return this.#acknowledged
   }
 
-  /** The record that was confirmed last. Its offset is -1 if the broker reported only a duplicate. */
+  /** The last acknowledged record. Its offset is -1 if the broker answered with a duplicate-sequence error. */
   get lastWritten(): WrittenRecord | null {
     return this.#lastWritten
   }
@@ -93,7 +93,7 @@ export class Producer {
     return this.#refused
   }
 
-  /** Aborted when a batch has failed for good. */
+  /** A signal that aborts when a batch has failed permanently. */
   get failure(): AbortSignal {
     return this.#failure.signal
   }
@@ -165,7 +165,7 @@ export class Producer {
     const failed = results.filter(({ index }) => pending.has(index))
     const worst = failed.find(({ errorCode }) => !isRetriable(errorCode)) ?? failed[0]
     if (worst === undefined) return
-    // Here a batch that is too large has only one record, because larger batches are split above.
+    // An oversized batch with several records was split above, so this error concerns a single record.
     if (worst.errorCode === ErrorCode.MESSAGE_TOO_LARGE) this.#refused ??= this.#queues.get(worst.index)![0]!
     throw refusal(worst, nameOf({ topic: this.#topic.name, partition: worst.index }))
   }

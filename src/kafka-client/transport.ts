@@ -6,9 +6,9 @@ import type { Topic, TopicPartition } from './partitions.js'
 /** A partition, with the leader that the caller knows. */
 export interface PartitionWithLeader extends TopicPartition {
   readonly leader: number | null
-  /** If this is set, `NodeTransport` gives a request up when the topic is deleted and created again. */
+  /** If set, `NodeTransport` abandons the request when the topic is deleted and re-created. */
   readonly topicId?: string
-  /** If it is given, only the leader of this epoch serves a Fetch or ListOffsets request. */
+  /** If set, Fetch and ListOffsets requests fail unless the leader has this epoch. */
   readonly leaderEpoch?: number
 }
 
@@ -35,7 +35,7 @@ export interface Transport {
 /** The retry policy of `Client` and `NodeTransport`. */
 export const REQUEST_RETRIES: RetryPolicy = { backOff: { firstMs: 20, factor: 1.5, maxMs: 500 }, isTemporary }
 
-/** The timeout that requests carry. It is shorter than the client's, so that the broker can still send its reason. */
+/** The timeout to put in requests. It is below the client's timeout, so the broker's error arrives in time. */
 export function brokerTimeoutOf({ timeoutMs }: Pick<Transport, 'timeoutMs'>): number {
   return Math.min(Math.ceil(timeoutMs * 0.8), 2 ** 31 - 1)
 }

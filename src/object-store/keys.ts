@@ -15,7 +15,7 @@ export function isKey(key: string): boolean {
 
 function keyProblem(key: string): string | null {
   if (/(^|\/)\.{0,2}(\/|$)/.test(key)) return "has a part that is empty, '.' or '..'"
-  // The XML of S3 cannot carry these characters.
+  // Reject the characters that S3's XML cannot represent.
   if (/[\p{Cc}\p{Cs}\ufffe\uffff]/u.test(key)) return 'has a control character or is not valid Unicode'
   return Buffer.byteLength(key) > KEY_BYTES_MAX ? `is longer than ${KEY_BYTES_MAX} bytes` : null
 }

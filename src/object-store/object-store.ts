@@ -21,12 +21,12 @@ export interface UnfinishedUpload {
 }
 
 /**
- * A folder or a bucket, below a prefix. Keys are relative to the prefix and have `/` between their parts. The key
- * of an object must not be a folder in another key.
+ * The objects under a prefix in a folder or bucket. Keys are `/`-separated paths relative to the prefix. A key must not
+ * also serve as a folder: 'a' and 'a/b' cannot both exist.
  *
- * Each call has a time limit and repeats what may succeed later. It rejects with a {@link StoreFailure}, with the error
- * of its `ObjectContent`, or with the reason of its signal. A call never waits on the event loop, and does not use the
- * caller's buffers after it has settled.
+ * Each call has a timeout and retries temporary errors. It rejects with a {@link StoreFailure}, an error from its
+ * `ObjectContent`, or its signal's abort reason. A call never blocks the event loop, and never touches the caller's
+ * buffers after it has settled.
  */
 export interface ObjectStore {
   /** The location of the store for messages, without secrets. */
@@ -47,11 +47,11 @@ export interface ObjectStore {
   list(prefix: string, signal?: AbortSignal): AsyncIterable<readonly StoredObject[]>
   /** Deletes objects. Keys that do not exist are ignored. */
   delete(keys: readonly string[], signal?: AbortSignal): Promise<void>
-  /** The unfinished uploads whose keys begin with `prefix`, page by page. */
+  /** Yields pages of the unfinished uploads whose keys begin with `prefix`. */
   listUnfinished(prefix: string, signal?: AbortSignal): AsyncIterable<readonly UnfinishedUpload[]>
   /** Discards an unfinished upload. An upload that does not exist is ignored. */
   abortUnfinished(upload: UnfinishedUpload, signal?: AbortSignal): Promise<void>
-  /** The same folder or bucket with `prefix` instead of this store's prefix. It is closed with this store. */
+  /** Returns a view of the same folder or bucket under another prefix. Closing this store closes the view. */
   withPrefix(prefix: string): ObjectStore
   /** Rejects the calls in progress and all later ones. */
   close(): void

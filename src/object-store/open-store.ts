@@ -2,8 +2,8 @@ import { parseStoreUrl, type StoreLocation } from '../config/tiering/store-url.j
 import type { ObjectStore } from './object-store.js'
 
 /**
- * Opens a folder or a bucket, without a request to it. It rejects with StoreUrlError if the URL is invalid. A folder is
- * created by the first `put`.
+ * Opens a folder or bucket store without accessing it yet. The first `put` creates a missing folder. Rejects with
+ * StoreUrlError if the URL is invalid.
  */
 export async function openStore(url: string | StoreLocation): Promise<ObjectStore> {
   const location = typeof url === 'string' ? parseStoreUrl(url) : url

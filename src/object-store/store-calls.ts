@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { StoreFailure } from './object-store.js'
 
-/** The calls of a store that are in progress. */
+/** Tracks a store's in-flight calls, so that closing the store can abort them. */
 export class StoreCalls {
   readonly #url: string
   readonly #running = new Set<AbortController>()
@@ -12,8 +12,8 @@ export class StoreCalls {
   }
 
   /**
-   * Runs `work`, but rejects at once if `signal` or `call` aborts or the store is closed. From then on, `call.signal`
-   * is aborted, and the work must not touch the caller's buffers.
+   * Runs `work` with its own AbortController, which also aborts if `signal` does or the store closes. An abort rejects
+   * the result at once, and `work` must not touch the caller's buffers afterwards.
    */
   run<T>(signal: AbortSignal | undefined, work: (call: AbortController) => Promise<T>): Promise<T> {
     if (signal?.aborted) return Promise.reject(signal.reason)
@@ -25,7 +25,7 @@ export class StoreCalls {
         this.#running.delete(call)
         signal?.removeEventListener('abort', abort)
       }
-      // Many calls may share one signal, which Node.js would report as a leak.
+      // Disable Node.js's listener leak warning, because many calls may share one signal.
       setMaxListeners(0, ...(signal === undefined ? [call.signal] : [call.signal, signal]))
       signal?.addEventListener('abort', abort)
       call.signal.addEventListener('abort', () => {

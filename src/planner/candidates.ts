@@ -33,7 +33,7 @@ export function placeFor(
   limit: SpaceLimit = 'fillBytesMax',
 ): PlannedDir | null {
   if (!hasBit(node.original, partition.rank)) return node.receives ? openDirectory(node, partition.bytes, limit) : null
-  // The node had this replica before the plan, so it would simply keep it. That is safe only if it is in sync.
+  // Returning a replica to its original node reuses the existing log, so allow that only if it is in sync.
   const original = partition.originalDirectories[partition.source.replicas.indexOf(node.id)]!
   const mayStay = !original.isLeaving && partition.source.isr.includes(node.id)
   return mayStay && original.usedBytes + partition.bytes <= original.returnBytesMax ? original : null
@@ -76,7 +76,7 @@ export function findCandidate(
   const isAcrossRacks = from.rack !== to.rack
   const start = Math.floor(position * partitions.length)
   const firstBits = -1 << start
-  // Bit sets rule out 32 partitions at a time: those already on the target, against the rack rule, or too costly.
+  // Filter 32 partitions at a time. Drop those that are on the target already, break the rack rule, or cost too much.
   for (let step = 0, word = start >> 5; step <= held.length; step++, word = word + 1 < held.length ? word + 1 : 0) {
     let bits = held[word]! & ~to.held[word]!
     if (bits === 0) continue

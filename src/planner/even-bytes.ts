@@ -20,14 +20,14 @@ import {
 
 /** Two nodes are uneven if the ratio of their loads is above this. */
 const UNEVEN_RATIO = 1.1
-/** Once a plan copies for balance, it aims at this lower ratio, so that a little growth needs no new plan. */
+/** The load ratio that balancing aims for. It is below UNEVEN_RATIO, so slight growth triggers no new plan. */
 const TARGET_RATIO = 1.08
-/** The target ratio for swaps that add no copy to the plan. */
+/** The target load ratio between two nodes for free swaps, which copy no extra replicas. */
 const FREE_TARGET_RATIO = 1.02
 const DETOUR_RATIOS = [1.05, 1.01]
 /** Two nodes whose loads differ by no more than this count as even. */
 const DIFFERENCE_BYTES_MIN = 64 * 1024
-/** A swap must shift at least this share of an average replica's size, which rules out many useless swaps. */
+/** The minimum net bytes of a swap, as a fraction of the average replica size. Smaller swaps are pointless. */
 const GAIN_SHARE_MIN = 0.05
 
 /** The cost limits of a swap: for the replica that the heavy node gives, and for the one that it takes. */
@@ -134,7 +134,7 @@ class ByteBalancer {
       yield
       if (given.length === 0) continue
       const whole = { heavy, light, given, taken: cheap ?? listTaken(), mayGiveAlone: cheap === null }
-      // At a cost of -1, this node gets one of its original replicas back, and gives another one away instead.
+      // A cost of -1 returns a replica to its original node. `giver` is that node, which gives up another in exchange.
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
         for (const part of byOriginalDirectory(candidates, giver)) yield* this.#swapUntilEven(part, ratio)
@@ -161,7 +161,7 @@ class ByteBalancer {
   *#swapUntilEven(candidates: SwapCandidates, ratio: number): Steps {
     const { heavy, light } = candidates
     const stopsAtMean = this.#bytesToMean(candidates) > 0
-    // Only the first swap may take nothing in return, and only if the replica counts stay as even as they are.
+    // Allow a one-way move only as the first swap, and only if the replica counts do not get less even.
     let mayTakeNone =
       candidates.mayGiveAlone && marginalCost(light.count, light) <= marginalCost(heavy.count - 1, heavy)
     while (isUneven(heavy, light, ratio) && (!stopsAtMean || this.#bytesToMean(candidates) > 0)) {

@@ -19,7 +19,7 @@ export interface Counted {
 }
 
 export function* evenCounts(placement: Placement, counted: Counted): Steps {
-  // The links at which a chain has failed, because two of its shifts needed the same partition.
+  // Node pairs to avoid in later chains. A chain failed there, because two shifts needed the same partition.
   const broken = new Map<PlannedNode, Set<PlannedNode>>()
   do yield* shiftDirectly(counted)
   while (yield* shiftAlongChains(placement, counted, broken))
@@ -72,7 +72,7 @@ function* shiftAlongChains(
     if (chain === null) return hasFound
     hasFound = true
     const [first, last] = [chain[0]!, chain.at(-1)!]
-    // Reuse the chain to save searches, but only for an eighth of the difference, so as not to overshoot.
+    // Reuse the chain to save searches. To avoid overshooting, shift only an eighth of the count difference.
     const times = Math.ceil((counted.countOf(first) - counted.countOf(last)) / 8)
     for (let time = 0; time < Math.max(times, 1) && helps(counted, first, last); time++) {
       if (time > 0 && chain.some((to, at) => at > 0 && !counted.canShift(chain[at - 1]!, to))) break
@@ -120,7 +120,7 @@ function* findChain(
 /** Tries this many replicas or leaderships for each shift, and takes the one that spreads its topic best. */
 export const SAMPLES = 4
 
-/** Scores how much a shift spreads a topic. `given` and `taken` are its counts on the source and the target. */
+/** Scores how well a shift spreads a topic, given the topic's counts on the source and target nodes. */
 export function spreadGain(given: number, taken: number): number {
   return (given - taken - 1) / (given + taken)
 }

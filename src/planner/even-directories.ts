@@ -7,8 +7,8 @@ import type { NodeLayout, PartitionLayout } from './layout.js'
 import { directoryOf, type Placement, type PlannedDir, type PlannedNode, type PlannedPartition } from './placement.js'
 
 /**
- * Evens out the directories of each node. They are planned like a cluster of their own, in which each directory is a
- * node and each partition has one replica. Unless `mayCopy`, only replicas that are copied anyway change directories.
+ * Balances each node's log directories by planning them as a miniature cluster: each directory acts as a node, and each
+ * partition has one replica. If `mayCopy` is false, only replicas that the plan already copies may change directory.
  */
 export function* evenDirectories(placement: Placement, mayCopy: boolean): Steps {
   for (const node of placement.openNodes) {

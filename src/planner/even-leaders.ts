@@ -39,7 +39,7 @@ function* reorder(placement: Placement, isAllowed: (partition: PlannedPartition,
 /** An index of the partitions whose leadership could move from one node to another. */
 class LeaderCandidates {
   readonly #isAllowed: (partition: PlannedPartition, to: PlannedNode) => boolean
-  /** The partitions by current leader and possible leader. `choose` removes stale entries lazily. */
+  /** Maps current leader -> candidate leader -> partitions. `choose` removes stale entries lazily. */
   readonly #lists = new Map<PlannedNode, Map<PlannedNode, PlannedPartition[]>>()
   readonly #topics = new Map<PlannedNode, Int32Array>()
   #samples = 0

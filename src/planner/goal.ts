@@ -27,20 +27,21 @@ export interface Location {
 
 export const FULL_PERCENT = 90
 /**
- * Balancing fills a directory only to this many percentage points below full, and empties a full one to the same level.
- * The gap keeps growing partitions from moving back and forth. Only required moves may use it.
+ * The margin below the "full" threshold, in percentage points. With a threshold of 90%, balancing fills a directory to
+ * at most 80%, and relieves a full one down to 80%. This prevents back-and-forth moves as partitions grow. Only
+ * required moves may use the margin.
  */
 export const HEADROOM_PERCENT = 10
-/** The most moves that may copy at a time, so that the list of throttled replicas fits into one option value. */
+/** The maximum number of concurrent copying moves. The throttled-replicas list must fit into one option. */
 export const PARALLEL_MAX = 200
 
 export interface Plan {
   readonly moves: readonly Move[]
-  /** Partitions for which `leaving` or `factors` cannot be met. */
+  /** The partitions for which `Goal.leaving` or `Goal.factors` cannot be satisfied. */
   readonly blockers: readonly MoveBlocker[]
 }
 
-/** The change of one partition: other nodes, another order of the same nodes, other directories, or all of that. */
+/** A change to one partition's replica set, replica order or log directories. */
 export interface Move {
   readonly topic: string
   readonly partition: number

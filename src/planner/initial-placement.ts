@@ -4,9 +4,9 @@ import { FULL_PERCENT, type Goal, HEADROOM_PERCENT } from './goal.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
 import { count, Placement, type PlannedDir, type PlannedNode, type PlannedPartition, type Rack } from './placement.js'
 
-/** A node's directories get equal weights if the smallest has at least this share of the largest's size. */
+/** A node's directories count as equal in size if the smallest is at least this fraction of the largest. */
 const EQUAL_SIZE_SHARE = 0.9
-/** Bounds the per-topic counters of a node. Further topics share counters, and are spread as if they were one. */
+/** The maximum number of per-topic counters. Beyond it, topics share a counter and are spread as one topic. */
 const TOPIC_NUMBERS = 16_384
 
 /** Builds the placement from which planning starts. `weights` has each node's relative capacity (default 1). */

@@ -11,8 +11,8 @@ interface Replicas {
 }
 
 /**
- * Asserts that a move starts from the partition's current replicas and cannot lose records. If it removes a replica, it
- * must keep one that is in sync, or add one for which the controller waits.
+ * Asserts that a move starts from the partition's current replicas and cannot lose records. A move that removes a
+ * replica must keep an in-sync replica or add a new one. The controller waits for new replicas to catch up.
  */
 export function expectSafeMove(
   { topic, partition, from, to }: Pick<Move, 'topic' | 'partition' | 'from' | 'to'>,

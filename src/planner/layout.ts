@@ -16,7 +16,7 @@ export interface NodeLayout {
 }
 
 export interface DirectoryLayout {
-  /** Any name that is unique within the node. */
+  /** Identifies the directory within its node. It need not be a real path. */
   readonly path: string
   readonly isOnline: boolean
   /** A cordoned directory keeps its replicas, but gets no more. */

@@ -10,7 +10,7 @@ export interface PlannedDir {
   readonly isOpen: boolean
   /** The directory's capacity, relative to the largest one of its node. */
   readonly weight: number
-  /** Balancing keeps `usedBytes` below this. Only required moves may go on to `fullBytes`. */
+  /** The limit of `usedBytes` for balancing moves. Required moves may fill the directory up to `fullBytes`. */
   readonly fillBytesMax: number
   readonly fullBytes: number
   /** The limit of `usedBytes` when the plan puts a replica back that it had moved away. */
@@ -106,7 +106,7 @@ export class Placement {
     }
   }
 
-  /** Moves a replica, with its leadership if it has that. If `from` is `to`, only the directory changes. */
+  /** Moves a replica. A leader replica stays the leader. If `from` is `to`, only the directory changes. */
   move(partition: PlannedPartition, from: PlannedNode, to: PlannedNode, directory: PlannedDir): void {
     const leads = partition.leader === from
     this.remove(partition, from)

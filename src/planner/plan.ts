@@ -55,8 +55,8 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
 }
 
 /**
- * Whether all passes together keep enough replicas in sync. A later pass may return a replica to its original node and
- * count it as a fresh copy, although the real reassignment would just keep the old, lagging replica.
+ * Whether the combined result of all passes keeps enough replicas in sync. One pass may move a lagging replica away and
+ * a later pass move it back. The planner then counts it as in sync, but the cluster keeps the lagging replica.
  */
 function* isSafe(before: Layout, after: Layout): Steps<boolean> {
   for (let at = 0; at < before.partitions.length; at++) {
@@ -85,7 +85,7 @@ function* pass(placement: Placement, goal: Goal): Steps<MoveBlocker[]> {
   return blockers
 }
 
-/** Whether the replication factors differ. Only then can reordering fail to even out the leaders. */
+/** Whether the replication factors differ. If so, reordering replicas may not suffice to balance leaders. */
 function hasSeveralFactors({ partitions }: Placement): boolean {
   return partitions.some(({ nodes }) => nodes.length !== partitions[0]!.nodes.length)
 }
@@ -121,7 +121,7 @@ function orderReplicas(partition: PlannedPartition): Arrangement {
   return { replicas: ordered.map(({ id }) => id), directories: ordered.map(one => directoryOf(partition, one).path) }
 }
 
-/** Builds the move between two states. Returns null if at most the order of the followers differs. */
+/** Builds the move from `before` to `after`. Returns null if they are equal apart from follower order. */
 function moveBetween(before: PartitionLayout, after: Arrangement, haveChoice: ReadonlySet<number>): Move | null {
   const { topic, partition, bytes, replicas: from } = before
   const directories = after.replicas.map((id, at) => {

@@ -1,4 +1,4 @@
-/** The moves that a goal demands, whatever they do to the balance. Each picks the emptiest place allowed. */
+/** Plans the moves that a goal requires, even at the cost of balance. Each goes to the emptiest allowed target. */
 import { sortedBy, sum, unique } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
 import { keepsRacks, openDirectory, placeFor, type SpaceLimit } from './candidates.js'
@@ -84,7 +84,10 @@ function leastNeeded(partition: PlannedPartition): PlannedNode {
   })
 }
 
-/** Chooses where to add a replica: by least used rack, then by the first limit that fits, then by fewest replicas. */
+/**
+ * Chooses the node and directory for a new replica. Prefers the rack with the fewest of the partition's replicas, then
+ * a directory that fits an earlier entry of `limits`, then the node with the fewest replicas.
+ */
 function bestPlace(
   placement: Placement,
   partition: PlannedPartition,

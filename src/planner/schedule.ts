@@ -12,7 +12,7 @@ export interface Schedule {
 
 /** The most moves of empty partitions at a time. They copy nothing, but create files on their new nodes. */
 export const EMPTY_MOVES_MAX = 200
-/** The limit for moves that only reorder or remove replicas. A controller writes at most 10,000 records at once. */
+/** The most reorder-only or remove-only moves at a time. The controller writes at most 10,000 records at once. */
 export const INSTANT_MOVES_MAX = 5000
 /** A move must leave this much of a file system free, or RESERVE_BYTES_MAX if that is less. */
 const RESERVE_SHARE = 0.02

@@ -7,7 +7,7 @@ export interface SwapCandidates {
   readonly light: PlannedNode
   readonly given: PlannedPartition[]
   readonly taken: PlannedPartition[]
-  /** Whether the heavy node may give a replica without taking one, if the replica counts stay as even. */
+  /** Allows a one-way move from the heavy node, provided that the replica counts do not get less even. */
   readonly mayGiveAlone: boolean
 }
 
@@ -22,7 +22,7 @@ export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandida
   }))
 }
 
-/** Splits the candidates by their original directory on `giver`, so that swaps keep its directories even. */
+/** Groups the candidates by original directory on `giver`, so that swaps keep that node's disks balanced. */
 export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNode | null): SwapCandidates[] {
   if (giver === null || !hasSeveralDirectories(giver)) return []
   return giver.directories.map(directory => {
@@ -36,7 +36,7 @@ export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNo
   })
 }
 
-/** The bytes that a swap should ideally shift, and the range in which it is still useful. */
+/** The net bytes that a swap should move: the ideal amount and the acceptable range. */
 export type Shift = Readonly<Record<'wanted' | 'min' | 'max', number>>
 /** Indexes into the two lists of `SwapCandidates`. `taken` is -1 if no replica is taken in return. */
 export type Swap = Readonly<Record<'given' | 'taken', number>>
@@ -49,7 +49,7 @@ export function findBestSwap({ given, taken }: SwapCandidates, { wanted, min, ma
   const largest = given.length - 1
   let best: Swap | null = null
   let bestMiss = Infinity
-  // If even the largest difference is at most `wanted`, only the largest replica needs a look.
+  // If no swap can shift more than `wanted`, consider only the heavy node's largest replica.
   const start = given[largest]!.bytes - takenBytes(first) <= wanted ? largest : 0
   for (let at = start, near = first; at <= largest; at++) {
     const { bytes } = given[at]!

@@ -15,7 +15,7 @@ import type { Move } from './goal.js'
 export type Owner = 'command' | 'auto'
 export type ThrottledMove = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>
 
-/** The options that limit rates. A command stores its claim in the first one that no user has set. */
+/** The throttle rate options. A command stores its claim in the first one that no user has set. */
 export const RATE_OPTIONS = [
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'follower.replication.throttled.rate',
@@ -30,7 +30,7 @@ const RATE_ENDINGS: Readonly<Record<Owner, number>> = { command: 773, auto: 779 
 const MARKER_OFFSETS: Readonly<Record<Owner, number>> = { command: 1_000_000_000, auto: 2_000_000_000 }
 const UNLIMITED = 1e15
 
-/** Tells from its last digits who has set a rate. Returns null if a user has, or if it is not set. */
+/** Identifies a throttle rate's owner by its last digits. Returns null for a user's rate or no rate. */
 export function ownerOfRate(value: string | undefined): Owner | null {
   if (value?.endsWith(String(RATE_ENDINGS.command))) return 'command'
   return value?.endsWith(String(RATE_ENDINGS.auto)) ? 'auto' : null
@@ -50,7 +50,7 @@ export function claimOf(cluster: ConfigMap): string | null {
   return RATE_OPTIONS.map(name => cluster.get(name)).find(value => ownerOfRate(value) === 'command') ?? null
 }
 
-/** The changes of the cluster-wide options that store `claim`, or remove the claim if it is null. */
+/** Computes the cluster-wide option changes that store `claim`. A null claim removes the stored one. */
 export function claimChanges(cluster: ConfigMap, claim: string | null): ConfigOperation[] {
   const place = claim === null ? undefined : RATE_OPTIONS.find(name => !isUsersRate(cluster.get(name)))
   return RATE_OPTIONS.flatMap(name => {

@@ -1,11 +1,11 @@
 /**
  * After each completed backup, `ottla backup` commits the saved end offsets to the consumer group `ottla-backup.NAME`.
- * So the lag of that group is what a restore would lack, and the metadata of its offsets tells the age of the backup.
- * Offsets of topics that are no longer saved keep their older metadata, so the newest one counts.
+ * The group's lag therefore shows how many records are not backed up. Each offset's metadata holds a "mark" with the
+ * backup's time. Topics that are no longer saved keep an old mark, so readers use the newest mark.
  */
 
 const PREFIX = 'ottla-backup.'
-/** Limits the destination's length, because a mark must fit into the metadata of an offset (4096 bytes). */
+/** The longest destination URL in a mark. The mark must fit into the 4096 bytes of offset metadata. */
 const DESTINATION_LENGTH_MAX = 200
 const HOUR_MS = 3_600_000
 
@@ -16,7 +16,7 @@ export interface BackupMark {
   readonly destination: string
   /** The pause between the backups of `--follow`. Null for a single backup. */
   readonly intervalMs: number | null
-  /** The number of things that the backup has reported as missing or not proven. */
+  /** The number of problems that the backup reported: missing data or unproven consistency. */
   readonly problems: number
 }
 

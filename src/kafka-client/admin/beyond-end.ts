@@ -1,7 +1,7 @@
 /**
- * Handles offsets that a user gives beyond the end of a partition. As in Kafka's tools, the end is used instead, with a
- * warning. But a large number that no partition has reached, such as 1798232400000 or 20261225, is probably a time, and
- * is never replaced by the end.
+ * Handles user-supplied offsets that lie beyond a partition's end. Like Kafka's tools, we warn and use the end offset.
+ * The exception is a large number that no partition has reached, such as 1798232400000 or 20261225: it is probably a
+ * timestamp or a date.
  */
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
 import { Failure } from '../failure.js'
@@ -12,14 +12,14 @@ import { nameOf } from '../partitions.js'
 const LARGE_OFFSET_MIN = 10_000_000
 /** The smallest number that is taken for a time in milliseconds: September 2001. */
 const TIME_MS_MIN = 10 ** 12
-/** A time may lie this far in the future, because the clocks of producers may be ahead. */
+/** How far in the future a plausible timestamp may be, since producers' clocks may run ahead. */
 const FUTURE_MS_MAX = 86_400_000
 
 type Warn = (message: string) => void
 
 /**
- * If no partition has reached an offset that looks like a time in milliseconds, as `consume --json` prints it, the
- * offset is treated as that time.
+ * Reinterprets an offset as a timestamp if it lies beyond every partition's end and looks like Unix milliseconds.
+ * `consume --json` prints timestamps in that form.
  */
 export function offsetOrTime(ranges: readonly LogRange[], position: LogPosition, warn: Warn): LogPosition {
   if (!('offset' in position) || !isBeyondAll(ranges, position.offset) || !isTimeMs(position.offset)) return position

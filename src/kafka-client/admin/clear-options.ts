@@ -1,4 +1,4 @@
-/** Deletes the dynamic options of a node that leaves, so that a later node with its id is not cordoned. */
+/** Deletes a removed node's dynamic options, so that a new node with the same id does not inherit a cordon. */
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import type { Address } from '../address.js'
@@ -15,8 +15,8 @@ function clearing(node: number, validateOnly: boolean) {
 }
 
 /**
- * Asks another broker to delete the node's options, and resolves with whether it accepted. Only Ottla's brokers accept,
- * and only if the node has options and is cordoned, fenced or unregistered.
+ * Asks another broker to delete the node's options, and returns whether it did. Apache Kafka always refuses. Ottla
+ * accepts if the node has options and is cordoned, fenced or unregistered.
  */
 export function clearThroughOther(client: Client, node: number, validateOnly: boolean): Promise<boolean> {
   return client.retrying(async () => {

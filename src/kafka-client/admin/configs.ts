@@ -16,7 +16,7 @@ export interface ConfigEntry {
   readonly sensitive: boolean
 }
 
-/** A null value removes the option. */
+/** A change to one option. A null value removes the option. */
 export interface ConfigChange {
   readonly name: string
   readonly value: string | null
@@ -170,7 +170,7 @@ export function mayDeleteRecords({
   return value === null || (parseRetentionLimit(value) ?? Infinity) < (parseRetentionLimit(previous) ?? Infinity)
 }
 
-/** Adds a remedy to a broker's complaint about the options of a topic, such as the closest name to an unknown one. */
+/** Adds a hint to a broker's INVALID_CONFIG error, such as the likely name of a misspelled topic option. */
 export function withOptionHint(error: unknown, changes: readonly ConfigChange[]): unknown {
   if (!hasCode(error, ErrorCode.INVALID_CONFIG)) return error
   const { message } = error as Failure

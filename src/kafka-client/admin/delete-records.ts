@@ -13,7 +13,7 @@ import { topicConfigs } from './configs.js'
 /** Our explanation for POLICY_VIOLATION, because a DeleteRecords response has no error message. */
 const NOT_TRUNCATABLE = 'The topic has cleanup.policy=compact, or it is internal to the schema registry.'
 
-/** A partition and the offset at which it is to start. */
+/** A partition and its new log start offset. */
 export interface NewStart {
   readonly partition: number
   readonly start: number
@@ -21,14 +21,14 @@ export interface NewStart {
 
 export interface Truncation extends NewStart {
   readonly topic: string
-  /** Where the partition starts now. */
+  /** The partition's current log start offset. */
   readonly previous: number
   readonly end: number
 }
 
 /**
- * What emptying a topic would delete now. Each partition keeps the records from its oldest open transaction on:
- * otherwise consumers would get only the rest of that transaction. Rejects if the topic cannot be emptied as a whole.
+ * Computes the truncations that would empty a topic. Each partition is truncated only up to its last stable offset, so
+ * that consumers never see half of a transaction. Rejects unless all partitions can be truncated.
  */
 export async function planEmptying(client: Client, topic: Topic): Promise<Truncation[]> {
   await expectDeletable(client, topic)
@@ -60,7 +60,7 @@ export function deletedBy(truncations: readonly Truncation[]): number {
   return sum(truncations.map(({ previous, start }) => start - previous))
 }
 
-/** The number of offsets that stay. */
+/** Counts the offsets that remain after the truncations. */
 export function keptBy(truncations: readonly Truncation[]): number {
   return sum(truncations.map(({ start, end }) => end - start))
 }

@@ -18,7 +18,7 @@ import type { Survey } from './survey.js'
 
 export interface ListedGroup {
   readonly group: string
-  /** classic, consumer, share or streams */
+  /** The group type: 'classic', 'consumer', 'share' or 'streams'. */
   readonly type: string
   readonly state: string
   readonly coordinator: number
@@ -52,7 +52,7 @@ export async function listGroups(survey: Survey): Promise<ListedGroup[]> {
   return sortedBy(groups.values(), ({ group }) => group)
 }
 
-/** The lag of all groups, in total and by topic. `knownEnds`: the end offsets, if the caller has read them already. */
+/** Computes each group's lag, in total and per topic. Pass `knownEnds` to avoid rereading the end offsets. */
 export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<GroupLag[]> {
   const groups = await listGroups(survey)
   const offsets = await offsetsOfGroups(survey, groups)
@@ -123,7 +123,7 @@ async function committedOffsets(survey: Survey, broker: number, names: readonly 
 
 async function startOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
   const request = { groups: names.map(groupId => ({ groupId, topics: null })) }
-  // Avoid `survey.ask`, which would mark a late broker as silent: this request also waits for other nodes.
+  // This request also waits for other nodes. So avoid `survey.ask`, which would blame a timeout on this broker.
   const reading = survey.client.toBroker(broker, DescribeShareGroupOffsets, request)
   const response = await survey.wait(reading, 'The offsets of some share groups are not available.')
   const groups = response?.groups.filter(one => isComplete(survey, outcomesOf(one))) ?? []

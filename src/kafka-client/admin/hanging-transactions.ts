@@ -47,7 +47,7 @@ export interface JudgedTransaction extends PartitionTransaction {
 const PARTITIONS_PER_REQUEST = 500
 /** A broker that has just become a coordinator may list nothing for a moment, so each verdict is checked again. */
 const RECHECK_PAUSE_MS = 500
-/** A transactional id that no ACL names. Describing it tests whether the user may describe all ids. */
+/** A dummy transactional id, used to test whether the user has Describe permission on all ids. */
 const UNUSED_ID = '\u0001 any transactional id'
 
 export async function openTransactions(client: Client, partitions: readonly TopicPartition[]) {
@@ -71,7 +71,7 @@ export async function openTransactions(client: Client, partitions: readonly Topi
   return inOrder(found.sort((left, right) => left.startOffset - right.startOffset))
 }
 
-/** Tells which of the open transactions hang. Leaves out those that turn out to have ended. */
+/** Determines which open transactions are hanging. Omits transactions that end during the check. */
 export async function judge(client: Client, open: readonly PartitionTransaction[]): Promise<JudgedTransaction[]> {
   const first = await checkWithCoordinators(client, open)
   const suspects = first.filter(({ isHanging }) => isHanging)
@@ -145,8 +145,8 @@ function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
 }
 
 /**
- * Rejects unless the user may describe all transactional ids. Coordinators hide the other ids, whose transactions would
- * then seem to hang. The check tries an id that no ACL names, and each id that an ACL names.
+ * Rejects unless the user may describe all transactional ids. Coordinators omit ids that the user may not describe, so
+ * those transactions would seem to hang. We test a dummy id and every id that appears in an ACL.
  */
 async function expectAllIdsVisible(client: Client): Promise<void> {
   const filter = { resourceType: AclResourceType.TRANSACTIONAL_ID }
@@ -171,8 +171,8 @@ export function mayBeCommitted({ known, producerEpoch }: JudgedTransaction): boo
 }
 
 /**
- * Whether the producer could still write to the partition in the epoch of the hanging records. An abort marker would
- * then hit its next transaction too. A write in a later epoch makes the leader refuse the marker instead.
+ * Whether the producer can still write with the hanging transaction's epoch. If so, our abort marker could also abort
+ * its next transaction. A write with a newer epoch is safe, because the leader then rejects our marker.
  */
 export function mayContinue({ known, producerEpoch }: JudgedTransaction): boolean {
   return known !== null && known.producerEpoch <= producerEpoch

@@ -9,7 +9,7 @@ import { Survey } from './survey.js'
 /** How long to retry missing offsets. An ordinary change of leaders takes less time. */
 const RETRY_MS = 3000
 const POLL_MS = 200
-/** The share of the client's timeout after which a leader counts as silent. */
+/** The fraction of the client's timeout after which a leader counts as unresponsive. */
 const SILENCE_SHARE = 1 / 3
 
 /**

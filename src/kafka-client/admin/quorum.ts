@@ -23,7 +23,7 @@ export interface WatchedMember extends QuorumMember {
   readonly isCaughtUp: boolean
   /** Whether the node has fetched from the leader since `watchQuorum` began. */
   readonly isRunning: boolean
-  /** The end offset of its log; -1 if the leader does not know it. */
+  /** The member's log end offset, or -1 if the leader does not know it. */
   readonly end: number
 }
 
@@ -72,7 +72,7 @@ export async function watchQuorum(ask: () => Promise<Response>): Promise<Watched
     last = parseQuorum(await ask())
     if (last.epoch !== first.epoch) throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')
     return last.replicas.every(({ isLeader, lastFetchTimestamp, lastCaughtUpTimestamp }) => {
-      // A voter that has never fetched (-1) is not silent yet, because the leader may have just been elected.
+      // Keep waiting for a voter that has never fetched (-1), because the leader may have just been elected.
       const isSilent = lastFetchTimestamp >= 0 && last.time - lastFetchTimestamp > SILENCE_MS
       return isLeader || isSilent || lastCaughtUpTimestamp > first.time
     })
@@ -93,7 +93,7 @@ export function currentQuorum(client: Client): Promise<WatchedQuorum> {
   return client.retrying(() => watchQuorum(() => client.toAny(DescribeQuorum, QUORUM_REQUEST)))
 }
 
-/** Reads the response to LINKS_REQUEST. Throws a temporary failure if the leader has changed since the watch. */
+/** Parses the LINKS_REQUEST response. Throws a retriable error if the leader changed after `watchQuorum`. */
 export function readLinks(response: Response, { epoch }: WatchedQuorum): LinkReport {
   if (parseQuorum(response).epoch !== epoch)
     throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')

@@ -43,7 +43,7 @@ const PARTITION_RISKS = {
   'catching-up': 'would lose a replica while another is still catching up',
 } as const
 
-/** Finds the risks for partitions. Only `serving` brokers count as in sync, since an ISR may list a dead one. */
+/** Finds the partitions that the stop puts at risk. ISR members outside `serving` may be dead and do not count. */
 export function partitionRisks(
   partitions: readonly StopPartition[],
   serving: ReadonlySet<number>,

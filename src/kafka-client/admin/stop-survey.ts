@@ -1,4 +1,4 @@
-/** Reads what `stop-risks.ts` needs, from a cluster in which some nodes may be dead, cut off or behind. */
+/** Collects the input for `stop-risks.ts`, tolerating nodes that are dead, unreachable or lagging. */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'

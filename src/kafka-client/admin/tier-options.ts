@@ -94,7 +94,7 @@ export function tierOptions(localRetentions: readonly string[]) {
   throw usage('the local retention may have one time and one size')
 }
 
-/** The changes that tier an existing topic. They also unset a leftover remote.log.delete.on.disable. */
+/** Builds the changes that enable tiering on a topic and unset a leftover remote.log.delete.on.disable. */
 export function turnOn(localRetentions: readonly string[], isTiered: boolean): ConfigChange[] {
   return [...tierOptions(localRetentions), ...(isTiered ? [] : [{ name: DELETE_ON_DISABLE, value: null }])]
 }

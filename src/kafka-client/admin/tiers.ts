@@ -10,7 +10,7 @@ import { nameOf, type PartitionInfo } from '../partitions.js'
 import type { LeaderLog } from './leader-logs.js'
 import type { Survey } from './survey.js'
 
-/** The local and remote extent of a partition. Unknown values are null; Kafka reports only the first three. */
+/** A partition's local and remote extent. Unknown values are null. Apache Kafka fills only the first 3 fields. */
 export interface Tiers {
   readonly localStart: number | null
   readonly uploadedEnd: number | null

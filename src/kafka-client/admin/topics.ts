@@ -58,7 +58,7 @@ export async function untilLed(client: Client, topic: string, count: number): Pr
     await listOffsets(client, partitions, LATEST)
     return null
   } catch (error) {
-    // A user may be allowed to create a topic, but not to describe it.
+    // Do not warn if the user may create the topic but not describe it.
     if (hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) return null
     return `Topic ${topic} is not ready yet: ${(error as Error).message}`
   }

@@ -1,4 +1,4 @@
-/** Transactions as their coordinators know them. */
+/** Lists, describes and fences transactions through their coordinators. */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
@@ -36,7 +36,7 @@ export const STATE_TOPIC = '__transaction_state'
 const TRANSACTION_KEY = 1
 const IDS_PER_REQUEST = 1000
 
-/** The transactions of all coordinators that respond, sorted. */
+/** Lists the transactions of all responding coordinators, in sorted order. */
 export async function listTransactions(survey: Survey, filter: TransactionFilter): Promise<FoundTransaction[]> {
   const { client } = survey
   const { brokers, topics } = await client.metadata([STATE_TOPIC])

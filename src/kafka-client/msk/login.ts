@@ -86,7 +86,7 @@ export async function signToken(credentials: AwsCredentials, region: string, now
     region,
     signQuery: true,
   })
-  // The signature does not cover this parameter.
+  // Add User-Agent after signing, because it is not part of the signature.
   url.searchParams.set('User-Agent', 'ottla')
   url.searchParams.sort()
   return Buffer.from(url.href).toString('base64url')

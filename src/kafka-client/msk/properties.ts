@@ -12,7 +12,7 @@ export function usesIam(properties: ConfigMap): boolean {
   return mechanism === IAM_MECHANISM || (mechanism === 'OAUTHBEARER' && hasHandler)
 }
 
-/** Adds what `--msk-iam REGION` stands for. Throws if the properties describe another login. */
+/** Adds the client properties implied by `--msk-iam REGION`. Throws if `given` configures another login. */
 export function withIam(given: ConfigMap, region: string): ConfigMap {
   const properties = new Map([['security.protocol', 'SASL_SSL'], ['sasl.mechanism', IAM_MECHANISM], ...given])
   if (region !== 'auto') properties.set(REGION_OPTION, region)

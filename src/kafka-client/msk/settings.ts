@@ -35,7 +35,7 @@ const OPTIONS = [
 /** Boolean options of Amazon's library that Ottla accepts only with the value false. */
 const SWITCHES = ['awsDebugCreds', 'awsAddDefaultProviders', 'awsShouldUseFips']
 
-/** Parses the IAM settings. Throws for a setting that Ottla would otherwise ignore. */
+/** Parses the IAM settings. Throws for unsupported settings instead of ignoring them. */
 export function readIamSettings(properties: ConfigMap, ports: SaslPorts): IamSettings {
   const text = (name: string) => properties.get(name)?.trim() || undefined
   for (const name of HANDLER_OPTIONS) expectClass(name, text(name), HANDLERS)
@@ -54,7 +54,7 @@ export function readIamSettings(properties: ConfigMap, ports: SaslPorts): IamSet
     region: checkedRegion(text(REGION_OPTION), `--msk-iam or ${REGION_OPTION}`),
     source: readSource(jaas, text(CREDENTIALS_OPTION)),
     role: arn ? { arn, session: jaas.get('awsRoleSessionName'), externalId: jaas.get('awsRoleExternalId') } : undefined,
-    // AWS serves its global endpoint of STS from this region.
+    // Map 'aws-global' to us-east-1, which hosts the global STS endpoint.
     stsRegion: stsRegion === 'aws-global' ? 'us-east-1' : checkedRegion(stsRegion, 'awsStsRegion'),
     retriesMax: number('awsMaxRetries', '3'),
     backOffMsMax: number('awsMaxBackOffTimeMs', '5000'),
@@ -99,7 +99,7 @@ function readSource(jaas: ConfigMap, credentials: string | undefined): AwsLocati
   throw new Error(`${JAAS}: a key needs both awsRoleAccessKeyId and awsRoleSecretAccessKey`)
 }
 
-/** Throws unless the Java class is allowed. A prefix is ignored, because some platforms repackage the library. */
+/** Throws unless the Java class is allowed. Ignores a package prefix, since some platforms shade the library. */
 function expectClass(option: string, given: string | undefined, allowed: readonly string[]): void {
   if (given === undefined || allowed.some(name => `.${given}`.endsWith(`.${name}`))) return
   throw new Error(`${option}: a login with IAM cannot use this Java class; use ${allowed.join(' or ')}`)

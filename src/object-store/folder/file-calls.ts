@@ -8,9 +8,9 @@ import { startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { StoreFailure } from '../object-store.js'
 
-/*
- * A call to a mount that hangs keeps its thread and cannot be cancelled. So all folder stores of the process together
- * get only half of the threads for files. If that is more than one, reads and changes each get their own part.
+/**
+ * Limits the threads of all folder stores to half of the process's file I/O threads, because a call to a hung mount
+ * blocks its thread and cannot be cancelled. With two or more threads, reads and writes get separate shares.
  */
 let threads: { readonly read: Limiter; readonly change: Limiter } | undefined
 
@@ -41,7 +41,7 @@ export class FolderIo {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Runs a system call. A timeout aborts the store operation, but this promise still waits for the call. */
+  /** Runs a system call. A timeout aborts the store operation, but this promise waits until the call returns. */
   readonly run: typeof offLoop = (name, ...parameters) => {
     const policy: RetryPolicy = {
       backOff: { firstMs: 5, factor: 2, maxMs: 250 },
@@ -89,7 +89,7 @@ export function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException | null)?.code ?? ''
 }
 
-/** Resolves with null if the file does not exist. */
+/** Awaits a file system call, and turns a "file does not exist" error into null. */
 export function unlessAbsent<T>(call: Promise<T>): Promise<T | null> {
   return call.catch(error => {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return null

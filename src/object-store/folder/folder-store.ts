@@ -29,7 +29,7 @@ const ABSENCES = /^E(NOENT|NOTDIR|ISDIR)$/
 interface Folder {
   readonly root: RootFolder
   readonly calls: StoreCalls
-  /** The limit for each system call, including its wait for a thread. */
+  /** The timeout for each system call, including the wait for a free thread. */
   readonly timeoutMs: Millis
   removeLanes(): void
 }
@@ -78,7 +78,7 @@ class FolderStore implements ObjectStore {
   get(key: string, bytesMax: number, signal?: AbortSignal): Promise<Buffer> {
     return this.#withObject(key, signal, async (calls, descriptor) => {
       const { size } = await calls.run('fstat', descriptor)
-      // Read one byte, which fails on every system if the path is a folder.
+      // Detect a folder by reading one byte, which fails for a folder on every platform.
       await calls.run('read', descriptor, Buffer.alloc(1), 0, 1, 0)
       if (size > bytesMax) {
         throw new StoreFailure('damaged', `${this.url}: ${key} has ${size} bytes, but at most ${bytesMax} are expected`)

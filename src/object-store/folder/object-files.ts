@@ -8,7 +8,7 @@ import type { RootFolder } from './root-folder.js'
 /** Matches the suffix of a temporary file, and captures the id of its upload. */
 export const UPLOAD_SUFFIX = /\.([0-9a-f]{16})\.upload$/
 const PIECE_BYTES = 1024 * 1024
-/** A large file is synced in steps, so that no sync holds a thread or the device for long. */
+/** The bytes to write between syncs of a large file, so that no sync blocks a thread or the disk for long. */
 const SYNC_BYTES = 32 * 1024 * 1024
 const CREATE_ATTEMPTS_MAX = 100
 /** How many buffers are kept for reuse. Allocating new ones causes full garbage collections. */

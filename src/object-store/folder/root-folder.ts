@@ -7,10 +7,10 @@ import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
 /** Errors to ignore when syncing a folder: the file system cannot do it, or we may not open the folder. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
 
-/** The folder of a store, and the folders in it. */
+/** Manages a store's root folder and its subfolders. */
 export class RootFolder {
   readonly path: string
-  /** The device of the folder; null until the folder was seen. */
+  /** The id of the folder's device (`stat.dev`), or null until the folder is first found. */
   #device: number | null = null
 
   constructor(path: string) {
@@ -90,7 +90,7 @@ async function makeFolder(calls: FolderIo, path: string, root: string | null): P
 
 async function syncFolder(calls: FolderIo, path: string): Promise<void> {
   try {
-    // Windows flushes only a handle with write access.
+    // On Windows, open the folder for writing, because fsync requires that.
     const flags = isWindows ? constants.O_RDWR : constants.O_RDONLY
     await unlessAbsent(calls.withFile(path, flags, descriptor => calls.run('fsync', descriptor)))
   } catch (error) {

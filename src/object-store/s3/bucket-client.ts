@@ -13,7 +13,7 @@ import { asS3Error, errorOfAnswer, S3Error } from './s3-error.js'
 import { parseXml, textAt, type XmlElement } from './xml.js'
 
 export interface S3Limits {
-  /** An attempt fails if no byte moves for this time. */
+  /** An attempt fails after this long without sending or receiving a byte. */
   readonly idleMs: Millis
   /** How long a request is retried. For an upload, the time counts from the end of the first attempt. */
   readonly retryMs: Millis
@@ -47,7 +47,7 @@ interface Signing {
 const READS_MAX = 64
 const CHANGES_MAX = 32
 const PAUSE_MS_MAX: Millis = 5000
-/** A larger clock difference is corrected. S3 refuses a skew of 15 minutes, and some servers one of 5. */
+/** We compensate for clock skew above this threshold. S3 rejects 15 minutes of skew, and some servers 5. */
 const SKEW_MS: Millis = 240_000
 const KEY_ERRORS = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)/
 
@@ -56,14 +56,14 @@ export class BucketClient {
   readonly #location: BucketLocation
   readonly #variables: Variables
   readonly #limits: S3Limits
-  /** Reads and changes have their own connections, so that neither waits for the other. */
+  /** Reads and writes have separate concurrency limits, so that neither blocks the other. */
   readonly #reads = new Limiter(READS_MAX)
   readonly #changes = new Limiter(CHANGES_MAX)
   readonly #signingKeys = new Map<string, ArrayBuffer>()
   #connection: Promise<Connection> | null = null
   /** The bucket's region, once the server has corrected the configured one. */
   #region: string | null = null
-  /** The server's clock minus ours. It stays 0 until a refusal shows a difference above SKEW_MS. */
+  /** The server's time minus ours. Stays 0 until a rejected request reveals a skew above SKEW_MS. */
   #clockOffsetMs: Millis = 0
 
   constructor(location: BucketLocation, variables: Variables, limits: S3Limits) {
@@ -211,7 +211,7 @@ function encoded(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, found => `%${found.charCodeAt(0).toString(16).toUpperCase()}`)
 }
 
-/** Hashing this many bytes takes about 0.2 ms. */
+/** The bytes to hash before yielding to the event loop: about 0.2 ms of work. */
 const SLICE_BYTES = 128 * 1024
 /** Large bodies are hashed one at a time, so that each turn of the event loop hashes only one slice. */
 const turns = new Limiter(1)

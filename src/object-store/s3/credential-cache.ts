@@ -1,7 +1,7 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { AwsCredentials } from './credential-sources.js'
 
-/** Credentials are renewed this long before they expire. Those that do not expire are read again after this time. */
+/** How long before their expiry credentials are renewed. Non-expiring ones are reloaded at this interval. */
 const RENEWAL_MS: Millis = 300_000
 const PAUSE_MS: Millis = 10_000
 

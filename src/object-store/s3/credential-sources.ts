@@ -42,7 +42,7 @@ const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23
 const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
 const CHAINED_ROLES_MAX = 5
 
-/** Loads credentials from the first configured source. There is no fallback, which would change the identity. */
+/** Loads credentials from the first configured source only. Falling back could switch to another identity. */
 export async function findCredentials(context: CredentialContext): Promise<AwsCredentials> {
   const { location, variables } = context
   if (location.credentials === 'instance') return fromInstance(context)
@@ -120,7 +120,7 @@ export function signRequest(
   return new AwsV4Signer({ ...request, ...key, datetime: time.replace(/[:-]|\.\d+/g, '') }).sign()
 }
 
-/** Assumes a role. The session name is fixed, because brokers refuse re-authentication as another principal. */
+/** Assumes an IAM role. The session name is constant, so that re-authentication keeps the same principal. */
 export async function assumeRole(
   context: CredentialContext,
   own: AwsCredentials,

@@ -60,7 +60,7 @@ export async function readRange(
   return client.request({ method: 'GET', key, headers, answerBytes: target.length, range, receive, result }, signal)
 }
 
-/** Throws unless the body has a length or is chunked. Otherwise a broken connection would look like its end. */
+/** Requires Content-Length or chunked encoding. Without them, a truncated body would look complete. */
 function expectFramed({ headers }: HttpHead): void {
   if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) {
     throw new S3Error('unavailable', 'the answer does not tell its length')

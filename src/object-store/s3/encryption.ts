@@ -19,7 +19,7 @@ export class Encryption {
     }
   }
 
-  /** Throws unless the answer to PutObject confirms the encryption, which some servers silently ignore. */
+  /** Checks that the PutObject response confirms encryption, because some servers ignore the header. */
   expectConfirmed(answer: HttpAnswer): void {
     if (HEADER in this.headers && answer.headers[HEADER] === undefined) {
       throw new S3Error('refused', `the server does not confirm the encryption with sse=${this.headers[HEADER]}`)

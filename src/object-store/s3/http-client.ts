@@ -39,9 +39,9 @@ export interface HttpAnswer extends HttpHead {
 
 /** The limit for a body that is collected in memory. It fits any listing of 1,000 keys. */
 const COLLECTED_BYTES_MAX = 8 * 1024 * 1024
-/** A body is written in pieces, so that progress can be seen and TLS encrypts little at a time. */
+/** The size of each write of a request body. Small writes reveal progress and keep TLS encryption steps short. */
 const WRITE_BYTES = 256 * 1024
-/** Idle connections are closed after this time, before S3 does so at about 20 seconds. */
+/** How long to keep an idle connection. S3 itself closes idle connections after about 20 seconds. */
 const UNUSED_MS: Millis = 15_000
 
 /** HTTP requests over connections that are kept open. Unused connections do not keep the process alive. */
@@ -51,7 +51,7 @@ export class HttpClient {
   readonly #proxies: Proxies | undefined
   readonly #idleMs: Millis
 
-  /** `authorities` replace the certificates that Node.js trusts. */
+  /** `authorities`, if given, replaces the default CA certificates of Node.js. */
   constructor(idleMs: Millis, authorities: string | undefined, proxies?: Proxies) {
     const secure = { rejectUnauthorized: true, ...(authorities === undefined ? {} : { ca: authorities }) }
     this.#routes = new Routes(UNUSED_MS, secure)

@@ -4,7 +4,7 @@ import type { Millis } from '../../runtime/ports.js'
 /** The slowest transfer rate that the total time limit of a request allows for. */
 const BYTES_PER_MS_MIN = 32
 
-/** Fails a request that makes no progress, or so little that it would never end. */
+/** Fails a request whose transfer has stalled or is far too slow. */
 export class ProgressWatch {
   #movedAt = now()
   #cancel: () => void

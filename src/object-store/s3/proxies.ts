@@ -50,7 +50,7 @@ export class Proxies {
     this.#isExempt = parseHostList([NEVER_PROXIED, variables.no_proxy, variables.NO_PROXY].join())
   }
 
-  /** Chooses the proxy for a URL, or null for a direct connection. Rejects if the needed variable is invalid. */
+  /** Returns the proxy for a URL, or null to connect directly. Rejects if the proxy variable is invalid. */
   async choose(url: URL): Promise<HttpProxy | null> {
     const names = url.protocol === 'https:' ? ['https_proxy', 'HTTPS_PROXY'] : ['http_proxy', 'HTTP_PROXY']
     const name = names.find(candidate => this.#variables[candidate]?.trim())

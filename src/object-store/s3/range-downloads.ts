@@ -16,7 +16,7 @@ import { ProgressWatch } from './progress-watch.js'
 const RANGE_BYTES_MIN = 256 * 1024
 const HEAD_BYTES_MAX = 16 * 1024
 const REST_MS: Millis = 10_000
-/** Bun and Deno do not read into a given buffer from every kind of socket. */
+/** Disabled on Bun and Deno, where some sockets cannot read into a caller's buffer. */
 const IS_SUPPORTED = process.versions.bun === undefined && process.versions.deno === undefined
 
 export interface RangeTarget {
@@ -88,7 +88,7 @@ class RangeConnection {
     const isSecure = url.protocol === 'https:'
     const host = url.hostname.replace(/^\[|\]$/g, '')
     const onread = {
-      // TLS reads into the scratch buffer, because it may deliver bytes even after the socket was destroyed.
+      // With TLS, avoid the caller's buffer: a TLS socket may still deliver bytes after it is destroyed.
       buffer: () => (isSecure ? this.#scratch : this.#nextBuffer()),
       callback: (length: number, buffer: Uint8Array) => this.#onRead(length, buffer),
     }

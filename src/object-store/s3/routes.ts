@@ -21,11 +21,11 @@ interface RouteOptions extends https.RequestOptions {
 
 export interface StartedRequest {
   readonly sent: http.ClientRequest
-  /** Ends the request, and the CONNECT that it may be waiting for. */
+  /** Aborts the request, including any pending CONNECT to the proxy. */
   destroy(): void
 }
 
-/** Keeps the connections of all routes open for later requests. */
+/** Pools keep-alive connections for plain HTTP, HTTPS and proxy tunnels. */
 export class Routes {
   readonly #plain: http.Agent
   readonly #secure: https.Agent

@@ -3,10 +3,10 @@ import type { StoreFailureKind } from '../object-store.js'
 import type { HttpAnswer } from './http-client.js'
 import { parseXml, textAt } from './xml.js'
 
-/** The failure of one attempt. Only the kind 'unavailable' is tried again. */
+/** The error of one request attempt. Only errors of kind 'unavailable' are retried. */
 export class S3Error extends Error {
   readonly kind: StoreFailureKind
-  /** The code of S3, such as NoSuchKey; empty if there is none. */
+  /** The S3 error code, such as NoSuchKey, or '' if there is none. */
   readonly code: string
 
   constructor(kind: StoreFailureKind, message: string, code = '') {
@@ -24,7 +24,7 @@ const PASSING = [
 ]
 /** The codes with which MinIO and Ceph report a full disk or quota. */
 const FULL_CODES = /^(XMinioStorageFull|XMinioAdminBucketQuotaExceeded|QuotaExceeded|InsufficientCapacity)$/
-/** Garage and Backblaze report a quota as AccessDenied, and MinIO may report a full disk as InternalError. */
+/** Messages that mean "store full" despite a generic error code, as Garage, Backblaze and MinIO send them. */
 const FULL_MESSAGES = /quota is reached|storage cap exceeded|no space left/i
 const CERTIFICATE_ERRORS = /CERT|UNABLE_TO_VERIFY|ERR_SSL_WRONG_VERSION_NUMBER|^EPROTO$/
 const MESSAGE_LENGTH_MAX = 300

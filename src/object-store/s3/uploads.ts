@@ -18,12 +18,12 @@ const HEADERS = { 'content-type': 'application/octet-stream' }
 /** A metadata header with a random id, which shows which `put` has written an object. */
 const PUT_ID = 'x-amz-meta-ottla-put'
 /**
- * A new upload can succeed after these errors. Either the upload was aborted, or a delayed attempt has replaced a part,
- * which changes the ETag of an encrypted part.
+ * The errors after which a multipart upload is restarted. NoSuchUpload means that it was aborted. InvalidPart can mean
+ * that a delayed attempt overwrote an encrypted part, which changes the part's ETag.
  */
 const SPOILED_UPLOAD = ['NoSuchUpload', 'InvalidPart']
 
-/** The part size for an object: `wanted`, or more if the object would exceed S3's number of parts. */
+/** Chooses the part size: `wanted`, raised if necessary to stay within S3's limit of 10,000 parts. */
 export function partBytesOf(size: number, wanted: number): number {
   return Math.max(wanted, Math.ceil(size / PARTS_MAX))
 }
@@ -35,7 +35,7 @@ export class Uploads {
   readonly #encryption: Encryption
   readonly #abandon: (key: string, id: string) => Promise<void>
   readonly #memory = new Limiter(PARTS_IN_MEMORY)
-  /** The buffers of parts are used again for as long as any upload runs. */
+  /** A pool of part buffers, kept while any upload is running. */
   #spare: Buffer[] = []
   #running = 0
 
@@ -186,7 +186,7 @@ function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
   })
 }
 
-/** Returns the ETag. An answer without one does not come from S3, and has stored nothing. */
+/** Returns the ETag. Throws if there is none, because the endpoint is then not S3 and has stored nothing. */
 function expectTag({ headers }: HttpAnswer): string {
   return headers.etag ?? lacks('ETag')
 }

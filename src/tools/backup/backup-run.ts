@@ -26,9 +26,9 @@ import { isSelected } from './source/selection.js'
 import { SourceSnapshotter } from './source/snapshot.js'
 import type { StartingPoint } from './starting-point.js'
 
-/** The most snapshots in one run. A run takes another one whenever a concurrent backup finishes first. */
+/** The maximum number of snapshots per run. A run retakes its snapshot if a concurrent backup finishes first. */
 const SNAPSHOTS_MAX = 3
-/** If other backups keep publishing first, a full backup retries this many sequence numbers ahead of them. */
+/** How far a full backup raises its sequence number on each retry, to get ahead of concurrent backups. */
 const SEQUENCE_LEADS = [2, 20, 200, 2000]
 
 export interface RunParts {
@@ -39,7 +39,7 @@ export interface RunParts {
   readonly report: BackupReport
   readonly start: RunStart
   readonly from: StartingPoint
-  /** The newest backup that could be continued, even if this run copies everything. */
+  /** The backup on which an incremental run would build. It is set for a full run too. */
   readonly previous: BackupManifest | null
   /** The sequence number of the latest full backup when this run began. */
   readonly generation: number
@@ -78,7 +78,8 @@ export class BackupRun {
         const concurrent = await chain.findConcurrent(highest)
         if (this.#isReplaced(concurrent)) return null
         const isLast = concurrent.length === 0 || count === SNAPSHOTS_MAX
-        // After the last snapshot, follow only the backups with earlier times. A full backup must follow all.
+        // Choose the concurrent backups that ours must be numbered after. Normally that is all of them, but the final
+        // snapshot of an incremental backup goes only after those with an earlier time.
         const earlier =
           isLast && !options.isFull ? concurrent.filter(({ timeMs }) => timeMs <= contents.timeMs) : concurrent
         highest = earlier[0]?.sequence ?? highest

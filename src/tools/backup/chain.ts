@@ -1,13 +1,13 @@
-/*
- * The order of the backups in a destination, and the choice of the one to continue.
+/**
+ * Orders the backups of a destination by sequence number, and chooses the one to build on.
  *
- * A backup notes the highest sequence, takes its snapshot, and publishes it with the next sequence unless another
- * backup has appeared meanwhile. In that case it first catches up with the cluster. So a higher sequence shows a later
- * state, whatever the clocks say. Only backups that end at the same moment share a sequence.
+ * A backup reads the highest sequence number, takes its snapshot, and publishes it under the next number. If another
+ * backup has appeared meanwhile, it first takes a new snapshot. So a higher number always means a later cluster state,
+ * regardless of clocks. Only backups that finish simultaneously share a number.
  *
- * `--full` begins a new generation, because the objects of the earlier backups may be damaged. Each manifest names its
- * generation in `fullSequence`. Within a sequence the later generation comes first, and then the later time.
- * All later backups join the new generation. If the full backup has only some topics, a wider one copies those again.
+ * `--full` starts a new generation, because the objects of earlier backups may be damaged. All later backups join that
+ * generation, and record it in `fullSequence`. Backups with the same number are ordered by generation, then by time. If
+ * a full backup covers only some topics, the next backup with more topics copies those topics again.
  */
 import { sortedBy } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
@@ -20,7 +20,7 @@ import { type BackupManifest, findBackup, listSequences, readManifest, type Save
 /** A search for a backup with a wider selection reads at most this many manifests. */
 export const SEARCHED_BACKUPS_MAX = 1000
 
-/** The destination belongs to another cluster. */
+/** Thrown if the destination holds the backups of another cluster. */
 export class OtherClusterError extends Error {}
 
 export interface ChainEntry {
@@ -35,13 +35,16 @@ export interface BackupGeneration {
 }
 
 export interface ChainHead {
-  /** The highest sequence; 0 if there is no backup. */
+  /** The highest sequence number in the destination, or 0 if it has no backup. */
   readonly sequence: number
   /** The newest backup that covers the selection, or else the newest one. Null if none can be continued. */
   readonly base: BackupManifest | null
   /** The sequence of the full backup on which `base` builds. Null unless `base` covers the selection. */
   readonly fullSequence: number | null
-  /** Backups of fewer topics that stem from a later `--full` than `base`. Their topics are copied again. */
+  /**
+   * Backups that cover fewer topics than `base`, but descend from a newer `--full` backup. Their topics must be copied
+   * again instead of being continued from `base`.
+   */
   readonly repairs: readonly BackupGeneration[]
   readonly notes: readonly string[]
 }
@@ -95,7 +98,7 @@ export class Chain {
         continue
       }
       if (newest === null) this.#expectOwn(manifest)
-      // Do not search past a damaged manifest (see `notes`), which may have made the older backups obsolete.
+      // Stop after a damaged manifest (recorded in `notes`), because that backup may have superseded older ones.
       if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
       if (covers(selectionOf(manifest), selection)) {
         return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
@@ -112,7 +115,7 @@ export class Chain {
     return newest !== null && sequenceOf(newest.id) > sequence
   }
 
-  /** The backups with a higher sequence than `above`, the newest first, except for the one with the id `own`. */
+  /** Lists the backups with a sequence number greater than `above`, newest first. Skips the id `own`. */
   async findConcurrent(above: number, own?: string): Promise<ConcurrentBackup[]> {
     const concurrent: ConcurrentBackup[] = []
     const filter = { above, isWanted: ({ id }: BackupName) => id !== own }

@@ -52,7 +52,7 @@ export function selectionText(selection: SavedSelection): string {
     .join(' ')
 }
 
-/** Lists the data that `older` has and `newer` has excluded or failed to read. Deleted data does not count. */
+/** Lists the data in `older` that `newer` excluded or failed to read. Ignores data that the cluster deleted. */
 export function findOmissions(newer: BackupManifest, older: BackupManifest): string[] {
   const selection = selectionOf(newer)
   const hasProblems = newer.problems.length > 0

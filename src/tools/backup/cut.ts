@@ -42,7 +42,7 @@ export interface TxnPart {
   readonly firstOffset: number
   /** The producer epoch of the records. */
   epoch: number
-  /** The numbers of the high-watermark samples in which its records first appeared, ascending. */
+  /** The numbers of the high-watermark samples that first included each of this part's batches, ascending. */
   readonly slots: number[]
   marker: Marker | null
   /** The consumer offsets that the transaction commits, if this part is in `__consumer_offsets`. */
@@ -65,9 +65,9 @@ export interface IdleCoordinatorSample {
 export interface Cut {
   /** The parts that were committed too late for the backup. A restore aborts them. */
   readonly late: ReadonlySet<TxnPart>
-  /** The producers whose last whole transaction could only be guessed from the timestamps of markers. */
+  /** The producers whose transaction boundary is only a guess, based on marker timestamps. */
   readonly guessed: readonly number[]
-  /** The producers with an idle open transaction that is assumed, without proof, to be committed nowhere. */
+  /** The producers whose idle open transaction we assume, without proof, to have no COMMIT marker anywhere. */
   readonly assumed: readonly number[]
   /** True if no kept transaction has consumed the records of a transaction that the cut aborts. */
   readonly isCausal: boolean
@@ -76,7 +76,7 @@ export interface Cut {
 /** Decides whether a committed part of a transaction stays committed in the backup. */
 type Boundary = (part: TxnPart) => boolean
 
-/** A proven bound: a transaction with any marker by sample `after` has all its markers by sample `by`. */
+/** Proof that a transaction with any marker up to sample `after` has all its markers up to sample `by`. */
 interface Witness {
   readonly after: number
   readonly by: number
@@ -142,8 +142,8 @@ function byEpoch(parts: readonly TxnPart[], lastSlot: number): Boundary[] {
 
 /**
  * Guesses a boundary between transactions. The markers of one transaction have almost the same timestamp, so long
- * pauses between markers are probably boundaries. If a partition has N markers, there are at least N - 1 of them. This
- * picks the median of the N - 1 longest pauses, because the very longest may come from a slow broker.
+ * pauses between markers are probably boundaries. N markers in one partition imply at least N - 1 boundaries. We pick
+ * the median of the N - 1 longest pauses, because the very longest may come from a slow broker.
  */
 function byTimestamps(committed: readonly TxnPart[], lastSlot: number): Boundary {
   const early = committed.filter(({ marker }) => marker!.slot < lastSlot)

@@ -1,16 +1,17 @@
-/*
- * A hole is an offset whose record compaction had removed when the backup came to it. It can spoil a table in two ways.
+/**
+ * A hole is an offset that was compacted away before the backup read it. It can give a key the wrong final value in two
+ * ways.
  *
- * The hole was a value, and the value that has replaced it is after the cut. A later cut without new holes repairs
- * that, unless a new leader lacks the later value.
+ * First, the removed record was a value, and its replacement lies after the backup's end. A later snapshot without new
+ * holes repairs that, unless a new leader lacks the replacement.
  *
- * The hole was a tombstone, and the copy has an earlier value of its key. A tombstone stays for `delete.retention.ms`
- * after compaction has removed the earlier values. So this cannot happen within that time after the copy began, or
- * after it last had all records. The backup trusts half of that time, because clocks differ. Each replica is compacted
- * on its own, so the time since the beginning counts only while the leader stays.
+ * Second, the removed record was a tombstone, and our copy has an earlier value of its key. A tombstone outlives the
+ * earlier values by `delete.retention.ms`. So our copy is safe for that long after it began, or after it was last
+ * complete. We rely on only half of that time, because clocks differ. Each replica is compacted independently, so the
+ * safe period after the copy began ends if the leader changes.
  *
- * Where these arguments fail, the copy is in doubt. A copy that has never been complete is then read again, and is
- * right if the source still has exactly its batches. Any other is made anew.
+ * If we cannot rule out both cases, the copy is "in doubt". A copy that has never been complete is then verified by
+ * rereading the source, which must still have exactly the same batches. Any other copy is redone from scratch.
  */
 import type { LastBatch, SavedPartition, UnfinishedCopy } from './format/manifest.js'
 
@@ -18,11 +19,11 @@ const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
 
 export class Holes {
-  /** Whether the copy has met compacted offsets during the current snapshot attempt. */
+  /** Whether the copy has hit a compaction gap during the current snapshot attempt. */
   areNew = false
-  /** When the copy was last complete, or when it began if it never was. */
+  /** When the copy was last complete. Until its first completion, this is its start time. */
   sinceMs: number
-  /** A hash of all copied batches, for comparison with a second reading. Null once the copy has been complete. */
+  /** A hash of the copied batches, for verifying them by rereading. Null after the first complete copy. */
   digest: number | null
   #tombstoneMs: number
   #holeAgeMs: number

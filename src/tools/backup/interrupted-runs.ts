@@ -42,8 +42,8 @@ export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
 }
 
 /**
- * Chooses the chain of interrupted runs that has uploaded the most. The result's `base` is the backup on which they
- * build. That is `own.base`, or null if they began from scratch and `own.base` has only some of the topics.
+ * Finds the chain of interrupted runs with the most uploaded bytes, so that this run can resume it. The returned `base`
+ * is normally `own.base`. It is null if we resume a full copy because `own.base` lacks some selected topics.
  */
 export async function findInterruptedRuns(
   store: ObjectStore,
@@ -55,7 +55,7 @@ export async function findInterruptedRuns(
   const usable = new Map<string, RunStart>()
   const replaced = [spent.map(({ key }) => key)]
   for (const { id, keys, start } of all) {
-    // A run that began from scratch stays useful until another full backup completes.
+    // An interrupted full copy can be resumed until another full backup completes.
     const isOpenCopy = start.base === null && start.fullSequence === own.fullSequence
     const isUsable = isOpenCopy
       ? own.base === null || own.fullSequence === null
@@ -92,8 +92,8 @@ function longestLineage(
 }
 
 /**
- * Yields the receipts of the runs in order, and stops at the first unreadable one. The caller's lease must name the
- * runs: a receipt that still exists then proves that no prune will delete its object.
+ * Yields the runs' receipts in order, stopping at the first unreadable one. The caller must already hold a lease that
+ * protects these runs. Then no prune can delete the object of a receipt that still exists.
  */
 export async function* readReceipts(
   store: ObjectStore,
@@ -112,7 +112,7 @@ export async function* readReceipts(
   }
 }
 
-/** Deletes the receipts of unfinished `--full` runs, so that `prune` frees their objects. True if there were any. */
+/** Deletes the receipts of unfinished `--full` runs, so `prune` frees their data. Returns whether any existed. */
 export async function dropUnfinishedFull(store: ObjectStore, signal: AbortSignal): Promise<boolean> {
   const all = await readRuns(store, (await listReceipts(store, signal)).open, signal)
   const runs = all.filter(({ start }) => start.base === null && start.fullSequence !== null)

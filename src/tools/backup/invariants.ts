@@ -34,12 +34,12 @@ export function expectWrittenBy(id: string, key: string): void {
   assert(writerOf(key) === id, `only own files are deleted: backup ${id} has not written ${key}`)
 }
 
-/** A restore empties only a directory that has the mark of an unfinished restore. */
+/** Asserts that the directory is marked as an unfinished restore. Only such a directory may be emptied. */
 export function expectUnfinishedRestore(disk: Disk, path: string): void {
   assert(restoringClusterId(disk, path) !== null, `only own files are deleted: no restore has marked ${path}`)
 }
 
-/** A restore truncates only a log that it has just created. */
+/** Asserts that the log is empty, because a restore may truncate only logs that it has just created. */
 export function expectNewLog({ size, directoryPath }: PartitionLog): void {
   assert(size === 0, `only own files are deleted: ${directoryPath} has records`)
 }

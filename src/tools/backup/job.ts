@@ -12,7 +12,7 @@ import { isEmptyPlan, type PrunePlan, planPrune, prune } from './prune.js'
 
 /** How many times a job prunes within one `--keep` period. Pruning is costly, as it reads all manifests. */
 const PRUNES_PER_KEEP = 20
-/** The interval between checks for missing objects, each of which lists all data objects. */
+/** How often to check for missing objects. Each check lists all data objects. */
 const CHECK_MS = 3_600_000
 
 export interface JobOptions extends BackupOptions {
@@ -25,7 +25,7 @@ export interface JobEvents {
   onPruned?(plan: PrunePlan): void
 }
 
-/** The backup is complete, but old ones were not pruned. */
+/** Thrown if the backup succeeded, but pruning old backups failed. */
 export class PruneError extends Error {}
 
 export class BackupJob {
@@ -102,7 +102,7 @@ export class BackupJob {
     return !isEmptyPlan(plan)
   }
 
-  /** Says why a prune has failed. Throws the errors that are not about the destination or `--keep`. */
+  /** Turns a store error or `--keep` error from pruning into a message. Rethrows any other error. */
   #explain(error: unknown): string {
     if (isDamage(error)) {
       this.#checkedMs = -Infinity

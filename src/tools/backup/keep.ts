@@ -4,9 +4,9 @@ import { Failure, Status } from '../../kafka-client/failure.js'
 import type { BackupName } from './format/keys.js'
 
 const HOUR_MS = 3_600_000
-/** A backup of this age counts as yesterday's. It is below 24 hours, because a daily job may start early. */
+/** The minimum age of "yesterday's" backup. It is under 24 hours, because a daily job may start early. */
 const YESTERDAY_MS = 20 * HOUR_MS
-/** The largest number before `m` that a user might plausibly mean as months. */
+/** A `--keep` value in minutes up to this number, such as 6m, may have been meant as months. */
 const MONTHS_MAX = 120
 
 export interface Keep {

@@ -1,6 +1,6 @@
 /**
- * Finds the backups that have data which no newer backup has. `prune` keeps them whatever their age. A backup with
- * problems never replaces one without, because it may lack anything.
+ * Finds the "last copies": backups with data that no newer backup has. `prune` keeps them regardless of age. A backup
+ * that reported problems may lack any data, so it never replaces a problem-free backup.
  */
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from './coverage.js'
 import { type BackupName, sequenceOf } from './format/keys.js'

@@ -1,7 +1,7 @@
-/*
- * A running backup has a lease: a small object that it writes again every few minutes. The lease locks nothing, so it
- * needs no conditional PUT. It tells `prune` to keep the objects of this run, the backups whose sequence is one less,
- * and what the lines of the lease name: a manifest, and interrupted runs. prune.ts explains why that is enough.
+/**
+ * A lease is a small object that a running backup rewrites every few minutes. It is not a lock, so it needs no
+ * conditional PUT. It tells `prune` to keep the run's own objects, the backups with the preceding sequence number, and
+ * any manifest or interrupted runs listed in its body. prune.ts explains why that is enough.
  */
 import { randomBytes } from 'node:crypto'
 import { Failure } from '../../kafka-client/failure.js'
@@ -22,7 +22,7 @@ const CLEANUP_MS_PER_RECEIPT = 20
 export interface LeaseTerms {
   /** The run's sequence number: one more than that of the newest backup when it began. */
   readonly sequence: number
-  /** The manifest keys and ids of interrupted runs that `prune` must keep. `MANIFESTS` protects all backups. */
+  /** What `prune` must keep: manifests by key, and interrupted runs by id. `MANIFESTS` means all backups. */
   readonly needs: readonly string[]
 }
 

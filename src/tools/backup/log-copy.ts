@@ -13,7 +13,7 @@ import { compareHistory, describeBatch, isThinned, type OtherHistory, type Sourc
 /** Consecutive batches from one fetch, ready to be stored as a chunk. */
 export interface CopiedBatches extends Pick<SavedChunk, 'log' | 'baseOffset' | 'endOffset' | 'maxTimestamp'> {
   readonly bytes: Uint8Array
-  /** The log just after these batches. A later backup can continue from this state. */
+  /** The saved log's state after these batches. A later backup can resume from it. */
   readonly after: SavedPartition
 }
 
@@ -53,7 +53,7 @@ export class LogCopy implements TopicPartition {
   isOvertaken = false
   /** The partition's state in the previous backup. Null if this copy has started from scratch. */
   #previous: SavedPartition | null
-  /** The state after the batches that this run has copied last, or null before the first ones. */
+  /** The log's state after the most recently copied batches, or null if this run has copied none. */
   #after: SavedPartition | null = null
   #log: string
   #startOffset: number
@@ -148,7 +148,7 @@ export class LogCopy implements TopicPartition {
     for (const { slots } of this.#open.values()) slots.splice(0, slots.length, 0)
   }
 
-  /** Records a high watermark as sample number `slot`, the next or the last one. Offsets must not decrease. */
+  /** Appends a high-watermark sample, or overwrites the latest one. Offsets must not decrease. */
   setSample(slot: number, offset: number): void {
     this.#samples[slot] = { offset, leaderEpoch: this.leaderEpoch }
     this.needsCheck ||= this.#previous?.endOffset === this.#offset && offset > this.#offset
@@ -165,7 +165,7 @@ export class LogCopy implements TopicPartition {
     this.beginCut(this.#cutMs)
   }
 
-  /** Follows the source's log start offset. */
+  /** Updates the copy's start offset to the source's log start offset. */
   startAt(offset: number): void {
     // Start a new copy if the log start has passed the saved end, or has moved back after a crash or an election.
     if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
@@ -181,7 +181,7 @@ export class LogCopy implements TopicPartition {
     this.needsCheck = false
   }
 
-  /** Skips to the target when compaction has left no batch before it. Returns a reason if the logs may differ. */
+  /** Skips to the target offset across a compacted gap. If the logs may have diverged, returns why instead. */
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
@@ -296,7 +296,7 @@ export class LogCopy implements TopicPartition {
     return 'same'
   }
 
-  /** Whether a later leader wrote the batch after its offset was sampled, which means that the log was truncated. */
+  /** Detects log truncation: the batch has a newer leader epoch than the sample that included its offset. */
   #isAfterItsSample({ baseOffset, leaderEpoch }: SourceBatch): boolean {
     if (this.leaderEpoch === this.#samples[0]!.leaderEpoch) return false
     return leaderEpoch > (this.#samples[this.slotOf(baseOffset)]?.leaderEpoch ?? Infinity)
@@ -312,7 +312,7 @@ export class LogCopy implements TopicPartition {
     const epoch = batch.producerEpoch(bytes, at)
     const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, offset)
     const slot = this.slotOf(offset)
-    // On a new epoch, forget the slots of earlier records, which belong to a hanging transaction.
+    // If the producer epoch changes, the earlier records belong to a hanging transaction. Ignore their slots.
     if (epoch !== part.epoch) part.slots.length = 0
     part.epoch = epoch
     if (part.slots.at(-1) !== slot) part.slots.push(slot)

@@ -44,7 +44,7 @@ export async function commitMark(
 /** Whether the cluster has a backup's mark. It is 'unknown' if marks are disabled or unreadable. */
 export type MarkState = 'found' | 'missing' | 'unknown'
 
-/** Looks for a backup's mark in the cluster. Finding it proves that the cluster was not rolled back since. */
+/** Looks for the mark that a backup committed in the cluster. If it is there, the cluster was not rolled back. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
   const group = await fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
   if (group === null) return 'unknown'

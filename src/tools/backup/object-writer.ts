@@ -14,7 +14,7 @@ export const OBJECT_BYTES = 16 * 1024 * 1024
  * missing one, so this also bounds the work that an interruption wastes.
  */
 const UPLOADS_MAX = 4
-/** A run that adds less than this share of one object writes no receipts, because it is cheap to repeat. */
+/** A run that uploads less than this fraction of an object is cheap to repeat, so it writes no receipts. */
 const RESUMABLE_SHARE = 1 / 16
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024
@@ -45,7 +45,7 @@ export class ObjectWriter {
   /** The latest call of `add`. Each call waits for the previous one. */
   #lastAdd: Promise<unknown> = Promise.resolve()
   #writesReceipts: boolean | null = null
-  /** The upload of the first receipt. Data objects wait for it, so that `prune` never sees them without one. */
+  /** The first receipt's upload. Data uploads wait for it, so `prune` never sees data without any receipt. */
   #firstReceipt: Promise<void> | null = null
   #failure: { readonly error: unknown } | null = null
 
@@ -65,14 +65,14 @@ export class ObjectWriter {
     return added
   }
 
-  /** Resolves when all that was added is durable. */
+  /** Resolves once all added batches are durably stored. */
   async finish(): Promise<void> {
     this.#writesReceipts ??= this.bytes >= this.#objectBytes * RESUMABLE_SHARE
     for (const lifetime of [...this.#drafts.keys()]) await this.#upload(lifetime)
     await this.#waitUntil(0)
   }
 
-  /** Resolves when no upload is in progress, whatever their results. */
+  /** Waits until all uploads have succeeded or failed. */
   async settle(): Promise<void> {
     await this.#lastAdd
     await Promise.all(this.#uploads)
@@ -102,7 +102,7 @@ export class ObjectWriter {
     return this.#spare.pop() ?? Buffer.allocUnsafeSlow(this.#objectBytes)
   }
 
-  /** Uploads the pending object of this lifetime. Resolves as soon as the upload has started. */
+  /** Starts uploading the pending object for the retention class `lifetime`. Does not wait for it to finish. */
   async #upload(lifetime: string): Promise<void> {
     await this.#waitUntil(UPLOADS_MAX - 1)
     const draft = this.#drafts.get(lifetime)!
@@ -139,7 +139,7 @@ export class ObjectWriter {
 
 /** Keeps chunks in memory, so that urgent fetches do not wait for the store. The chunks of a log keep their order. */
 export class HeldChunks {
-  /** Whether the buffer has been full since the last `flush`. */
+  /** Whether the buffer has filled up at any time since the last `flush`. */
   hasOverflowed = false
   readonly #writer: ObjectWriter
   readonly #held = new Map<LogCopy, CopiedBatches[]>()

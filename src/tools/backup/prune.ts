@@ -26,15 +26,15 @@ import { LastCopies } from './last-copies.js'
 import { LEASE_MS, readNeeds } from './lease.js'
 
 const KEYS_PER_CALL = 1000
-/** Receipts are deleted when no run has written one for so long. The next prune then deletes their objects. */
+/** Receipts expire this long after the newest one was written. The next prune deletes their data objects. */
 const RECEIPT_MS = 14 * 86_400_000
-/** How far a full store's clock is assumed to lag ours at most. It gets no new objects that show its time. */
+/** The assumed maximum lag of the store's clock. Used for a full store, where no new object reveals its time. */
 const CLOCK_ERROR_MS = 18 * 3_600_000
 
 export interface PruneOptions {
   /** Also delete the expired backups that no newer one replaces. */
   readonly dropsLastCopies?: boolean | undefined
-  /** A backup has just failed for lack of space. */
+  /** Whether a backup has just failed for lack of space. */
   readonly isStoreFull?: boolean
 }
 
@@ -52,9 +52,11 @@ export interface PrunePlan {
 }
 
 /**
- * Plans what to delete. It keeps the backups of the last `keepMs`, the newest, and those that no newer one replaces.
- * Rejects if a kept manifest is unreadable, or if the newest backup or a replacement for an expired one lacks data. The
- * plan stays valid, so it may be carried out much later.
+ * Plans what to delete. The plan stays valid, so it can be carried out much later. It keeps the newest backup, backups
+ * younger than `keepMs`, and backups with data that no newer backup has.
+ *
+ * Rejects if a kept manifest is unreadable. Also rejects if objects are missing from the newest backup, or from a
+ * backup that replaces an expired one.
  */
 export async function planPrune(
   store: ObjectStore,
@@ -68,7 +70,7 @@ export async function planPrune(
   const candidates = await allBackups(store, signal)
   const { open, spent } = await listReceipts(store, signal)
   const leases = await listOwn([RUNNING], prefix => store.list(prefix, signal))
-  // A lease must be expired by both our clock and the store's, which is estimated from its newest object.
+  // A lease expires only when both our clock and the store's say so. The newest object gives the store's time.
   const storeMs = Math.max(newestMs([...objects, ...leases]), isStoreFull ? nowMs - CLOCK_ERROR_MS : 0)
   const deadBeforeMs = Math.min(nowMs, storeMs) - LEASE_MS
   const live = leases.filter(({ modifiedMs }) => modifiedMs > deadBeforeMs)
@@ -124,9 +126,10 @@ export async function prune(store: ObjectStore, plan: PrunePlan, signal: AbortSi
   const remove = async (some: readonly { readonly key: string }[]) => {
     for (const batch of batches([...keySet(some)], KEYS_PER_CALL)) await store.delete(batch, signal)
   }
-  // Delete the oldest first, so that an interruption never leaves a backup without its replacement.
+  // Delete the oldest first, so that if we are interrupted, each remaining backup still has its replacement.
   await remove(plan.expired.toReversed())
-  // After deleting a last copy, plan again before deleting objects: a new run may have begun to build on it.
+  // If we deleted a backup that no newer one replaces, a new run may have just chosen it as its base. So plan again
+  // before deleting any objects.
   if (plan.lastCopies.some(({ id }) => plan.expired.some(name => name.id === id))) {
     return prune(store, await planPrune(store, Infinity, plan.plannedMs, signal), signal)
   }
@@ -141,14 +144,14 @@ export async function allBackups(store: ObjectStore, signal: AbortSignal): Promi
 }
 
 interface Choice {
-  /** The manifest keys of the first listing. Only these backups may replace older ones. */
+  /** The manifest keys that were listed before the leases were read. Only these may replace older backups. */
   readonly candidates: ReadonlySet<string>
   /** The manifest keys of the backups that are older than `--keep`, and on which no running backup builds. */
   readonly old: ReadonlySet<string>
   readonly dropsLastCopies: boolean
 }
 
-/** Divides the backups into expired and kept ones. `successors` are the kept backups that must be intact. */
+/** Splits the backups into expired and kept. `successors` are the newest backup and those that replace expired ones. */
 async function sortOut(store: ObjectStore, backups: readonly BackupName[], choice: Choice, signal: AbortSignal) {
   const expired: BackupName[] = []
   const kept: BackupName[] = []
@@ -181,7 +184,10 @@ async function sortOut(store: ObjectStore, backups: readonly BackupName[], choic
   return { expired, kept, lastCopies, successors: kept.filter(name => successors.has(name)), needed }
 }
 
-/** Rejects if a doubtful object of the backup is missing or short. It reads each, as the listing may be stale. */
+/**
+ * Rejects if an object selected by `isDoubtful` is missing or truncated. Reads each object's last needed byte, because
+ * the store's listing may be stale.
+ */
 async function expectData(
   store: ObjectStore,
   name: BackupName,
@@ -195,7 +201,7 @@ async function expectData(
   }
 }
 
-/** Maps the key of each needed object to its minimum size. Index pages get 0, because they were just read. */
+/** Maps each needed object's key to its minimum valid size. Index pages get 0, since reading verified them. */
 async function neededBytes(
   store: ObjectStore,
   roots: readonly IndexReference[],

@@ -10,7 +10,10 @@ import type { Partitions } from './source/partitions.js'
 import type { BackupReport } from './source/report.js'
 import type { SourceSnapshot } from './source/snapshot.js'
 
-/** Builds the manifest's topics. An unreadable partition is marked stale, or throws if transactions could split. */
+/**
+ * Builds the manifest's topics, marking unreadable partitions as stale. Throws if an unreadable partition may hold part
+ * of a committed transaction.
+ */
 export function savedTopics(
   { topics, cut, timeMs }: SourceSnapshot,
   { unavailable, refusedOptions }: Partitions,
@@ -44,7 +47,7 @@ export function savedTopics(
   })
 }
 
-/** The state to save for an unavailable partition: the previous one, unless a first copy has made progress. */
+/** Chooses what to save for an unavailable partition: a first copy's new progress, or else the previous state. */
 function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
   const { after } = log
   if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
@@ -62,7 +65,7 @@ export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObj
   return objects.map(object => ({ ...object, chunks: object.chunks.filter(isSaved) }))
 }
 
-/** The groups with their offsets in the saved partitions. `readClusterOptions` adds their options. */
+/** Builds the manifest's groups, with offsets only for saved partitions. Group options are added later. */
 export function savedGroups(
   snapshot: SourceSnapshot,
   topics: readonly SavedTopic[],

@@ -60,7 +60,7 @@ export class StartingPoint {
     }
   }
 
-  /** Forgets the logs that need a missing or shortened object, so that they are copied again. It reads no records. */
+  /** Drops the logs whose objects are missing or truncated, so that they are copied again. Reads no records. */
   async dropBrokenLogs(): Promise<void> {
     if (this.#topics.size === 0) return
     const { store, signal } = this.#lease
@@ -92,7 +92,7 @@ export class StartingPoint {
     }
   }
 
-  /** Rejects if an object of an interrupted run is gone, as after a prune by a version that knows no receipts. */
+  /** Checks that the interrupted runs' objects still exist. An older Ottla version may have pruned them. */
   async expectObjects(): Promise<void> {
     if (this.objects.length === 0) return
     const sizes = await listDataSizes(this.#lease.store, this.#lease.signal)

@@ -38,7 +38,7 @@ interface Problem extends AssignmentError {
 
 type Nodes = ReadonlyMap<number, NodeLayout>
 
-/** Plans the moves to the wanted replicas. Partitions that have them, or are moving to them, are skipped. */
+/** Plans the moves for the given assignments. Skips assignments that are already in place or in progress. */
 export function planAssignments(layout: Layout, assignments: readonly WantedReplicas[]): AssignmentPlan {
   const nodes: Nodes = new Map(layout.nodes.map(node => [node.id, node]))
   const partitions = new Map(layout.partitions.map(one => [nameOf(one), one]))

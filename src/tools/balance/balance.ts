@@ -18,13 +18,13 @@ export interface BalanceGoal extends Pick<Goal, 'topics' | 'fullPercent'> {
   readonly leaders?: boolean | undefined
 }
 
-/** Returns the planner and options with which `carryOut` balances a cluster, and `explainImbalance`. */
+/** Builds the `carryOut` arguments for balancing, plus a function that explains any remaining imbalance. */
 export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?: AbortSignal) {
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const withFreedSpace = countingFreedSpace()
   const planOf: MakePlanAsync = layout => {
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
-    // A node that is down and empty, such as a drained one, does not matter.
+    // Ignore down nodes that host no replicas, such as drained ones.
     const onDownNodes = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))
     const down = ascending(unique(onDownNodes))
     if (down.length === 0) return planInSlices(withFreedSpace(layout), goal, signal)
@@ -43,9 +43,9 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
 }
 
 /**
- * Returns a function that corrects the free space in the successive layouts of one run. A node deletes a moved replica
- * only after `file.delete.delay.ms`, so the next plan would find the disk still full and move too much. The correction
- * caps the bytes that belong to no replica at the lowest value seen so far.
+ * Returns a function that counts pending deletions as free space in each new layout. A node deletes a moved replica
+ * only after `file.delete.delay.ms`, so the next plan would otherwise see a full disk and move too much. For each
+ * directory, the function assumes that non-replica data is at its smallest size seen so far.
  */
 function countingFreedSpace(): (layout: ClusterLayout) => Layout {
   const leastOther = new Map<string, number>()

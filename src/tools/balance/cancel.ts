@@ -13,7 +13,7 @@ import { isReassigning, moveInProgress } from './move-state.js'
 import { type ClusterPartition, readLayout } from './read-layout.js'
 
 export interface Cancellation extends TopicPartition {
-  /** Why the move continues; null if it was cancelled. */
+  /** Why the move could not be cancelled, or null if it was. */
   readonly error: string | null
 }
 

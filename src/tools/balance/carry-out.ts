@@ -51,11 +51,11 @@ export interface CarryOptions {
   readonly leaving?: readonly Location[] | undefined
   /** Whether to succeed even if moves remain after a few plans, as when balancing under a changing load. */
   readonly isOptional?: boolean | undefined
-  /** The partitions that get their preferred leaders at the end, besides those that have moved. */
+  /** Selects extra partitions for the final preferred-leader election. Moved partitions always take part. */
   readonly elects?: ((partition: PartitionInfo) => boolean) | undefined
   /** How long to wait while moves are blocked, for example by a node that is down. */
   readonly patienceMs?: Millis | undefined
-  /** How far the metadata of a broker may be behind the controller's. */
+  /** How long a broker's metadata may lag behind the controller's. */
   readonly graceMs?: Millis | undefined
 }
 
@@ -71,7 +71,7 @@ const PATIENCE_MS = 300_000
 const GRACE_MS = 10_000
 const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
-/** The most plans in one run. Plans in which some moves were blocked count separately, as partial. */
+/** The maximum number of plans per run. Plans with blocked moves count towards the separate `partial` limit. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** All plans together may copy this much more than the user has agreed to. */
 const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
@@ -104,7 +104,7 @@ export async function carryOut(client: Client, planOf: MakePlanAsync, options: C
   return carried
 }
 
-/** Throws if the plan has blockers, except for moves in progress, which `carryOut` waits for. */
+/** Throws if the plan has blockers. Moves in progress do not count, because `carryOut` waits for them. */
 export function expectNoBlockers(plan: Plan): Plan {
   const blockers = plan.blockers.filter(({ reason }) => reason !== 'moving')
   if (blockers.length > 0) throw new Failure(`nothing was changed. ${describeBlockers(blockers).join(' ')}`)
@@ -158,7 +158,7 @@ async function converge(client: Client, planOf: MakePlanAsync, mover: Mover, opt
       }
       reasons = describeBlockers(blockers)
       if (blockers.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
-      // No move finished and none is blocked, so the moves were lost or cancelled. Count that as a used plan.
+      // No move finished or is blocked, so all were lost or cancelled. Count this plan towards PLANS_MAX.
       if (blockers.length === 0) plans++
     }
     if (reasons.length > 0 && now() - advancedAt >= patienceMs) throw new Failure(reasons.join(' '))
@@ -180,7 +180,7 @@ export function allowedBytes(agreedBytes: number): number {
   return agreedBytes * GROWTH.factor + GROWTH.bytes
 }
 
-/** The bytes that a run may still copy. Partitions of the agreed plan are charged at their size in that plan. */
+/** Tracks the bytes that a run may still copy. Moves are charged at the sizes in the user-confirmed plan. */
 class Budget {
   readonly #sizes: ReadonlyMap<string, number>
   #bytes: number
@@ -207,7 +207,7 @@ class Budget {
   }
 }
 
-/** Cancels the moves onto nodes or directories being drained. Resolves with the partitions that keep moving. */
+/** Cancels moves whose target is being drained. Returns the partitions that are still moving. */
 async function cancelMovesToLeaving(
   client: Client,
   moving: readonly ClusterPartition[],
@@ -245,7 +245,7 @@ async function elect(client: Client, done: readonly Move[], elects: CarryOptions
 /** Planning runs in slices of this length, because the console may plan inside a node that must keep serving. */
 const SLICE_MS = 5
 
-/** Lets the event loop run between the steps of `work`. Rejects with the reason of the signal. */
+/** Runs `work` in time slices, yielding to the event loop between them. Rejects if `signal` aborts. */
 export async function sliced<T>(work: Iterator<void, T>, signal: AbortSignal | undefined): Promise<T> {
   const isOver = () => signal?.aborted === true
   const result = await inSlices(work, { clock: createNodeClock(), sliceMs: SLICE_MS, isOver })

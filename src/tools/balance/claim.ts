@@ -1,4 +1,4 @@
-/** Sets a command's throttles, and its claim: the marker that lets only one command move replicas at a time. */
+/** Manages a command's throttles and its claim, a marker that lets one command at a time move replicas. */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
@@ -31,7 +31,7 @@ export class Claim {
   readonly #bytesPerSecond: number | null
   readonly #note: (sentence: string) => void
   readonly #value = claimValue(createNodeRandom().below(1e9))
-  /** The cluster option that stores the claim. Undefined without permission, or if users have set all rates. */
+  /** The rate option that stores the claim. Undefined if we lack permission or no rate option is free. */
   #option: string | undefined
   #cluster: ConfigMap = EMPTY_CONFIG
   readonly #limited = new Set<number>()
@@ -107,7 +107,7 @@ export class Claim {
     })
   }
 
-  /** Runs a change of options. A missing permission is ignored if the user wants no throttle. */
+  /** Runs `work`, which changes options. Ignores authorization errors if the user asked for no throttle. */
   async #ifAllowed(work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -134,7 +134,7 @@ export function settleClaim(client: Client, claim: string | null): Promise<void>
   return settleOptions(client, 'cluster', [''], RATE_OPTIONS, own => claimChanges(own, claim))
 }
 
-/** Removes all throttles of commands, then the claim. The returned function tells if a node was unreachable. */
+/** Removes the throttles set by commands, then the claim. Returns a predicate for the unreachable nodes. */
 export async function removeThrottles(client: Client): Promise<(node: number) => boolean> {
   await settleLists(client, [...(await throttledByTopic(client)).keys()], new Map())
   const settled = await removeRates(client)
@@ -142,7 +142,7 @@ export async function removeThrottles(client: Client): Promise<(node: number) =>
   return id => !settled.includes(id)
 }
 
-/** Removes the rates that commands have set on running nodes. Resolves with the nodes that were reached. */
+/** Removes the throttle rates set by commands from all running nodes. Returns the nodes that responded. */
 export async function removeRates(client: Client): Promise<number[]> {
   const nodes = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
   return (await settleRates(client, nodes, EMPTY_CONFIG, null)).settled
@@ -166,7 +166,7 @@ function settleLists(client: Client, topics: readonly string[], moves: ReadonlyM
   return settleOptions(client, 'topic', topics, LIST_OPTIONS, changesOf)
 }
 
-/** Sets or removes the rate on the nodes. Returns those reached, and those where a user's rate applies. */
+/** Sets or removes the throttle rate. Returns the nodes that responded, and those with a user-set rate. */
 async function settleRates(client: Client, nodes: readonly number[], cluster: ConfigMap, rate: number | null) {
   const survey = startSurvey(client)
   const settled: number[] = []

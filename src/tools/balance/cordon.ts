@@ -17,7 +17,7 @@ export function placeText({ node, directory }: Location): string {
   return directory === undefined ? `node ${node}` : `${directory} on node ${node}`
 }
 
-/** Checks that the nodes and directories exist, and normalizes each path to the one that its node reports. */
+/** Checks that the nodes and directories exist. Returns each path as its node spells it. */
 export function knownPlaces({ nodes, partitions }: Layout, places: readonly Location[]): Location[] {
   return places.map(({ node: id, directory }) => {
     const node = nodes.find(one => one.id === id)
@@ -36,7 +36,7 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Loca
   })
 }
 
-/** Lists the online directories of the place whose cordon state differs from `isCordoned`. */
+/** Lists the location's online directories that are not yet in the cordon state `isCordoned`. */
 export function directoriesToChange({ nodes }: Layout, { node, directory }: Location, isCordoned: boolean): string[] {
   const all = nodes.find(({ id }) => id === node)?.directories ?? []
   const chosen = all.filter(({ path, isOnline }) => isOnline && (directory ?? path) === path)
@@ -72,7 +72,7 @@ export async function uncordon(client: Client, node: NodeLayout, place: Location
   const isCordoned = rest.length < cordoned.length || (place.directory === undefined && Boolean(own))
   if (!isCordoned || isDryRun) return isCordoned
   await write(client, node, rest.length > 0 ? rest.join() : null)
-  // If the node's file still cordons directories, override it with an empty value.
+  // If the node's config file still cordons directories, override that setting with an empty value.
   if (rest.length === 0 && (await readCordons(client, node))!.entries.length > 0) await write(client, node, '')
   await takesEffect(client, place, false)
   return true

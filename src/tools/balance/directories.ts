@@ -12,7 +12,7 @@ export interface TargetDirectory extends TopicPartition {
   readonly directory: string
 }
 
-/** The codes that count as success. A broker that lacks the replica remembers the directory despite its error. */
+/** The codes that count as success. A broker without the replica returns an error, but remembers the directory. */
 const ACCEPTED: readonly number[] = [
   ErrorCode.NONE,
   ErrorCode.REPLICA_NOT_AVAILABLE,

@@ -32,7 +32,7 @@ export function drainGoal(layout: Layout, places: readonly Location[]): Goal {
   return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
 }
 
-/** The places that `drain` would cordon. */
+/** Lists the nodes and directories that `drain` would cordon. */
 export function placesToCordon(layout: Layout, places: readonly Location[]): Location[] {
   return knownPlaces(layout, places).filter(place => directoriesToChange(layout, place, true).length > 0)
 }
@@ -65,7 +65,10 @@ export async function drain(
   throw new Failure(`new replicas keep arriving on ${leaving.map(placeText).join(', ')}. Run this again.`)
 }
 
-/** Extends an offline directory to all offline ones of its node, since we cannot tell which has a replica. */
+/**
+ * If a selected directory is offline, selects all offline directories of its node, because we cannot tell which of them
+ * holds a given replica.
+ */
 function withFailedSiblings({ nodes }: Layout, places: readonly Location[]): Location[] {
   return places.flatMap(place => {
     const failed = nodes.find(({ id }) => id === place.node)?.directories.filter(({ isOnline }) => !isOnline) ?? []
@@ -78,7 +81,7 @@ function isIn(places: readonly Location[], log: { readonly node: number; readonl
   return places.some(({ node, directory = log.directory }) => node === log.node && directory === log.directory)
 }
 
-/** Rejects if the places may have replicas of topics that the user may not see, and so cannot move. */
+/** Rejects if these nodes or directories may hold topics that ACLs hide, since we cannot move those. */
 export async function expectAllVisible(
   client: Client,
   layout: ClusterLayout,
@@ -95,7 +98,7 @@ export async function expectAllVisible(
   throw new Failure(`${there} of topics that this user may not see. Draining needs Describe on all topics.`)
 }
 
-/** Whether the user may not describe one of the topics. */
+/** Whether the user lacks Describe permission on at least one of the topics. */
 export async function isAnyHidden(client: Client, names: readonly string[]): Promise<boolean> {
   if (names.length === 0) return false
   const { topics } = await client.metadata(names)

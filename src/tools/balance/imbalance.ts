@@ -12,7 +12,7 @@ import { abridged, nodesText } from '../../runtime/text.js'
 const NAMED_MAX = 3
 const REMEDY = 'Add a node or a disk, free some space, or shorten the (local) retention.'
 
-/** Returns the reasons as messages. To find them, it plans again with unlimited space, and then without racks. */
+/** Explains any imbalance that the plan leaves, by replanning with unlimited space and then without racks. */
 export function* findImbalanceReasons(before: Layout, { moves }: Plan, goal: Goal): Steps<string[]> {
   if (goal.evens !== 'all') return []
   const { fullPercent = FULL_PERCENT } = goal

@@ -6,7 +6,7 @@ import { copiesOf, EMPTY_MOVES_MAX, INSTANT_MOVES_MAX, kindOfMove } from '../../
 /** The number of candidate moves that `schedule` gets for each parallel slot. */
 const CHOICES = 4
 
-/** The moves that have not started. It offers a few at a time, so that each poll reads only a few partitions. */
+/** Queues the moves that have not started. Hands out a few at a time, so each poll reads few partitions. */
 export class MoveQueue {
   /** The bytes that the queued moves will copy, by the sizes in the plan. */
   bytes = 0

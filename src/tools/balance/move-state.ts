@@ -1,4 +1,4 @@
-/** Reads from a layout how far a move has come. */
+/** Derives the progress of a move from the cluster layout. */
 import { sum, unique } from '../../base/lists.js'
 import type { Move } from '../../planner/goal.js'
 import type { NodeLayout } from '../../planner/layout.js'

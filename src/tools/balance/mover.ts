@@ -42,7 +42,7 @@ interface RunningMove {
   state: ClusterPartition
   /** Whether a future replica was seen in the target directory. If it vanishes, the move was cancelled. */
   hadFuture: boolean
-  /** Since when the move has been neither running nor complete in the cluster's metadata, or null. */
+  /** When the unfinished move vanished from the cluster's metadata, or null if it has not. */
   missingSince: Millis | null
   blockedSince: Millis | null
 }
@@ -84,7 +84,7 @@ export class Mover {
     await this.run([])
   }
 
-  /** Carries out the moves. Resolves with those that are still blocked when no move is running any more. */
+  /** Carries out the moves. Returns the blockers of those that could not start. */
   async run(moves: readonly Move[]): Promise<MoveBlocker[]> {
     this.#queue = new MoveQueue(moves)
     this.#meter.restart()
@@ -103,7 +103,7 @@ export class Mover {
     }
   }
 
-  /** Rejects if `ottla cluster cancel` or another command has ended this one. */
+  /** Rejects if this command has lost its claim, through `ottla cluster cancel` or to a newer command. */
   async expectClaim(): Promise<void> {
     const standing = await this.#claim.check()
     if (standing === 'held') return
@@ -157,13 +157,13 @@ export class Mover {
     return this.#runningMoves.size < countBefore
   }
 
-  /** No move starts after a failure, or while one of ours has vanished: somebody may be cancelling all moves. */
+  /** Whether new moves may start. False after a failure, or if a vanished move suggests a cancellation. */
   #mayStart(): boolean {
     const vanished = this.#listRunning(({ origin, missingSince }) => origin === 'own' && missingSince !== null)
     return this.#failure === null && vanished.length === 0
   }
 
-  /** Throttles the starting moves, and the running moves of this command or of one that it has taken over from. */
+  /** Throttles the moves about to start, our running moves, and moves inherited from an earlier command. */
   async #updateThrottles(layout: ClusterLayout, states: PartitionsByName, starting: readonly Move[]): Promise<void> {
     const ours = this.#listRunning(({ move, origin }) => origin !== 'found' || this.#claim.hasInherited(move))
     const copiesRecords = (move: Move) => copiedBytes({ ...move, bytes: states.get(nameOf(move))!.bytes }) > 0

@@ -1,4 +1,4 @@
-/** Reads and changes a few options of many topics, or of one node, or of the cluster. */
+/** Reads and changes selected options of topics, of a node, or of the cluster. */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'

@@ -1,7 +1,7 @@
-/** The defaults for moving replicas. They have their own file, so that defining the commands loads little. */
+/** The defaults for moving replicas, in a separate file so that command definitions can import them cheaply. */
 
-/** The default rate per node in bytes per second: under half of a gigabit link or a small cloud volume. */
+/** The default throttle per node, in bytes/s. It is under half the speed of a gigabit link or small cloud disk. */
 export const DEFAULT_THROTTLE = 50 * 1024 * 1024
 export const DEFAULT_PARALLEL = 10
-/** The lowest rate. Smaller ones are impossible, because the last three digits identify the rate's owner. */
+/** The minimum throttle rate. A rate needs four digits, because its last three identify who set it. */
 export const THROTTLE_BYTES_MIN = 1024

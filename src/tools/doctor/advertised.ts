@@ -22,7 +22,7 @@ export interface VisitedBroker {
   readonly findings: readonly Finding[]
 }
 
-/** Maps connection findings to the findings that blame the advertised address. Unlisted ones stay unchanged. */
+/** Maps a connection finding to its advertised-address counterpart. Other findings are reported unchanged. */
 const ADDRESS_FAILURES: Partial<Record<Finding['id'], Finding['id']>> = {
   'unknown-host': 'advertised-unknown-host',
   'connection-refused': 'advertised-unreachable',
@@ -76,12 +76,12 @@ function isLoopbackOnly(broker: Advertised, bootstrap: BrokerLink): boolean {
   return isLocal(broker) && !isLocal({ host: withoutWildcard(bootstrap.ip) })
 }
 
-/** Replaces a wildcard address by localhost, which is where a connection to it leads. */
+/** Replaces a wildcard address such as 0.0.0.0 with localhost, which is where a client would connect. */
 function withoutWildcard(host: string): string {
   return host === '0.0.0.0' || host === '::' ? 'localhost' : host
 }
 
-/** Reports a wrong advertised address. If the bootstrap address reaches this broker, the fix suggests that. */
+/** Reports a wrong advertised address, and suggests the bootstrap address if it reaches this broker. */
 async function misdirected(
   broker: Advertised,
   bootstrap: BrokerLink,
@@ -107,7 +107,7 @@ async function misdirected(
   return { nodeId, link: isBootstrap ? bootstrap : null, options, findings: [finding] }
 }
 
-/** Builds the fix: advertised.listeners, with `address` for the listener that the client uses. */
+/** Suggests a new advertised.listeners value, in which the client's listener has `address`. */
 function remedy(broker: Advertised, options: ConfigMap | null, address: string) {
   const entriesOf = (name: string): string[] | null => options?.get(name)?.match(/[^\s,]+/g) ?? null
   const nameOf = (entry: string) => entry.split('://')[0]!

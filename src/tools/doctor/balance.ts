@@ -14,11 +14,11 @@ import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
 import { CheckSkipped, type Finding, firstFew, newWarning } from './finding.js'
 
-/** A node is reported if balancing would change its load by this share, and by REPLICAS_MIN or BYTES_MIN. */
+/** Report a node if balancing would change its load by at least this fraction and by a minimum amount. */
 const SHARE_MIN = 0.25
 const REPLICAS_MIN = 3
 const BYTES_MIN = 1024 * 1024 * 1024
-/** The console runs this check inside a node, which must keep serving. */
+/** The length of a planning time slice. It is short, because the console runs this check inside a live node. */
 const SLICE_MS = 10
 
 export async function balanceFindings(client: Client, signal: AbortSignal): Promise<Finding[]> {
@@ -31,7 +31,7 @@ export async function balanceFindings(client: Client, signal: AbortSignal): Prom
   return [...lopsided(layout, applied(layout, plan!.moves)), ...unfinishedDrains(layout), ...throttles]
 }
 
-/** Reports nodes whose load is far from that after balancing, which allows for cordons, sizes and racks. */
+/** Reports the nodes whose current load differs greatly from their load in the `balanced` layout. */
 function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
   const goals = new Map(computeLoads(balanced).map(load => [load.node, load]))
   const differs = (load: NodeLoad, key: 'replicas' | 'bytes', least: number) => {
@@ -90,7 +90,7 @@ async function leftoverThrottles(client: Client, { nodes, partitions }: Layout):
       }),
     )
   }
-  // Report only lists of single replicas, as Kafka's reassignment tool leaves them. A '*' is deliberate.
+  // Report only explicit replica lists, which Kafka's reassignment tool leaves behind. A '*' is deliberate.
   const namesReplicas = (own: ConfigMap) => LIST_OPTIONS.some(name => own.get(name)?.includes(':'))
   const byHand = topics.filter(([, { own }]) => namesReplicas(own) && !isOf('command', own) && !isOf('auto', own))
   if (byHand.length > 0 && rates.some(isUsersRate)) {

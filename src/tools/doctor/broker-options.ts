@@ -1,4 +1,4 @@
-/** Options that brokers accept at start, but that conflict with each other or with the size of the cluster. */
+/** Finds options that brokers accept at startup, but that conflict with each other or the cluster size. */
 
 import type { ConfigMap } from '../../config/layers.js'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
@@ -6,7 +6,7 @@ import { abridged, counted } from '../../runtime/text.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 
-/** The replication factor of an internal topic matters only until the topic exists. */
+/** The replication factor options to check. An option with a `topic` matters only until that topic exists. */
 const FACTORS = [
   { name: 'offsets.topic.replication.factor', topic: GROUP_TOPIC, severity: 'error', what: 'Consumer groups' },
   {

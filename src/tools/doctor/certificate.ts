@@ -27,7 +27,7 @@ export function datesFinding(address: Address, certificate: X509Certificate, now
   }
 }
 
-/** Why the client rejected a certificate, by the error code of the handshake; null if the code has another cause. */
+/** Explains why the client rejected a certificate. Returns null if `code` is not a certificate error. */
 export function rejectionFinding(address: Address, certificate: X509Certificate | null, code: string): Finding | null {
   const subject = `The certificate of ${addressText(address)}`
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {

@@ -21,7 +21,7 @@ export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<C
   return result?.errorMessage?.includes('Unexpected broker id') ? 'other broker' : 'hidden'
 }
 
-/** min.insync.replicas of the topics whose options the user may read. */
+/** Reads each topic's min.insync.replicas. Omits topics whose options the user may not read. */
 export async function minIsrOfTopics(link: BrokerLink, topics: readonly string[]): Promise<Map<string, number>> {
   const found = new Map<string, number>()
   const configurationKeys = ['min.insync.replicas']

@@ -32,13 +32,13 @@ import {
 } from './quorum.js'
 import { examineTiering } from './tiering.js'
 
-/** One step may take this share of the time, so that time remains to find out why it failed. */
+/** The fraction of the total timeout that one step may take. The rest leaves time to diagnose a failure. */
 const STEP_SHARE = 1 / 6
 const BROKERS_AT_ONCE = 64
 /** Above this many partitions, the checks of balance and transactions are skipped. */
 const PARTITIONS_MAX = 10_000
 
-/** Examines a cluster with requests that only read. Resolves within the timeout, and closes its connections. */
+/** Examines a cluster with read-only requests. Finishes within the timeout and closes its connections. */
 export async function examine(
   addresses: readonly Address[],
   client: ExaminedClient,
@@ -106,7 +106,7 @@ function incomplete(name: string, reason: string): Finding {
   })
 }
 
-/** Each check adds its findings, keeps its facts for later checks, and returns a summary of what it saw. */
+/** Runs the checks, one per method. Each adds findings, stores data for later checks, and returns a summary. */
 class Examination {
   readonly findings: Finding[] = []
   readonly #visit: Visit
@@ -287,7 +287,7 @@ class Examination {
     try {
       return await check(client)
     } catch (error) {
-      // Skip the check after a missing permission or API. Failed brokers are reported by other checks.
+      // Skip the check if a request fails, as for a missing permission or API. Other checks report failed brokers.
       throw error instanceof Failure ? new CheckSkipped(error.message) : error
     } finally {
       signal.removeEventListener('abort', close)

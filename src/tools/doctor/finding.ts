@@ -62,9 +62,9 @@ export interface Finding {
   readonly problem: string
   /** Advice for the user. It also says where to apply `settings`. */
   readonly fix: string
-  /** The options to set, if any help. Words in <angle brackets> are for the user to fill in. */
+  /** The suggested options, if any. Words in <angle brackets> are placeholders. */
   readonly settings?: Readonly<Record<string, string>>
-  /** Commands that repair the problem, without the options that name the cluster. */
+  /** Commands that fix the problem, without their connection flags. */
   readonly commands?: readonly string[]
 }
 
@@ -106,7 +106,7 @@ export class CheckSkipped extends Error {
 
 const NAMES_SHOWN_MAX = 5
 
-/** The first few items: as many as a message names. */
+/** Truncates a list to the number of items that a message shows. */
 export function firstFew<T>(items: readonly T[]): T[] {
   return items.slice(0, NAMES_SHOWN_MAX)
 }

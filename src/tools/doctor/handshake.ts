@@ -74,7 +74,7 @@ function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, err
   const dates = certificate && datesFinding(target, certificate, visit.wallTime())
   const rejection = dates?.severity === 'error' ? dates : rejectionFinding(target, certificate, code)
   if (rejection !== null) return rejection
-  // With TLS 1.3, a server rejects a client's certificate after the handshake, and may just close the connection.
+  // Treat a close after the handshake as a rejected client certificate. TLS 1.3 checks it only at that point.
   const isDropped = stage !== 'tls' && reply.kind === 'closed' && CLOSED.test(error.message)
   if (isDropped || /ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/.test(code)) {
     return newError('client-certificate', {

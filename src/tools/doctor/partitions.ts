@@ -189,7 +189,7 @@ const USES = new Map([
   [REMOTE_METADATA_TOPIC, 'uploads of tiered topics'],
 ])
 
-/** A sentence to append that names the features stopped by blocked internal topics, or '' if there are none. */
+/** Builds a sentence naming the features that fail because an internal topic is blocked, or returns ''. */
 function stoppedUsesText(blocked: readonly PartitionState[]): string {
   const uses = [...USES].filter(([name]) => blocked.some(({ topic }) => topic === name)).map(([, use]) => use)
   return uses.length === 0 ? '' : ` That stops ${uses.join(', ')}.`

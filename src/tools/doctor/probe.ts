@@ -9,16 +9,16 @@ import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import type { Address } from '../../kafka-client/address.js'
 import { CLIENT_ID, type Visit, within } from './client.js'
 
-/** An address, and the IP address at which it accepts connections. */
+/** A host and port, plus the resolved IP address that accepted a connection. */
 export interface Resolved extends Address {
   readonly ip: string
 }
 
 export type Reply =
-  /** `mechanisms` is null for a listener without SASL. */
+  /** The peer speaks Kafka's protocol. `mechanisms` is null if the listener has no SASL. */
   | { readonly kind: 'kafka'; readonly mechanisms: readonly string[] | null }
   | { readonly kind: 'other'; readonly isHttp: boolean }
-  /** `code`: the error of the socket, or ''. */
+  /** The connection was closed. `code` is the socket's error code, or ''. */
   | { readonly kind: 'closed'; readonly code: string }
   | { readonly kind: 'silent' }
 

@@ -22,9 +22,9 @@ export interface ExaminedQuorum {
   readonly observers: Replicas
   /** The leader's wall time when it responded. */
   readonly leaderTime: Millis
-  /** A lower bound of how far this machine's clock is ahead of the leader's. Negative if it is behind. */
+  /** The minimum by which this machine's clock is ahead of the leader's. Negative if it is behind. */
   readonly aheadMs: Millis
-  /** The nodes that have another history of the metadata. */
+  /** The nodes whose metadata history differs from the quorum's. */
   readonly foreignNodes?: readonly number[]
 }
 
@@ -50,7 +50,7 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
   const { leaderId, currentVoters: voters, observers } = partition!
   const leaderTime = voters.find(({ replicaId }) => replicaId === leaderId)?.lastFetchTimestamp ?? -1
   if (leaderTime < 0) throw new CheckSkipped('the active controller does not report times')
-  // The leader read its clock between the request and the response, so a slow response does not count as clock skew.
+  // Count only the skew outside the interval from `sentAt` to `receivedAt`, so latency is not mistaken for skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
   return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
 }
@@ -97,7 +97,7 @@ export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum
       commands: firstFew(ids).map(id => `ottla cluster add-voter ${id}`),
     })
   }
-  // Under a new leader, a voter has no caught-up timestamp yet, so the time of its last fetch counts.
+  // Fall back to the last fetch time if a voter has no caught-up time yet, as after a leader change.
   const behind = voters
     .filter(voter => !replaced.includes(voter))
     .filter(

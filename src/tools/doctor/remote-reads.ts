@@ -1,6 +1,6 @@
-/*
- * Reads the oldest batch of a few partitions from the object store. A broker is asked both as a leader and as a
- * follower. As a follower, it reads what another broker has uploaded, which shows whether they have the same store.
+/**
+ * Reads the oldest batch of a few partitions from tiered storage, through both leaders and followers. A follower has to
+ * read what another broker uploaded, which shows whether the two brokers use the same object store.
  */
 
 import { ErrorCode, errorName } from '#protocol/errors.js'
@@ -25,7 +25,7 @@ const FAILURES_MAX = 3
 /** A slow read is reported only if the timeout was at least this long. */
 const PATIENCE_MS_MIN: Millis = 3000
 const ONE_BATCH = { isCommitted: false, waitMs: 0, partitionBytes: 1 }
-/** These errors have nothing to do with the store. */
+/** Fetch errors that do not indicate a problem with the object store. */
 const UNRELATED: readonly number[] = [
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,

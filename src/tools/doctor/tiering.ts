@@ -1,4 +1,4 @@
-/** The check of tiered storage. */
+/** Checks the health of tiered storage. */
 
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'

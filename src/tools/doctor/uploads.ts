@@ -1,4 +1,4 @@
-/** Uploads that fail or fall behind, and local retentions that cannot work. */
+/** Checks tiered storage for failing or lagging uploads, and for unworkable local retention settings. */
 
 import { groupBy, sum, unique } from '../../base/lists.js'
 import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
@@ -19,7 +19,7 @@ const MIB = 1024 * 1024
 const MINUTE_MS: Millis = 60_000
 /** An upload is late after this time. The limit is one minute if the backlog exceeds the free disk space. */
 const WAITING_MS_MAX: Millis = 15 * MINUTE_MS
-/** For brokers that report no upload lag: a backlog is late if it exceeds both of these limits. */
+/** If a broker reports no upload lag, uploads count as late once the backlog exceeds both of these limits. */
 const WAITING_SEGMENTS_MAX = 4
 const WAITING_BYTES_MAX = 1024 * MIB
 
@@ -80,7 +80,7 @@ function waitingBytes({ log, offsets }: TieredPartition): number {
 }
 
 export function* localRetentionFindings(partitions: readonly TieredPartition[]): Generator<Finding> {
-  // Skip topics whose copying is disabled, because brokers allow them no separate local retention.
+  // Skip topics with remote copying disabled, because they cannot have a separate local retention.
   const copied = partitions.filter(({ tiering }) => !tiering.isCopyDisabled)
   const causes = {
     'is not below the total retention': copied.filter(({ tiering }) => !savesSpace(tiering)),

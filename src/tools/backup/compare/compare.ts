@@ -1,8 +1,8 @@
-/*
- * Compares a backup with a running cluster: its source, or one that was restored from it. It only reads.
+/**
+ * Compares a backup with a running cluster, either its source or a restored copy. The comparison is read-only.
  *
- * This is a check of the code that makes backups, so it reads the cluster in its own way. It shares only the reader of
- * the format and the meaning of --topics with that code. docs/reference/backups.md lists the rules.
+ * It is an independent check of the backup code, so it has its own code for reading the cluster. The two share only the
+ * format reader and the --topics matching. docs/reference/backups.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'

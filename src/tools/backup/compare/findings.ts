@@ -6,9 +6,9 @@ import type { BackupManifest } from '../format/manifest.js'
 
 const SENTENCES_MAX = 100
 
-/** The result of comparing a backup with a cluster. Each list has at most 100 sentences, and then counts the rest. */
+/** The result of comparing a backup with a cluster. Each list is cut to 100 messages plus a count of the rest. */
 export interface Comparison {
-  /** Differences that the later work of a healthy cluster does not explain. */
+  /** Differences that normal cluster activity since the backup cannot explain. */
   readonly wrong: readonly string[]
   /** Differences that may have arisen since the backup. */
   readonly changed: readonly string[]
@@ -52,7 +52,7 @@ export class Findings {
   }
 }
 
-/** Counts offsets, and keeps only the lowest and the highest. */
+/** Tracks the count, minimum and maximum of a set of offsets. */
 export class OffsetTally {
   count = 0
   #first = Infinity
@@ -83,15 +83,15 @@ export interface Context {
   /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
   readonly isSource: boolean
   /**
-   * Whether doubtful differences count as errors. That applies when a backup without `selection` is compared with its
-   * source, because the old versions that wrote such backups could omit data silently.
+   * Whether inconclusive differences count as errors. True when an old-format backup (without `selection`) is compared
+   * with its source cluster, because old Ottla versions could silently omit data.
    */
   readonly isSuspect: boolean
   wallTime(): number
   onProgress(): void
 }
 
-/** Repeats `read` until all brokers have answered. After the timeout, it reports that and returns what it has. */
+/** Retries `read` until all brokers answer. On timeout, records a finding and returns the partial result. */
 export async function survey<T>(context: Context, subject: string, read: (survey: Survey) => Promise<T>) {
   const { client, findings, signal } = context
   let result: T | undefined

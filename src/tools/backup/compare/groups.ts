@@ -78,7 +78,7 @@ function checkContinuation({ findings, isSuspect }: Context, id: string, { name,
   if (saved !== undefined && saved > log.endOffset) {
     findings.add('wrong', `Group '${id}' has offset ${saved} in ${name}, but the saved log ends at ${log.endOffset}.`)
   }
-  // Kafka Streams deletes the records of its repartition topics only after it has committed their offsets.
+  // Kafka Streams purges only committed records of repartition topics, so the backup must have all others.
   const isPurged = name.startsWith(`${id}-`) && /-repartition-\d+$/.test(name)
   const next = saved ?? (isPurged ? 0 : log.startOffset)
   if (next >= log.startOffset) return

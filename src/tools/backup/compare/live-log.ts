@@ -37,7 +37,7 @@ export class LiveLog {
     this.#isCompacted = isCompacted
   }
 
-  /** The first batch that ends after `offset`. Null if `offset` has reached `limit` or the end of the log. */
+  /** Returns the first batch that ends after `offset`, or null once `offset` reaches `limit` or the log's end. */
   async peek(limit: number): Promise<Uint8Array | null> {
     while (this.offset < Math.min(limit, this.end)) {
       const size = batchSizeAt(this.#fetched, 0, this.#fetched.length)
@@ -82,7 +82,7 @@ export class LiveLog {
   }
 
   async #decode(batch: Uint8Array, start: number): Promise<LogEntry[]> {
-    // Skip decoding a batch that lies wholly ahead, as happens repeatedly in a gap left by compaction.
+    // Do not decode a batch that starts at or after `offset`. In a compaction gap, we see that batch repeatedly.
     return baseOffsetAt(batch, 0) >= this.offset ? [] : readEntries(batch, start, this.offset)
   }
 

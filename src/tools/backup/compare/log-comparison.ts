@@ -63,7 +63,7 @@ export class LogComparison {
     this.#live.keepAtMost(readAheadBytes)
   }
 
-  /** Completes `verdicts` after the last saved batch. */
+  /** Finishes the comparison and fills in `verdicts`. Call it after the last saved batch. */
   async finish(): Promise<void> {
     const live = this.#live
     live.fetchBytes = FETCH_BYTES_MAX
@@ -77,7 +77,7 @@ export class LogComparison {
     await this.#judgeEnd()
     await this.#judgeTable()
     const deletedEnd = Math.min(live.start, this.#end)
-    // A restore adds an ABORT marker for each open transaction.
+    // In a restored cluster, expect one extra ABORT marker for each transaction that was open.
     const end = this.#end + (this.#context.isSource ? 0 : (this.#parts.saved?.openTransactions.length ?? 0))
     const changes = [
       ...(deletedEnd > this.#start ? [`deleted ${offsetsText(this.#start, deletedEnd)}`] : []),
@@ -134,7 +134,10 @@ export class LogComparison {
     takeSavedBefore(limit)
   }
 
-  /** Turns a live COMMIT marker into ABORT if the backup lists it as late, unless it clearly predates the backup. */
+  /**
+   * Applies the backup's `lateCommits` to a live entry, turning COMMIT into ABORT. A marker that clearly predates the
+   * backup cannot be late, so it stays unchanged.
+   */
   #asAtBackup(live: LogEntry): LogEntry {
     const isLate = live.marker === 'COMMIT' && this.#lateCommits.has(live.record.offset) && !this.#isOld(live)
     return isLate ? { ...live, marker: 'ABORT' } : live
@@ -164,7 +167,7 @@ export class LogComparison {
     this.#table.endTransaction(producerId, marker === 'COMMIT' ? 'committed' : otherwise)
   }
 
-  /** Checks by its timestamp that the first record after the backup's end was written after the backup's time. */
+  /** Checks that the backup does not end too early: the first unsaved record must be newer than the backup. */
   async #judgeEnd(): Promise<void> {
     const { isSource, isSuspect } = this.#context
     const live = this.#live
@@ -202,8 +205,8 @@ export class LogComparison {
   }
 
   /**
-   * Reads the live log after the backup's end, and counts its offsets without a record. The cleaner may meanwhile drop
-   * a record in favour of one beyond the end of the scan, so a scan that finds gaps is followed by another.
+   * Scans the live log after the backup's end, and counts the offsets that compaction has removed. Scans again after
+   * finding new gaps, because a replacing record may have been appended after the scan began.
    */
   async #readLaterWrites(): Promise<{ gaps: number; isSettled: boolean }> {
     const live = this.#live

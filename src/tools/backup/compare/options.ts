@@ -22,7 +22,7 @@ const ABSENT: readonly number[] = [
   ErrorCode.INVALID_REQUEST,
 ]
 
-/** Reads the options of topics or groups. A refusal makes the comparison incomplete if `isNeeded(name)`. */
+/** Reads topic or group options. If those of a needed name are unreadable, the comparison is incomplete. */
 export async function readLiveOptions(
   { client, findings }: Context,
   kind: keyof typeof RESOURCES,

@@ -10,7 +10,7 @@ import { LiveLog } from './live-log.js'
 import { LogComparison } from './log-comparison.js'
 import type { TopicPair } from './topics.js'
 
-/** The read-ahead of all partitions together. It saves a fetch for each small chunk of the backup. */
+/** The total read-ahead across all partitions. Reading ahead avoids one fetch per small backup chunk. */
 const READ_AHEAD_BYTES = 64 * 1024 * 1024
 
 export async function compareRecords(

@@ -1,11 +1,11 @@
-/*
- * Finds the keys for which two copies of a compacted log give different tables.
+/**
+ * Finds the keys whose latest value differs between two copies of a compacted log.
  *
- * Either copy may lack records: the cluster has been cleaned since the backup, and its leader may now be a replica that
- * is cleaned less. That is harmless if a later record of the key follows. So a key is remembered from a record that
- * only one side has until the next record that both have, and equal logs need no memory.
+ * Either copy may lack records: the cluster may have compacted the log since the backup, or its new leader may have
+ * compacted less. A missing record is harmless if the key has a later record. So we start tracking a key at a record
+ * that only one copy has, and stop at the key's next record that both have. Equal logs need no memory.
  *
- * Only committed records count. A record waits in a queue until its transaction and all earlier ones have ended.
+ * Only committed records count. A record is queued until its transaction and all earlier ones have ended.
  */
 import { createHash } from 'node:crypto'
 import { entryOf } from '../../../base/lists.js'
@@ -16,7 +16,7 @@ export type RecordSide = 'backup' | 'cluster' | 'both'
 /** How a transaction has ended. 'later' means uncommitted in the backup, but possibly committed since. */
 export type CommitState = 'committed' | 'aborted' | 'later'
 
-/** How many more keys and waiting records all partitions together may remember. */
+/** The remaining memory budget shared by all partitions, counted in tracked keys and queued records. */
 export interface KeyBudget {
   left: number
 }
@@ -82,7 +82,7 @@ export class TableDifference {
     for (const producerId of this.#transactions.keys()) this.endTransaction(producerId, 'later')
   }
 
-  /** Adds a live record from after the backup's end, which explains why the key's saved value was compacted. */
+  /** Adds a record written after the backup. Compaction may then rightly have removed the key's saved value. */
   addLater({ record: { key }, marker }: LogEntry): void {
     if (key !== null && marker === null) this.#supersede(identify(key))
     this.#charge()

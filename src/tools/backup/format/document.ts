@@ -1,4 +1,4 @@
-/** Manifests and index pages are JSON in gzip, whose checksum covers all of the text. */
+/** Manifests and index pages are stored as gzipped JSON. The gzip checksum detects corruption. */
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import type { ObjectStore } from '../../../object-store/object-store.js'

@@ -1,7 +1,6 @@
 /**
- * The index tells which batches are in which data object. It is a tree of pages that later backups share, so a backup
- * writes only about what it adds. The index may still list chunks that its backup does not need, and their objects may
- * have been pruned.
+ * The index maps batches to data objects. It is a tree of pages shared with later backups, so each backup writes pages
+ * only for its new data. An index may still list obsolete chunks, whose objects may have been pruned.
  */
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
@@ -104,7 +103,7 @@ export async function* walkIndex(
   }
 }
 
-/** Keeps the object's chunks that reach beyond their log's entry in `startOffsets`. Null if none remains. */
+/** Drops the object's chunks that lie before their log's start offset. Returns null if no chunk remains. */
 export function neededPart(object: DataObject, startOffsets: ReadonlyMap<string, number>): DataObject | null {
   const chunks = object.chunks.filter(({ log, endOffset }) => endOffset > (startOffsets.get(log) ?? Infinity))
   return chunks.length === 0 ? null : { ...object, chunks }

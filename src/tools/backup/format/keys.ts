@@ -39,12 +39,12 @@ export function sequenceOf(id: string): number {
   return Number.parseInt(id, 10)
 }
 
-/** The random part of an id, which a run shares with the manifests that it publishes. */
+/** Extracts the random part of an id. A run and its manifests have the same random part. */
 export function runTokenOf(id: string): string {
   return id.split('-')[1]!
 }
 
-/** Whether the user's text is the id of the backup, or the number before its dash. */
+/** Whether `text` is the backup's full id or its sequence number. */
 export function isNamedBy({ id }: BackupName, text: string): boolean {
   return text === id || text === String(sequenceOf(id))
 }

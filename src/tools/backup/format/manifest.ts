@@ -15,7 +15,7 @@ const FORMAT = 'ottla-backup'
 
 export interface BackupManifest {
   readonly id: string
-  /** The moment that the backup shows, ms since 1970. All that was committed before it is in the backup. */
+  /** The snapshot time, in Unix ms. The backup contains everything that was committed before it. */
   readonly timeMs: number
   readonly completedMs: number
   /**
@@ -23,11 +23,11 @@ export interface BackupManifest {
    * logs for those of the source.
    */
   readonly clusterId: string
-  /** The flags that limited what was saved. Absent in old manifests, whose flags are unknown. */
+  /** The command-line flags that selected what to save. Absent in old manifests. */
   readonly selection?: SavedSelection
   /** The selected topics that the user may not read. The next backup asks for them again. */
   readonly refusedTopics?: readonly string[]
-  /** The sequence number of the latest `--full` backup on which this one builds (maybe itself), or 0. */
+  /** The sequence number of the latest `--full` backup among this one and its ancestors, or 0 if none. */
   readonly fullSequence?: number
   /** The largest producer id in the saved batches, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
@@ -104,11 +104,11 @@ export interface SavedPartition {
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When the copy was last complete, or when it began if it never was, in ms since 1970. */
+  /** When the copy was last complete, in Unix ms. Until its first completion, this is its start time. */
   readonly timeMs: number
   /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
   readonly isStale?: true
-  /** The first copy of this log has not reached the end of the partition yet. */
+  /** Set while the first copy of this log has not yet reached the partition's end. */
   readonly isUnfinished?: true
   /** The offsets of a stale partition in which the copy has skipped unreadable records. */
   readonly unread?: UnreadRange
@@ -127,11 +127,11 @@ export interface UnfinishedCopy {
   readonly producerIdMax: number
   /** The lowest `delete.retention.ms` seen since the partition was last complete. */
   readonly tombstoneMs: number
-  /** How long after the partition's `timeMs` the copy last met a compacted offset, or -1 if it met none. */
+  /** The time from the partition's `timeMs` until the copy last hit a compaction gap, or -1 if it hit none. */
   readonly holeAgeMs: number
   /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
   readonly needsLaterValues: boolean
-  /** A hash of the checksums and offsets of all copied batches. Null once the copy has been complete. */
+  /** A hash of the copied batches' checksums and offsets. Null after the first complete copy. */
   readonly digest: number | null
 }
 
@@ -149,7 +149,7 @@ export interface OpenTransaction {
 
 export interface SavedGroup {
   readonly id: string
-  /** classic, consumer, share or streams */
+  /** The group type: 'classic', 'consumer', 'share' or 'streams'. */
   readonly type: string
   /** The options that are set for the group itself. */
   readonly options: Readonly<Record<string, string>>
@@ -179,12 +179,12 @@ export interface SavedAcl {
 }
 
 export interface SavedQuota {
-  /** Names by entity type. The name of a default entity is null. */
+  /** Maps each entity type, such as 'user', to the entity's name, or to null for the default entity. */
   readonly entity: Readonly<Record<string, string | null>>
   readonly values: Readonly<Record<string, number>>
 }
 
-/** The backup was written by a later version of Ottla. */
+/** Thrown for a backup that was written by a newer version of Ottla. */
 export class NewerFormatError extends Error {}
 
 const UNFINISHED_COPY = recordOf<UnfinishedCopy>({
@@ -326,7 +326,7 @@ export async function* listSequences(store: ObjectStore, signal?: AbortSignal): 
   if (names.length > 0) yield names
 }
 
-/** The newest backup that `matches`, or null. */
+/** Finds the newest backup accepted by `matches`, or returns null. */
 export async function findBackup(
   store: ObjectStore,
   matches: (name: BackupName) => boolean,
@@ -336,7 +336,7 @@ export async function findBackup(
   return null
 }
 
-/** Caps a group's offset and delivery states at `endOffset`, so that it skips no new record after a restore. */
+/** Caps a group's offset and delivery states at `endOffset`, so the restored group skips no new records. */
 export function limitOffset(saved: SavedOffset, endOffset: number): SavedOffset {
   const deliveries = saved.deliveries
     ?.filter(({ firstOffset }) => firstOffset < endOffset)
@@ -348,7 +348,7 @@ export function limitOffset(saved: SavedOffset, endOffset: number): SavedOffset 
   }
 }
 
-/** Whether a share group may have acknowledged more records than the backup knows. */
+/** Whether this is a share group whose acknowledgements may be partly missing from the backup. */
 export function mayRedeliver({ type, offsets }: SavedGroup): boolean {
   return type === 'share' && offsets.some(({ deliveries }) => deliveries === undefined)
 }

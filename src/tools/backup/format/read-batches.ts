@@ -22,8 +22,8 @@ export interface SavedBatches {
 }
 
 /**
- * The batches of `manifest.topics`, which the caller may have narrowed. Partitions alternate, and the batches of each
- * come in the order of their offsets. Rejects with a StoreFailure that names a missing or damaged object.
+ * Yields the saved batches of `manifest.topics`, which the caller may have filtered. Partitions are interleaved, each
+ * in offset order. Rejects with a StoreFailure if an object is missing or damaged.
  */
 export async function* readBatches(
   store: ObjectStore,
@@ -82,7 +82,7 @@ export async function* neededObjects(
   }
 }
 
-/** Reads an object's chunks and verifies their checksums. It uses `buffer` if that is large enough. */
+/** Reads an object's chunks, into `buffer` if they fit, and verifies their checksums. */
 export async function readChunks(
   store: ObjectStore,
   object: DataObject,

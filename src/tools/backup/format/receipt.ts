@@ -1,6 +1,6 @@
 /**
- * A receipt describes one data object of a backup that has no manifest yet. It is written with its object, and has
- * the same number. With the receipts, the next backup continues an interrupted one. See interrupted-runs.ts.
+ * A receipt describes one data object of an unfinished backup. It is uploaded alongside the object, under the same
+ * number. Receipts let the next run resume an interrupted backup (see interrupted-runs.ts).
  */
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument } from './document.js'
@@ -23,7 +23,7 @@ export interface RunStart {
   readonly selection: SavedSelection
   /** The id of the backup on which the run builds, or null if the run copies everything. */
   readonly base: string | null
-  /** The `fullSequence` of the newest backup that had all of the run's topics, or null without such a backup. */
+  /** The `fullSequence` of the newest backup that covers the run's topics, or null if none does. */
   readonly fullSequence: number | null
   /** The interrupted run that this run continues, or null. */
   readonly parent: RunPrefix | null

@@ -1,4 +1,4 @@
-/** Checks that parsed JSON has a type. Unknown fields are allowed, so that a format version can gain optional ones. */
+/** Type guards for parsed JSON. They allow unknown fields, so that a format can gain optional fields. */
 
 export type Guard<T> = (value: unknown) => value is T
 

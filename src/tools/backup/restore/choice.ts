@@ -9,13 +9,13 @@ import { type BackupName, isNamedBy } from '../format/keys.js'
 import { type BackupManifest, readManifest } from '../format/manifest.js'
 import { isSelected, type TopicSelection } from '../source/selection.js'
 
-/** A wider backup is preferred to the newest only if it is at most this much older. Beyond that, the user chooses. */
+/** An older backup with more topics is chosen automatically only if it is within this time of the newest. */
 const OLDER_MS_MAX = 26 * 3_600_000
 /** How many earlier backups are searched for data that the chosen one lacks. */
 const COMPARED_BACKUPS_MAX = 20
 
 export interface BackupChoices {
-  /** The id of a backup, or the number before its dash. By default the newest one. */
+  /** The backup's full id or sequence number. Defaults to the newest backup. */
   readonly backup?: string | undefined
   /** The point in time to restore, in ms since 1970. */
   readonly atMs?: number | undefined
@@ -78,7 +78,7 @@ async function lookBack(
   let chosen = newest
   let elsewhere: string | null = null
   let count = 0
-  // Never go back past a backup of all topics: extra topics in earlier backups were deleted since.
+  // Never choose a backup older than an all-topics backup. Any extra topics in it have since been deleted.
   let hasSeenAll = false
   for await (const { name, manifest } of searchDepth(newest.manifest, wanted) === 0 ? [] : earlier) {
     if (++count > Math.min(searchDepth(chosen.manifest, wanted), hasSeenAll ? COMPARED_BACKUPS_MAX : Infinity)) break

@@ -20,7 +20,7 @@ export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [
   const wanted = new Map(
     Object.entries(cluster).filter(([name, text]) => names.has(name) && (!isGiven(name) || hasValue(node, name, text))),
   )
-  // Always restore min.insync.replicas as a cluster-wide default, because eligible leader replicas require one.
+  // Restore min.insync.replicas as a cluster-wide default, because eligible leader replicas require that.
   const minIsr = Number(
     isGiven(MIN_ISR) ? node.get(MIN_ISR) : (cluster[MIN_ISR] ?? ofFiles[MIN_ISR] ?? inheritedMinIsr),
   )

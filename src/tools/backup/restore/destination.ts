@@ -82,19 +82,19 @@ export class RestoreDirectories {
     })
   }
 
-  /** Throws if a directory has anything that an unfinished restore did not write. */
+  /** Throws unless each directory is empty or holds only leftovers of an unfinished restore. */
   expectNoData(): void {
     const paths = this.#outermost.filter(path => this.#real.exists(path))
     const unfinished = paths.flatMap(path => restoringClusterId(this.#real, path) ?? [])
     for (const path of paths) this.#expectNoDataIn(path, unfinished)
   }
 
-  /** Locks the directories, removes what an earlier attempt has left, and marks them. */
+  /** Locks the directories, deletes leftovers of earlier attempts, and marks the restore as unfinished. */
   begin(clusterId: string): void {
     const disk = this.#real
     for (const path of this.#outermost) this.#lock(path)
     this.expectNoData()
-    // Mark the directories that an interrupted restore had completed as unfinished again, before emptying any.
+    // An interrupted restore may have completed some directories. Mark them as unfinished before emptying any.
     for (const path of this.#outermost) {
       const completed = restoringClusterId(disk, path) === null ? readMetaProperties(disk, path) : null
       if (completed !== null) markRestoring(disk, path, completed.clusterId!)
@@ -148,7 +148,7 @@ export class RestoreDirectories {
     }
   }
 
-  /** Throws unless the folder has only log files. A name such as `backup-2025-01-31` also looks like a partition. */
+  /** Throws unless the folder has only log files. Its name proves nothing: `backup-2025` parses as a partition. */
   #expectOnlyLogsIn(path: string): void {
     for (const { name, isDirectory } of this.#entriesOf(path)) {
       const plain = name.replace(TEMPORARY, '')
@@ -160,7 +160,7 @@ export class RestoreDirectories {
     }
   }
 
-  /** Whether an unfinished restore has completed this directory, and no node has started with it since. */
+  /** Whether this directory was fully written by an interrupted restore, and never used by a node since. */
   #isUnused(path: string, unfinished: readonly string[]): boolean {
     const clusterId = readMetaProperties(this.#real, path)?.clusterId ?? ''
     return unfinished.includes(clusterId) && readCleanShutdown(this.#real, path)?.brokerEpoch === RESTORED_BROKER_EPOCH

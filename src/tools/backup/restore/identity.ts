@@ -1,10 +1,10 @@
 /**
- * Keeps two restores of one backup apart. Tiered storage reads and deletes objects by topic id, so two clusters with
- * equal ids and one bucket delete each other's records.
+ * Gives two restores of one backup different ids. Tiered storage finds objects by topic id, so two clusters with the
+ * same ids and the same bucket would delete each other's records.
  *
- * The machines of one restore must find the same ids without talking to each other. So the ids are a hash of all that
- * the machines have in common: the label, the plan, and the addresses of the controllers. If two restores are equal in
- * all of that, only the objects that the first one has uploaded can show it.
+ * The machines of one restore must agree on the ids without communicating. So the ids are a hash of their shared
+ * inputs: the label, the plan and the controller addresses. If two restores have identical inputs, we can detect the
+ * clash only by finding tiered objects that the first cluster has uploaded.
  */
 import { createHash } from 'node:crypto'
 import { mapConcurrently } from '../../../base/concurrency.js'
@@ -19,8 +19,8 @@ import type { Random } from '../../../runtime/ports.js'
 import type { RestoredTopic, RestorePlan } from './plan-types.js'
 
 /**
- * The controller addresses that are hashed into the new ids. The list is empty without tiered storage, so that nodes
- * may then name their controllers differently.
+ * Returns the controller addresses to hash into the new ids. Without tiered storage the list is empty, so the nodes
+ * need not spell the addresses identically.
  */
 export function controllerAddresses(config: BrokerConfig): string[] {
   if (tieringSettingsOf(config) === null) return []

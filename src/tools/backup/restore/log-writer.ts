@@ -11,7 +11,7 @@ const APPEND_BYTES_MAX = 1024 * 1024
 const APPEND_OFFSETS_MAX = 2 ** 30
 /** After this many bytes, a sync begins in the background, so that the device works while the next bytes are read. */
 const SYNC_BYTES = 16 * 1024 * 1024
-/** Segments are rolled by age at most this often within the retention. */
+/** Limits time-based segment rolling to this many segments per retention period. */
 const SEGMENTS_PER_RETENTION = 100
 const PRODUCER_EPOCH_MAX = 0x7fff
 
@@ -57,7 +57,7 @@ export class RestoredLogWriter {
     this.#producerId = plan.producerId
   }
 
-  /** Appends whole batches, and leaves out those from the planned end offset on. */
+  /** Appends whole batches, dropping any that extend past the planned end offset. */
   write(batches: Buffer): void {
     for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset; ) {
       this.#begin(baseOffsetAt(batches, at))
@@ -92,7 +92,7 @@ export class RestoredLogWriter {
     if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
   }
 
-  /** Finds where the append from `start` must end: where a segment may roll, or at a batch without records. */
+  /** Finds the end position of the next append. Appends stop at empty batches and where a segment may roll. */
   #endOfAppend(batches: Buffer, start: number): number {
     const { segmentBytes, segmentMs } = this.#first.config
     const bytesMax = Math.min(APPEND_BYTES_MAX, segmentBytes / 4)
@@ -122,8 +122,8 @@ export class RestoredLogWriter {
   }
 
   /**
-   * Extends a log whose last offsets have no record to `endOffset`, by appending a harmless ABORT marker. The marker
-   * has the timestamp of the previous batch, so that retention and lookups by time do not change.
+   * Pads the log up to `endOffset` with a harmless ABORT marker, for logs whose last offsets have no records. The
+   * marker reuses the previous batch's timestamp, so retention and timestamp lookups are unaffected.
    */
   #fillUpTo(endOffset: number): void {
     const marker = buildEndTransactionMarker({
@@ -146,7 +146,7 @@ export class RestoredLogWriter {
       const marker = buildEndTransactionMarker({
         type: 'ABORT',
         producerId,
-        // The higher epoch fences the producer, if it is still running.
+        // Bump the epoch to fence the producer, in case it is still running.
         producerEpoch: Math.min(producerEpoch + 1, PRODUCER_EPOCH_MAX),
         coordinatorEpoch: Math.max(coordinatorEpoch, 0),
         timestamp: this.#timeMs,

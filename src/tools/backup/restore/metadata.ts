@@ -28,7 +28,7 @@ import type { Changes, RestoredBroker, RestoredTopic } from './plan-types.js'
 
 /** The epoch of a restored broker. Its first registration gives it a higher epoch. */
 export const RESTORED_BROKER_EPOCH = 0
-/** New producer ids skip this many, because running producers may have got ids after the backup. */
+/** The gap before the first new producer id. It skips ids that the old cluster issued after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
 
 /** An id that no producer of the old or the new cluster has. */
@@ -56,7 +56,7 @@ export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): Metada
       isr: [],
       removingReplicas: [],
       addingReplicas: [],
-      // With min.insync.replicas=1, a leader commits alone, so only one replica may be eligible.
+      // With min.insync.replicas=1, list only one eligible leader, because it can commit without the others.
       elr: minInsyncReplicas > 1 ? replicas : replicas.slice(0, 1),
       lastKnownElr: [],
       leader: NO_LEADER,

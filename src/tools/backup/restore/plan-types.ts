@@ -32,19 +32,19 @@ export interface RestoredBroker {
 }
 
 /**
- * The whole new cluster. It follows from the backup and the choices of the user alone, never from the clock or from
- * chance, so that nodes on different machines arrive at the same plan and write the same bytes.
+ * Describes the whole restored cluster. The plan depends only on the backup and the user's choices, never on time or
+ * randomness. So nodes on different machines compute the same plan and write the same bytes.
  */
 export interface RestorePlan {
   readonly clusterId: string
   /** The time of the records that the restore adds, ms since 1970. */
   readonly timeMs: number
-  /** The producer of the markers that the restore adds outside of transactions. */
+  /** The producer id for restore-generated markers that belong to no transaction. */
   readonly producerId: number
   /** The dynamic defaults of the cluster. */
   readonly defaults: ConfigMap
   readonly topics: readonly RestoredTopic[]
-  /** All metadata except the features. */
+  /** All metadata records except the feature levels. */
   readonly records: readonly MetadataRecord[]
 }
 

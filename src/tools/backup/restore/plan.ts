@@ -51,8 +51,8 @@ export interface PlanChoices {
 }
 
 /**
- * Plans the restored cluster, whose nodes have the options `node`. All topics get new ids, so that the new cluster
- * never touches the tiered objects of the old one, even in the same bucket.
+ * Plans the restored cluster. `node` is the config of its nodes. All topics get new ids, so that the new cluster never
+ * touches the old cluster's tiered objects, even in the same bucket.
  */
 export function planRestore(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
   const { manifest, timeMs } = source
@@ -88,7 +88,7 @@ function hashAll(values: readonly unknown[]): string {
   return uuidOfHash(hash.digest())
 }
 
-/** Plans the topics without their replicas, and the records of all other metadata. */
+/** Plans the topics and all other metadata records, but does not place replicas yet. */
 function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices, random: Random) {
   const { manifest, timeMs } = source
   const brokers = sortedBy(choices.brokers, ({ id }) => id)

@@ -17,15 +17,15 @@ import type { RestorePlan } from './plan-types.js'
 import { noteTimestamp, readSource, type Source } from './source.js'
 import { checkNodes, type LocalNode, writeNodes } from './write-nodes.js'
 
-/** Records that retention deletes within this time count as expiring, because the nodes may not start at once. */
+/** How far to look ahead when warning about expiring records, since the nodes may not start immediately. */
 const EXPIRY_MARGIN_MS = 3_600_000
 
 export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly store: ObjectStore
   readonly disk: Disk
-  /** The nodes whose directories are written. The plan uses the options of the first. */
+  /** The nodes to restore. Planning uses the first node's config. */
   readonly nodes: readonly LocalNode[]
-  /** Whether the user has chosen the label for a restore on several machines. It is then checked for reuse. */
+  /** Whether several machines share a user-chosen label. If so, we check that it was not used before. */
   readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined
@@ -70,7 +70,7 @@ export class Restore {
     return this.#source.manifest
   }
 
-  /** The bytes that these nodes will hold. With 'partitions', several replicas of a partition count once. */
+  /** Sums the bytes that these nodes will hold, counting either every replica or each partition once. */
   bytesOf(nodeIds: readonly number[], counting: 'replicas' | 'partitions'): number {
     const ofTopics = this.plan.topics.map(({ partitions, replicas }) =>
       partitions.map(({ bytes }, index) => {
@@ -81,7 +81,7 @@ export class Restore {
     return sum(ofTopics.map(sum))
   }
 
-  /** The topics that will lose records to retention soon after the start. Before `run`, it may miss some. */
+  /** Lists the topics that retention will trim soon after startup. The list may be incomplete before `run`. */
   expiringTopics(nowMs: number): string[] {
     const expiring = this.plan.topics.filter(({ name, options, partitions }) => {
       const { cleanupPolicy, retentionMs, retentionBytes } = topicConfigOf(this.#broker, options)

@@ -1,4 +1,4 @@
-/** Chooses what to restore: one of the backups, some of its topics, and perhaps an earlier end. */
+/** Chooses what to restore: the backup, the topics, and optionally an earlier point in time. */
 import { Failure, suggestion } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'

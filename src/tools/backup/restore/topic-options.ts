@@ -75,8 +75,9 @@ export function adaptSubscriptionOptions(name: string, options: Readonly<Record<
 }
 
 /**
- * Chooses the old broker defaults that become options of the topic, because the new defaults differ. Apart from
- * ALWAYS_KEPT, it skips Kafka's built-in defaults, and a min.insync.replicas below the new one.
+ * Selects the old broker defaults to pin as topic options, because the new cluster's defaults differ. ALWAYS_KEPT
+ * options are always pinned. Others are pinned only if the old cluster had overridden Kafka's default.
+ * min.insync.replicas is never pinned below the new default.
  */
 function keptDefaults({ options, inherited }: SavedTopic, broker: BrokerConfig, note: (change: string) => void) {
   return Object.entries(inherited).filter(([name, value]) => {

@@ -54,7 +54,7 @@ async function findHidden(
 /** How many brokers are asked. With two, at least one differs from the client's usual broker. */
 const WITNESSES = 2
 
-/** Lists the topics on several brokers, because one that is cut off from the controller lacks new topics. */
+/** Lists the topics on several brokers, because a broker cut off from the controller misses new topics. */
 export class TopicWitnesses {
   readonly #client: Client
   readonly #unreachable = new Set<number>()

@@ -26,8 +26,8 @@ interface Listing {
 }
 
 /**
- * Reads the options that belong to no topic. `groups` is null if the backup saves none. The result has the groups that
- * have offsets or options.
+ * Reads the options of brokers, groups and client metrics subscriptions. Pass null for `groups` to skip groups.
+ * Otherwise the result includes every group that has offsets or options.
  */
 export async function readClusterOptions(
   client: Client,

@@ -13,7 +13,7 @@ export class Coordinators {
   /** The producers whose transactions may be split. If there are none, no request is sent. */
   #doubtful: readonly number[]
   readonly #committing = new Set<number>()
-  /** True until one round of requests has reached all coordinators. */
+  /** Whether a coordinator may be unavailable. True until one round of requests has reached them all. */
   #isSomeAway = true
 
   constructor(client: Client, doubtful: readonly number[]) {
@@ -21,7 +21,7 @@ export class Coordinators {
     this.#doubtful = unique(doubtful)
   }
 
-  /** Whether there is a sign that the open transaction of a producer has COMMIT markers in other partitions. */
+  /** Whether the producer's open transaction may already have COMMIT markers in other partitions. */
   mayBeCommitting(producerId: number): boolean {
     return this.#isSomeAway || this.#committing.has(producerId)
   }
@@ -30,7 +30,7 @@ export class Coordinators {
     if (this.#doubtful.length === 0) return
     const client = this.#client
     const { brokers } = await client.metadata([])
-    // Ask for the doubtful producers in any state, and for all open transactions.
+    // List the transactions of the `#doubtful` producers in any state, plus all open transactions.
     const requests = [
       { stateFilters: [], producerIdFilters: this.#doubtful },
       { stateFilters: OPEN_STATES, producerIdFilters: [] },

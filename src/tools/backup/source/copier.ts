@@ -15,7 +15,7 @@ import { OFFSETS_TOPIC } from './selection.js'
 import { skipUnreadable } from './unreadable.js'
 
 const MIB = 1024 * 1024
-/** The total size of fetch responses, divided among the leaders: 1 to 4 MiB each, with two in memory at once. */
+/** The fetch size budget, split among the leaders (1 to 4 MiB each). Each has up to two responses in memory. */
 const RESPONSES_BYTES = 32 * MIB
 const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
@@ -39,11 +39,11 @@ export interface CopierParts {
   onProgress(): void
 }
 
-/** Fetches partitions up to their targets. It reads uncommitted records, so an open transaction holds nothing back. */
+/** Copies partitions up to their target offsets. Uses read_uncommitted, so open transactions do not block it. */
 export class Copier {
   readonly #parts: CopierParts
   readonly #chunks: HeldChunks
-  /** Counts each partition's consecutive empty fetches, when it was first in the request. */
+  /** The consecutive empty fetches per partition. A fetch counts only for its first partition. */
   readonly #emptyFetches = new WeakMap<LogCopy, number>()
   readonly #mismatches = new Map<LogCopy, number>()
   readonly #volatileTopics = new Set<string>()
@@ -82,7 +82,7 @@ export class Copier {
     return this.#copy(logs, (log, taken) => this.#chunks.hold(log, taken))
   }
 
-  /** Copies the partitions with short-lived records ahead of a snapshot, which then has little left to fetch. */
+  /** Pre-copies the partitions with short-lived records, so that the snapshot has little left to fetch. */
   async catchUp(): Promise<void> {
     const logs = this.volatileLogs
     for (let count = 0; count < CATCH_UPS_MAX; count++) {
@@ -199,8 +199,8 @@ export class Copier {
   }
 
   /**
-   * Sends the next fetch, or returns null if the queue is empty. A partition stays first in the request until it is
-   * done, because only the first may exceed the size limits or, with Kafka, be read from tiered storage.
+   * Sends the next fetch, or returns null if the queue is empty. The same partition stays first in each request until
+   * it is done. Only the first partition may exceed the size limits, and Kafka reads only that one from tiered storage.
    */
   #fetch(queue: ReadonlySet<LogCopy>) {
     const asked: LogCopy[] = []
@@ -235,11 +235,11 @@ export class Copier {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
-    // Empty responses prove the end only for a compacted topic. In others, tiered storage may just be slow.
+    // Treat empty responses as the log's end only in a compacted topic. Otherwise tiered storage may just be slow.
     const policy = this.#parts.partitions.topicOf(log)
     const isCompacted = { ...policy?.inherited, ...policy?.options }['cleanup.policy']?.includes('compact')
     const isAtEnd = isCompacted && records.length === 0 && highWatermark >= log.target
-    // The log now ends before the target, as after an unclean election.
+    // Detect a log that now ends before the target offset, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
     if (!isAtEnd && !isLost) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
     this.#emptyFetches.delete(log)
@@ -265,7 +265,7 @@ export class Copier {
   }
 }
 
-/** Reports the records between the end of a saved log and the start offset that the source has now. */
+/** Reports records that the cluster deleted before they were backed up: `savedEnd` up to `startOffset`. */
 export function reportUnsaved(report: BackupReport, id: TopicPartition, savedEnd: number, startOffset: number): void {
   if (startOffset <= savedEnd || REPARTITION_TOPIC.test(id.topic)) return
   report.problem(`${nameOf(id)}: offsets ${savedEnd} to ${startOffset - 1} were deleted before they were saved.`)

@@ -1,4 +1,4 @@
-/** The options of topics, groups and client metrics subscriptions. */
+/** Reads the options of topics, groups and client metrics subscriptions. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../../base/lists.js'
@@ -32,7 +32,7 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
       return results
     })
     for (const { errorCode, resourceName, configs } of results) {
-      // Brokers before Kafka 4.0 do not know the options of groups.
+      // Skip deleted resources. Also skip INVALID_REQUEST, which Kafka before 4.0 returns for group options.
       if (GONE.includes(errorCode) || errorCode === ErrorCode.INVALID_REQUEST) continue
       if (errorCode !== ErrorCode.NONE) {
         refusals.set(resourceName, `The options of ${kind} '${resourceName}' cannot be read: ${errorName(errorCode)}.`)

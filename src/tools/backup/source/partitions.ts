@@ -30,7 +30,7 @@ type TopicMetadata = ClusterMetadata['topics'][number]
 
 /** The selected partitions of a cluster and their leaders, during one backup. */
 export class Partitions {
-  /** Partitions that could not be read until the timeout, with the reason. */
+  /** The partitions that stayed unreadable until the timeout, each with the reason. */
   readonly unavailable = new Map<LogCopy, string>()
   /** Topics that the user may describe, but not read. */
   readonly forbidden = new Set<string>()
@@ -42,7 +42,7 @@ export class Partitions {
   readonly #report: BackupReport
   readonly #mark: MarkState
   readonly #previous: ReadonlyMap<string, SavedTopic>
-  /** Every copy of this run, so that a partition keeps its copy even if stale metadata hides it for a while. */
+  /** Caches this run's `LogCopy` objects, so that progress survives if stale metadata omits a partition. */
   readonly #copies = new Map<string, LogCopy>()
   /** The partitions that have timed out, with their last error codes. They are retried if their leader changes. */
   readonly #timedOut = new Map<LogCopy, number>()
@@ -78,7 +78,7 @@ export class Partitions {
     return new Set(this.#metadata.keys())
   }
 
-  /** Finds the selected topics whose partitions we lack, among those that are `listed` or have a metadata error. */
+  /** Lists selected topics with undiscovered partitions. Checks `listed` and topics with metadata errors. */
   findMissing(listed: readonly TopicMetadata[]): string[] {
     const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const missing = [...listed, ...failed].filter(one => {
@@ -108,7 +108,7 @@ export class Partitions {
     return found !== undefined && idOf(found) === knownTopicId && partition < found.partitions.length
   }
 
-  /** New copies of the partitions of `__consumer_offsets`, or null if the user may not read it. */
+  /** Creates a `LogCopy` for each `__consumer_offsets` partition. Returns null without read permission. */
   async offsetLogs(): Promise<LogCopy[] | null> {
     const [topic] = (await this.client.metadata([OFFSETS_TOPIC])).topics
     if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
@@ -152,8 +152,9 @@ export class Partitions {
   }
 
   /**
-   * Calls `visit` with the partitions of each leader, and retries those that it passes to `fail`. A permanent error or
-   * the timeout makes a partition unavailable. `visit` resolves with true after progress, which restarts the timeout.
+   * Calls `visit` once per leader with that leader's partitions. Partitions that `visit` passes to `fail` are retried.
+   * A permanent error or a timeout marks a partition as unavailable. `visit` returns true if it made progress, which
+   * restarts the timeout.
    */
   async atLeaders(
     logs: readonly LogCopy[],
@@ -259,7 +260,8 @@ export class Partitions {
         copy.lifetime = lifetimeOf(current)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
         copy.needsCheck = this.#mark === 'missing'
-        // Without a mark, suspect a rollback, except for first copies: interrupted runs never write a mark.
+        // Suspect a cluster rollback unless we found the base backup's mark. If the mark's state is unknown, exempt
+        // first copies, because interrupted runs never write a mark.
         copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
         return copy
       })

@@ -1,4 +1,4 @@
-/** ACLs, quotas, and the names of SCRAM users. */
+/** Reads the cluster's ACLs, quotas and SCRAM user names for a backup. */
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { findAcls } from '../../../kafka-client/admin/acls.js'
 import { allQuotas } from '../../../kafka-client/admin/quotas.js'

@@ -33,7 +33,7 @@ import type { BackupReport } from './report.js'
 
 /** The most records to read from `__share_group_state`. More would delay the snapshot too much. */
 const STATE_RECORDS_MAX = 500_000
-/** How often to ask for a missing lag. Brokers omit it for a leaderless partition, and before Kafka 4.2. */
+/** The maximum attempts to read the lag. Brokers omit it for leaderless partitions, and before Kafka 4.2. */
 const LAG_READINGS_MAX = 3
 
 /** Adds the delivery states to the offsets of share groups, as far as they can be read. */
@@ -123,8 +123,8 @@ async function readStates(client: Client, keys: ReadonlySet<string>, partitionCo
 }
 
 /**
- * Uses the lag to detect share groups that have finished all of their records, or none. The broker does not report the
- * end offset behind its lag, so the ends are read before and after.
+ * Uses the lag to detect share groups that have finished all of their records, or none. The broker does not say which
+ * end offset it used for the lag, so we read the end offsets both before and after the lag.
  */
 async function applyLags(partitions: Partitions, all: readonly SavedGroup[]): Promise<readonly SavedGroup[]> {
   let groups = all

@@ -1,14 +1,15 @@
-/*
- * Saves the records and groups of a cluster as of one moment. An attempt reads the log start offsets and the groups,
- * samples the high watermarks, reads the topics and their options, copies up to the last sample, and looks for a cut.
+/**
+ * Saves a point-in-time snapshot of a cluster's records and groups. Each attempt reads the log start offsets and the
+ * groups, samples the high watermarks, reads the topics and their options, and copies up to the last sample. It then
+ * looks for a cut: a choice of committed transactions that splits none.
  *
- * The source goes on meanwhile, and may remove what it had at that moment: by DeleteRecords, retention, compaction,
- * truncation, or the deletion of a topic. Then another attempt follows, as it does if the cut is not proven. Each
- * attempt copies only what is new, so later ones are short.
+ * Meanwhile the cluster may remove data of the snapshot, by DeleteRecords, retention, compaction, truncation or topic
+ * deletion. In that case, or if the cut is not proven, we make another attempt. Each attempt copies only new records,
+ * so later attempts are short.
  *
- * That is not enough for volatile partitions, whose records live for less time than even a short attempt spends on a
- * slow store. They are copied just before the moment, between the samples, and right after them, into memory. Their
- * records need to live only for a few round trips.
+ * With a slow store, the records of some "volatile" partitions are deleted before even a short attempt ends. We copy
+ * those partitions into memory just before, between and right after the samples. Their records then need to survive for
+ * only a few round trips.
  */
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { unique } from '../../../base/lists.js'
@@ -39,7 +40,7 @@ const SERIES = [
   { samples: 96, pauseMs: 10 },
   { samples: 192, pauseMs: 10 },
 ] as const
-/** The time limit for the samples of one attempt, which are slow in large or distant clusters. */
+/** The time limit for one attempt's high-watermark sampling, which is slow in large or distant clusters. */
 const SERIES_MS_MAX = 10_000
 const ATTEMPTS_MAX = 12
 /** The most records to replay from `__consumer_offsets`. A hanging transaction can make its tail very long. */
@@ -139,7 +140,7 @@ export class SourceSnapshotter {
     for (const sentence of losses) report.problem(sentence)
     reportCut(cut, coordinators, report)
     const hasExactOffsets = hasAllCommits && cut.isCausal
-    // A new partition has only one sample, so it fits into the snapshot only if it has no transactions.
+    // Accept a new partition only if it has no transactions, because one sample is too few to keep them whole.
     const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
     return {
       snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
@@ -153,7 +154,7 @@ export class SourceSnapshotter {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
-    // The offsets topic may use zstd. If that cannot be loaded, the saved offsets are marked as inexact.
+    // Load zstd for the offsets topic. Ignore a failure, which at worst marks the saved offsets as inexact.
     await loadCompression('zstd').catch(() => {})
     const stable = await partitions.offsets(logs, LATEST, true)
     let count = 0
@@ -183,8 +184,9 @@ export class SourceSnapshotter {
   }
 
   /**
-   * Samples and returns the partitions created during the attempt, which may hold the output of consumed records.
-   * `_schemas` is sampled last, so that the backup has the schema of every saved record.
+   * Samples and returns the partitions created during this attempt. The backup needs them, because an application may
+   * have written results there before committing its input offsets. `_schemas` is sampled last, so that the backup has
+   * the schema of every saved record.
    */
   async #sampleLatecomers(known: readonly LogCopy[], lastSlot: number): Promise<LogCopy[]> {
     const added = await this.#parts.partitions.rediscover(known)
@@ -198,7 +200,7 @@ export class SourceSnapshotter {
   }
 }
 
-/** Describes the data that the source has removed or hidden during an attempt, in messages for the user. */
+/** Builds user-facing messages about data that the cluster removed or hid during a snapshot attempt. */
 function describeLosses(
   logs: readonly LogCopy[],
   deleted: readonly LogCopy[],
