@@ -1,4 +1,4 @@
-/** Exponential back-off. It uses no clock and no random numbers, so machines can use it too. */
+/** Exponential back-off. It uses no clock or randomness, so deterministic state machines can use it too. */
 import type { Millis } from '../runtime/ports.js'
 
 /** The pauses between attempts. Each pause is `factor` times as long as the previous pause, up to `maxMs`. */
@@ -16,7 +16,7 @@ export function steadily(pauseMs: Millis): BackOffPolicy {
   return { firstMs: pauseMs, factor: 1, maxMs: pauseMs }
 }
 
-/** Computes the next pause for a caller that counts its attempts itself. */
+/** Computes the next back-off delay, for callers that keep their own attempt count. */
 export function backOffMs({ firstMs, factor, maxMs }: BackOffPolicy, earlierPauses: number): Millis {
   return Math.min(firstMs * factor ** earlierPauses, maxMs)
 }

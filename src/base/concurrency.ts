@@ -14,7 +14,7 @@ export async function allFinished<T>(promises: readonly Promise<T>[]): Promise<T
   return Promise.all(promises)
 }
 
-/** Maps items in parallel groups. If an item fails, it rejects after the rest of that group has settled. */
+/** Maps items concurrently, one batch at a time. After a failure, it waits for the current batch and then rejects. */
 export async function mapConcurrently<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
   for (let at = 0; at < items.length; at += CONCURRENT_MAX) {

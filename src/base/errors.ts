@@ -1,7 +1,7 @@
 /**
- * The errors that the library exports. Their classes and codes are stable; their messages may change.
- * A wrong argument gives a TypeError or a RangeError instead. Three classes keep the name 'Error', because released
- * programs match texts such as "Error: options: …".
+ * The errors that the library exports. Their classes and codes are stable; their messages may change. An invalid
+ * argument throws a TypeError or a RangeError instead. Three classes leave `name` as 'Error', because existing programs
+ * match on text such as "Error: options: …".
  */
 
 /** The options of a node are invalid. The message has one line for each problem. */
@@ -14,7 +14,7 @@ export class StartError extends Error {
   readonly code = 'OTTLA_START'
 }
 
-/** A test control cannot be used with this broker, or cannot be used right now. Nothing has changed. */
+/** Thrown when a test control is not supported by this broker, or not in its current state. Nothing was changed. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError'
   readonly code = 'OTTLA_REFUSED'

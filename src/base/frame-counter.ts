@@ -1,6 +1,6 @@
 /** Counts the frames of a stream without keeping them. Each frame begins with its size in four bytes. */
 export class FrameCounter {
-  /** The number of frames of which at least one byte has passed. */
+  /** The number of frames seen so far, including a partial one. */
   begun = 0
   #sizeBytes = 0
   #remaining = 0

@@ -3,7 +3,7 @@ export class FrameSizeReader {
   /** Whether the last `read` completed a size field. Only then is `size` valid. */
   isComplete = false
   size = 0
-  /** The number of bytes of an incomplete field that were read so far: 0 to 3. */
+  /** How many bytes of an incomplete size field have been read: 0 to 3. */
   #bytes = 0
 
   /** Reads as much of the field as `buffer[at, end)` has, and returns the position after that. */

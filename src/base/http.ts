@@ -1,8 +1,8 @@
-/** The parts of HTTP that the servers of a node share with the clients of a schema registry. */
+/** HTTP definitions shared by the node's servers and the schema registry clients. */
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
-/** A request that cannot be served. The client gets `{ "error": message }`. */
+/** The error for a request that cannot be served. The client gets `{ "error": message }`. */
 export class HttpError extends Error {
   override readonly name = 'HttpError'
   readonly status: number

@@ -65,7 +65,7 @@ export function hashMapCapacity(size: number): number {
   return capacity
 }
 
-/** The slot of an item in a HashMap. Iteration goes from slot to slot. */
+/** Returns the bucket index of a hash in a Java HashMap. Java iterates in bucket order. */
 export function hashMapSlot(hash: number, capacity: number): number {
   return spread(hash) & (capacity - 1)
 }

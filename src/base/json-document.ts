@@ -2,10 +2,10 @@ import { DEPTH_MAX, DocumentError, type ParsedDocument } from './document.js'
 import { compact, JsonScanner } from './json-scanner.js'
 import type { Path } from './place.js'
 
-/** Whether to keep the value at a path as JSON text. `first` is its first character. It is not asked for null. */
+/** Whether to keep the value at `path` as JSON text. `first` is the value's first character. Not called for null. */
 export type IsVerbatim = (path: Path, first: string | undefined) => boolean
 
-/** Called for each value of the result before any is built. It may throw to refuse a document that is too large. */
+/** Called for each value during the syntax check, before parsing. It may throw to reject an oversized document. */
 type OnValue = (isContainer: boolean) => void
 
 /**
@@ -21,7 +21,7 @@ export function parseJsonDocument(text: string, isVerbatim: IsVerbatim, onValue?
   }
 }
 
-/** Checks the syntax, finds the offset of one path, and quotes verbatim values. */
+/** Validates JSON syntax. It also finds the offset of the `wanted` path, and turns verbatim values into strings. */
 class DocumentChecker {
   readonly #scanner: JsonScanner
   readonly #wanted: Path

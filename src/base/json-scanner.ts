@@ -1,7 +1,7 @@
 /**
- * The tokens of JSON, for code that needs what `JSON.parse` hides: positions, the digits of numbers, or repeated names.
- * `JsonScanner` validates each token. The functions after it only skip strings, which is faster if the text is
- * validated elsewhere.
+ * A JSON tokenizer, for code that needs what `JSON.parse` hides: positions, exact digits, or duplicate names.
+ * `JsonScanner` validates each token. The standalone functions below recognize only string boundaries; they are faster,
+ * but the text must be validated elsewhere.
  */
 const SPACE = 0x20
 const QUOTE = 0x22
@@ -14,7 +14,7 @@ const BACKSLASH = 0x5c
 const SMALL_E = 0x65
 const OPEN = 0x7b
 const CLOSE = 0x7d
-/** Setting this bit turns E into e, and [ and ] into { and }. */
+/** The ASCII case bit. Setting it maps `E` to `e`, and square brackets to braces. */
 const CASE_BIT = 0x20
 
 const LINE_COMMENT = /\/\/[^\r\n]*/y
@@ -75,7 +75,7 @@ export class JsonScanner {
     return true
   }
 
-  /** Skips the string that begins at the current offset. If it is invalid, returns false and stops at the mistake. */
+  /** Skips the string at the current offset. For an invalid string, it stops at the error and returns false. */
   takeString(): boolean {
     return this.#takeShortString(this.at + 1) || this.#takeRestOfString()
   }
@@ -170,7 +170,7 @@ export function compact(json: string, respell?: (string: string) => string): str
     copied = end
     if (piece === '' || ++pieces % PIECES_PER_JOIN !== 0) recent += piece
     else {
-      // `+=` keeps each piece as an object, and millions of them would exhaust the heap. `join` makes one flat string.
+      // Flatten with `join`. `+=` alone keeps each piece as an object, and millions would exhaust the heap.
       flat += [recent, piece].join('')
       recent = ''
     }

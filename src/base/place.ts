@@ -7,7 +7,7 @@ export type Path = readonly (string | number)[]
 const SHOWN_LENGTH_MAX = 250
 const LISTED_MAX = 20
 
-/** The location of a value in arguments or a file. Its checks throw a TypeError that names only the location. */
+/** A value's location in arguments or a file. A failed check throws a TypeError with the location, not the value. */
 export class Place {
   readonly #path: Path
   readonly #locate: ((path: Path) => string) | null

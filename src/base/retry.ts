@@ -6,7 +6,7 @@ import { BackOff, type BackOffPolicy, steadily } from './back-off.js'
 
 /** The time that is left for some work. Several retries can share it. */
 export class Deadline {
-  /** The clock for the deadline. Null means real time, in which pauses keep the process alive. */
+  /** The deadline's clock, or null for real time. Real-time pauses keep the process alive. */
   readonly clock: Clock | null
   readonly #timeoutMs: Millis
   #at: Millis = 0
@@ -34,7 +34,7 @@ export interface RetryPolicy {
   readonly backOff: BackOffPolicy
   /** Whether another attempt may succeed after this error. */
   isTemporary(error: unknown): boolean
-  /** By default, only the deadline limits the attempts. */
+  /** The maximum number of attempts. By default, only the deadline limits them. */
   readonly attemptsMax?: number
   /** Ends a pause early. No attempt starts after the abort. */
   readonly signal?: AbortSignal | undefined
@@ -57,7 +57,7 @@ export class Retry {
     this.#backOff = new BackOff(policy.backOff)
   }
 
-  /** Repeats `attempt` until it succeeds. It does not interrupt an attempt, so each must limit its own time. */
+  /** Repeats `attempt` until it succeeds. Attempts are never interrupted, so each needs its own timeout. */
   async run<T>(attempt: (isRepeated: boolean) => T | Promise<T>): Promise<T> {
     for (let isRepeated = false; ; isRepeated = true) {
       this.#policy.signal?.throwIfAborted()
@@ -69,7 +69,7 @@ export class Retry {
     }
   }
 
-  /** Like `run`, but resolves with false instead of giving up. */
+  /** Like `run`, but resolves with false instead of throwing when it gives up. */
   async succeeds(attempt: (isRepeated: boolean) => unknown): Promise<boolean> {
     try {
       await this.run(attempt)

@@ -9,8 +9,8 @@ const KEPT_MAX = 32
 const KEPT_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * Reuses buffers. The operating system provides a new buffer of 128 KiB or more page by page, which takes longer than
- * reading the bytes into it.
+ * A pool of reusable buffers. A fresh buffer of 128 KiB or more takes a page fault on every page, which costs more than
+ * reading the data into it.
  */
 export class BufferPool {
   readonly #free: Buffer[][] = Array.from({ length: CLASSES }, () => [])
@@ -28,7 +28,7 @@ export class BufferPool {
     return buffer
   }
 
-  /** Takes a buffer back. Nothing else may refer to it. */
+  /** Returns a buffer to the pool. The caller must not keep any reference to it. */
   give(buffer: Buffer): void {
     const index = classOf(buffer.length)
     if (index >= CLASSES || buffer.length !== capacityOf(index)) return

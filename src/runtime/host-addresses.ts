@@ -28,12 +28,11 @@ interface Name {
 }
 
 /**
- * The addresses of host names, for new connections.
+ * Resolves host names for new connections.
  *
- * Every use of a name asks the name service, so a changed address is followed at once. But only one lookup per name
- * runs at a time, however often a dead peer is tried again. If the name service is slow or fails, the last good
- * addresses are used. They are forgotten when it answers that the name does not exist, because a container platform
- * gives the address to another host then.
+ * Every call queries DNS, so an address change takes effect at once. Only one lookup per name runs at a time, however
+ * often a dead peer is retried. If DNS is slow or fails, the last known addresses are used. If DNS says that the name
+ * does not exist, those addresses are dropped, because a container platform may reassign them to another host.
  */
 export class HostAddresses {
   readonly #clock: Clock

@@ -8,5 +8,5 @@ export interface Machine<Event, Effect> {
   readonly deadline: Millis
 }
 
-/** Identifies a waiting request. A number, because machines contain no promises. */
+/** Identifies a waiting request. State machines use this number because they cannot hold promises. */
 export type Ticket = number

@@ -1,8 +1,8 @@
 import type { Clock } from './ports.js'
 
 /**
- * A bounded queue that delivers messages in batches: the messages of one turn of the event loop are delivered together
- * in a later turn, in order. So they share the cost of a batch, such as one append and one sync.
+ * A bounded queue that delivers messages in batches. Messages posted in one event loop turn are delivered together, in
+ * order, in a later turn. This amortizes per-batch costs such as an append and a sync.
  */
 export class Mailbox<Message> {
   readonly #clock: Clock

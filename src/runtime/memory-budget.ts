@@ -43,7 +43,7 @@ export class MemoryBudget {
     return Math.max(0, this.#consumersMax - this.#used)
   }
 
-  /** Whether the first waiter needs more than is available. */
+  /** Whether the first waiter needs more memory than is available. */
   get isShort(): boolean {
     const [first] = this.#waiting.values()
     if (first !== undefined && this.#used + first > this.bytesMax) return true
@@ -90,8 +90,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Wakes the first waiter if the bytes that it needs are available. The waiter takes them and then calls `pass`
-   * itself. So waiters wake one by one, and nobody overtakes a waiter that needs much.
+   * Wakes the first waiter if enough memory is free for it. That waiter takes its memory and then calls `pass` again.
+   * Waiters thus wake in order, and small requests cannot starve a large one.
    */
   pass(): void {
     for (const [waiter, bytes] of this.#waiting) {

@@ -16,9 +16,8 @@ export async function pauseUntil(clock: Clock, deadline: Millis, sooner?: Promis
 }
 
 /**
- * `Clock.at` for a deadline by which a message of another node must arrive. If this process was blocked beyond the
- * deadline, the message may have arrived but not been read. So it handles waiting input first, which may cancel the
- * timer.
+ * Like `Clock.at`, for a timeout on a message from another node. If this process was blocked past the deadline, the
+ * message may be waiting unread. A late timer therefore lets pending input be handled first, which may cancel it.
  */
 export function atAfterPendingInput(clock: Clock, deadline: Millis, wake: () => void): Timer {
   let isCancelled = false

@@ -20,9 +20,9 @@ export interface Clock {
   now(): Millis
   /** Whole milliseconds since 1970-01-01 UTC, for timestamps that are stored or sent. */
   wallTime(): Millis
-  /** Calls `wake` once when `now()` has reached `deadline`. Does not keep the process alive. */
+  /** Calls `wake` once, when `now()` reaches `deadline`. Does not keep the process alive. */
   at(deadline: Millis, wake: () => void): Timer
-  /** Calls `wake` once, after the events that wait in the event loop now. Calls keep their order. */
+  /** Calls `wake` once, after the currently pending events. Callbacks run in the order of scheduling. */
   soon(wake: () => void): void
 }
 
@@ -33,7 +33,7 @@ export interface Random {
   uuid(): string
 }
 
-/** Receives the events of a connection. No method is called while the handler itself calls the connection. */
+/** Receives a connection's events. Events are never delivered from inside the handler's call to the connection. */
 export interface ConnectionHandler {
   /**
    * The TLS handshake of an accepted connection succeeded. Called before the first `onData`. `peerCertificate` is the
@@ -50,18 +50,18 @@ export interface ConnectionHandler {
    * frame, or null for the shared buffer. `onData` then gets this buffer with `start` 0.
    */
   nextBuffer?(): Buffer | null
-  /** The operating system has taken all written bytes. Called only after `write` returned false. */
+  /** Called when the operating system has accepted all written bytes, but only after `write` returned false. */
   onDrain(): void
-  /** The connection is closed. `error` is null if the peer closed it normally. Called exactly once. */
+  /** Called exactly once, when the connection has closed. `error` is null if the peer closed it normally. */
   onClose(error: Error | null): void
 }
 
 /** Bytes of a file that a connection sends without copying them. Each method fails if the bytes no longer exist. */
 export interface FileRange {
   readonly length: number
-  /** Sends as much as possible to a socket without blocking, starting at byte `from`. Returns the bytes sent. */
+  /** Sends as much as possible to a socket without blocking, starting at byte `from`. Returns the byte count. */
   send(socket: number, from: number): number
-  /** Returns a copy of some bytes, or null if reading them would wait. */
+  /** Returns a copy of the requested bytes, or null if the read would block. */
   readCached(from: number, length: number): Buffer | null
   read(from: number, length: number): Promise<Buffer>
   requireIntact(): void
@@ -85,9 +85,9 @@ export interface Connection {
   writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
   /** Hints that the peer will send a request right after the next response. Returns whether it has lately done so. */
   expectRequest?(): boolean
-  /** Written bytes that the operating system has not taken. */
+  /** The number of written bytes that the operating system has not accepted yet. */
   readonly bytesWaiting: number
-  /** Remaining bytes of the current write. The number changes while the peer reads. */
+  /** The unsent bytes of the current write. The count shrinks as the peer reads. */
   readonly bytesLeaving: number
   /** Continues reading after `onData` returned false. */
   resume(): void
@@ -140,7 +140,7 @@ export interface TlsSettings {
   readonly checksHost: boolean
 }
 
-/** Wraps TCP connections in TLS. The TCP connection must not be started, and must not be used afterwards. */
+/** Wraps TCP connections in TLS. Pass a connection that is not started yet, and then use only the wrapper. */
 export interface TlsContext {
   /** Wraps the server side. The handshake begins at `start` and has no timeout; success calls `onSecure`. */
   accept(connection: Connection): Connection
@@ -159,7 +159,7 @@ export interface Network {
   /** Starts listening. If the port is not available, rejects with an error that names the host and the port. */
   listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener>
   connect(options: ConnectOptions): Promise<Connection>
-  /** Resolves a host to an address in the format of `remoteAddress`. Rejects if the host is unknown. */
+  /** Resolves a host to an address, formatted like `remoteAddress`. Rejects if the host is unknown. */
   addressOf(host: string): Promise<string>
   /** Loads TLS for the connections of this network. Simulated networks have none. */
   readonly loadTls?: (() => Promise<TlsEngine>) | undefined
@@ -176,7 +176,7 @@ export interface WebRequest {
   /** The TLS settings; null for the defaults of Node.js. */
   readonly tls: TlsSettings | null
   readonly connectTimeoutMs: Millis
-  /** The time limit from the established connection to the end of the response. */
+  /** The timeout for the whole response, counted from when the connection is established. */
   readonly readTimeoutMs: Millis
   readonly bytesMax: number
   readonly signal: AbortSignal
@@ -190,11 +190,11 @@ export interface WebResponse {
 /** The port for requests to an OAuth provider. It does not follow redirects. */
 export interface Web {
   request(request: WebRequest): Promise<WebResponse>
-  /** Waits before a retry, or until `signal`. Unlike a timer of `Clock`, it keeps a starting process alive. */
+  /** Waits before a retry; ends early if `signal` aborts. Unlike a `Clock` timer, it keeps the process alive. */
   pause(ms: Millis, signal: AbortSignal): Promise<void>
 }
 
-/** The port for the threads that run jobs on batches. */
+/** The interface to the worker threads that process record batches. */
 export interface BatchThreads {
   /** Runs the steps of a job on a copy of its bytes. Rejects if the thread cannot start or has failed. */
   attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>

@@ -15,7 +15,7 @@ export type TurnStage = 'write' | 'response' | 'wake' | 'input'
 
 const STAGES: readonly TurnStage[] = ['write', 'response', 'wake', 'input']
 
-/** More rounds than this mean an endless loop. */
+/** The limit on rounds in one turn. Exceeding it indicates an infinite loop. */
 const ROUNDS_MAX = 100_000
 
 export class Turn {
@@ -24,7 +24,7 @@ export class Turn {
   #depth = 0
   #requested = false
   #scheduled = false
-  /** Changes in every turn. Values such as the time can be cached for one turn. */
+  /** The current turn's sequence number. Callers use it to cache values, such as the time, for one turn. */
   number = 0
 
   /** Adds a task to a stage. It must not throw. */

@@ -29,7 +29,7 @@ export class WorkBudget {
   #isScheduled = false
   /** The virtual start time of the request that was resumed last. */
   #virtualNow: Millis = 0
-  /** The virtual time at which the work of each connection has ended. */
+  /** For each connection, the virtual time at which its latest work ended. */
   readonly #ends = new WeakMap<object, Millis>()
   /** The deferred requests, at most one per connection. The last element runs next. */
   readonly #waiters: Waiter[] = []
@@ -57,8 +57,8 @@ export class WorkBudget {
   }
 
   /**
-   * Calls `work` in a later round, in which its first step is admitted. Of requests with the same virtual time, the one
-   * with fewer `bytes` goes first.
+   * Defers `work` to a later round, where its first step is guaranteed to run. Requests are ordered by virtual time,
+   * and ties go to the request with fewer `bytes`.
    */
   later<T>(connection: object, bytes: number, work: () => T): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -16,7 +16,7 @@ export interface FieldPath {
   /** The path as the user wrote it. */
   readonly text: string
   readonly root: Root
-  /** Names of fields, and indexes of lists. */
+  /** The field names and list indexes that follow the root. */
   readonly steps: readonly (string | number)[]
 }
 

@@ -9,11 +9,11 @@ import { UUID } from './formats/values.js'
 import { isNumberFormat, NUMBER_BYTES, numberBytes, numberText, readNumber } from './numbers.js'
 import type { Content, Decoding, PlainFormat } from './types.js'
 
-/** Truncated text, and text above this length, counts as JSON if it begins like JSON. It is not parsed. */
+/** Text that is longer than this, or truncated, is not parsed. It counts as JSON if it starts like JSON. */
 const CHECKED_LENGTH_MAX = 256 * 1024
 const JSON_START = /^\s*("|\{\s*"|\[\s*([[{"]|[\w.+-]+\s*,))/
 const CONTAINER_START = /^\s*[[{]/
-/** Control characters that indicate binary data. White space and ESC, which colored logs use, are left out. */
+/** Control characters that indicate binary data. White space is excluded, and so is ESC (used in colored logs). */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
 const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/
 
@@ -32,7 +32,7 @@ function guessNumberFormat(bytes: Uint8Array): 'integer' | 'long' | undefined {
   return bytes.length === 8 && bytes[0] === bytes[1] && (bytes[0] === 0 || bytes[0] === 0xff) ? 'long' : undefined
 }
 
-/** Decodes bytes to at most `length` characters. Sets `problem` if they do not have the chosen format. */
+/** Decodes bytes to at most `length` characters. Sets `problem` if the bytes are not in the chosen format. */
 export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinity): Content {
   const size = bytes.length
   if (decoding === 'bytes' || decoding === 'hex') return encodedContent(bytes, 'bytes', length)
@@ -110,7 +110,7 @@ export class Undecodable {
   }
 }
 
-/** Decodes bytes to a typed value for filters. If an object has all `fields`, other fields may be omitted. */
+/** Decodes bytes to a typed value for filters. An object that has all of `fields` may be reduced to those fields. */
 export function plainValue(bytes: Buffer, decoding: Decoding, fields?: ReadonlySet<string>): Value | Undecodable {
   const first = bytes[0]
   // Filters read mostly JSON, so it is parsed at once, without the checks of `plainContent`.

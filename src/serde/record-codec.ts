@@ -13,8 +13,8 @@ const REASON_LENGTH_MAX = 400
 /** The size of a long or a double. Many of these numbers begin like a schema id. */
 const NUMBER_BYTES = 8
 /**
- * Binary data can look like another schema id in each record. After this many ids without a schema, only those of the
- * topic's subjects are looked up.
+ * After this many unknown schema ids, only ids from the topic's own subjects are looked up. Otherwise arbitrary binary
+ * data could cause one lookup per record.
  */
 const UNKNOWN_IDS_MAX = 100
 /** `forgetFailures` clears the cache of schemas if it has more entries than this. */
@@ -26,7 +26,7 @@ export interface PartChoice {
   readonly decoding?: Decoding | undefined
   /** A schema from a file, which replaces the registry. Payloads with and without a schema id are read. */
   readonly schema?: ParsedSchema | undefined
-  /** The id with which `schema` is written. Without one, a payload has no prefix. */
+  /** The schema id to write before payloads encoded with `schema`. If unset, no prefix is written. */
   readonly schemaId?: number | undefined
   /** The subject, if it is not TOPIC-key or TOPIC-value. */
   readonly subject?: string | undefined
@@ -56,7 +56,7 @@ interface Payload {
  */
 export class RecordCodec {
   readonly topic: string
-  /** The first error from decoding with a schema. That key or value was shown without the schema instead. */
+  /** The first schema decoding error. The affected key or value was shown as plain data instead. */
   problem: string | undefined
   readonly #lookup: SchemaLookup
   readonly #choices: Readonly<Record<Part, PartChoice>>
@@ -93,7 +93,7 @@ export class RecordCodec {
     return key && value ? Promise.all([key, value]) : (key ?? value)
   }
 
-  /** The error that shows the registry to be down, or null. No request is sent again until `forgetFailures`. */
+  /** The error that marked the registry as down, or null. While set, no requests are sent until `forgetFailures`. */
   get outage(): HttpError | null {
     const { failure } = this.#lookup
     return failure instanceof HttpError && failure.status >= 500 ? failure : null
@@ -136,7 +136,7 @@ export class RecordCodec {
     return typeof result === 'object' ? result.value : new Undecodable(result)
   }
 
-  /** Returns the text to search in. Call `load` first. Without a schema, this is much faster than `content`. */
+  /** Returns a key or value as searchable text. Call `load` first. Much faster than `content` for schemaless data. */
   text(record: RecordBytes, part: Part): string | null {
     const bytes = record[part]
     if (bytes === null) return null
@@ -179,7 +179,7 @@ export class RecordCodec {
     return typeof found === 'string' ? undefined : found
   }
 
-  /** The ids in the topic's subjects, the newest first. */
+  /** Returns the schema ids registered under the topic's subjects, newest first. */
   async ownIds(part: Part): Promise<number[]> {
     const own = this.#ownIds[part]
     if (!own.isCurrent) await own.update()
@@ -254,7 +254,7 @@ export class RecordCodec {
     if (bytes === null || (decoding !== 'auto' && decoding !== 'schema')) return null
     const header = headerOf(record, part)
     const id = header ? readSchemaId(header) : bytes[0] === 0 || decoding === 'schema' ? readSchemaId(bytes) : null
-    // Small 64-bit integers look like the id 0.
+    // When guessing the format, ignore id 0, because every small 64-bit integer starts with the same bytes.
     return decoding === 'auto' && id === 0 ? null : id
   }
 

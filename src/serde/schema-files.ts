@@ -21,7 +21,7 @@ export interface SchemaFileOptions {
 
 export interface FileReference extends ResolvedReference {
   readonly path: string
-  /** The names of the references that this file uses itself. They precede it in `SchemaFile.references`. */
+  /** The names of this file's direct references. They come before this file in `SchemaFile.references`. */
   readonly uses: readonly string[]
 }
 
@@ -53,7 +53,7 @@ export async function readSchemaFile(path: string, options: SchemaFileOptions = 
   return readSource(root, files, options)
 }
 
-/** Like `readSchemaFile`, for a text. It looks for files only if there are `importPaths`. */
+/** Like `readSchemaFile`, but takes the schema text. Imports are searched only if `importPaths` is set. */
 export function readSchemaText(text: string, options: SchemaFileOptions = {}): Promise<SchemaFile> {
   const [folder] = options.importPaths ?? []
   const references = options.references ?? (folder === undefined ? [] : undefined)

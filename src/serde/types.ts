@@ -1,4 +1,4 @@
-/** The types for keys and values that the commands, the console and the test controls share. */
+/** Types for record keys and values, shared by the CLI, the console and the test controls. */
 
 export type Part = 'key' | 'value'
 
@@ -31,7 +31,7 @@ export interface Content {
   readonly problem?: string | undefined
 }
 
-/** A key or value to encode. Its schema is `schemaId`, or else the latest of `subject` or the topic's subject. */
+/** A key or value to encode. Without `schemaId`, it uses the latest schema of `subject` or of the topic's subject. */
 export interface ContentInput {
   readonly format: 'schema' | PlainFormat
   readonly text: string

@@ -12,8 +12,8 @@ import type { RegistryServer } from './registry/server.js'
 export type LoadRoutes = () => Promise<readonly Route[]>
 
 /**
- * The HTTP servers of a node: monitoring, schema registry and console. They start before the node and end after it.
- * The code of each is loaded only if the options ask for it.
+ * A node's HTTP servers: monitoring, schema registry and console. They start before the node and stop after it. A
+ * server's code is loaded only if that server is enabled.
  */
 export class NodeServers {
   #monitoring: Monitoring | null = null

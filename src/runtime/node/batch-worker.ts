@@ -7,7 +7,7 @@ import type { SizedJob } from './batch-threads.js'
 import type { JobMessage, OutcomeMessage } from './job-thread.js'
 import { now, soon } from './real-time.js'
 
-/** Jobs with several steps take turns, so that a very long one does not hold up the next. */
+/** The time slice of a job. Jobs take turns, so that a long job does not hold up the others. */
 const SLICE_MS = 10
 
 /** Returns bytes that can be transferred to another thread. A view into a larger buffer is copied. */

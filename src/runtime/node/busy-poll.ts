@@ -5,7 +5,7 @@ import { now as monotonicTime, soon } from './real-time.js'
 const POLL_MS: Millis = 0.15
 /** A peer is quick if its next request arrives within this time, which includes the wake-ups of both processes. */
 const QUICK_MS: Millis = 0.3
-/** After this many quick requests in a row, the next one is expected at once. */
+/** Busy polling starts after this many quick requests in a row. */
 const QUICK_MIN = 8
 
 /**
@@ -62,7 +62,7 @@ export class RequestPace {
     return this.#answeredAt >= 0
   }
 
-  /** A request arrived. */
+  /** Records the arrival of a request. */
   asked(now: Millis): void {
     this.#quick = now - this.#answeredAt <= QUICK_MS ? this.#quick + 1 : 0
     this.#answeredAt = -1

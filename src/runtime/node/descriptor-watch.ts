@@ -24,7 +24,7 @@ const PROBLEMS: Readonly<Record<string, string>> = {
  * connection, which may have taken the last descriptor, and at intervals, because log segments take descriptors too.
  */
 export function watchDescriptors(server: Server, onProblem: (error: Error) => void): () => void {
-  // Windows has no such limit.
+  // Windows has no per-process limit on file descriptors to watch.
   if (process.platform === 'win32') return () => {}
   let reportedAt = -Infinity
   const probe = (): void => {

@@ -38,7 +38,7 @@ export class FileSender {
   #isReading = false
   #isSending = false
 
-  /** `onIdle` is called when all writes are done. The socket must have nothing queued when the first one is added. */
+  /** `onIdle` is called when all writes are done. The socket's own queue must be empty at the first `add`. */
   constructor(socket: net.Socket, calls: LinuxCalls, onIdle: () => void) {
     this.#socket = socket
     this.#calls = calls

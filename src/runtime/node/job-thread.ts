@@ -27,7 +27,7 @@ interface Pending<Job, Outcome> extends JobMessage<Job> {
   readonly reject: (error: unknown) => void
 }
 
-/** The script of a thread, next to the module with this URL. The bundle has the scripts as CommonJS. */
+/** Returns the URL of a worker script in the same folder as `moduleUrl`. In the bundle, scripts are CommonJS. */
 export function scriptBeside(moduleUrl: string, name: string): URL {
   return new URL(`${name}.${moduleUrl.endsWith('.cjs') ? 'cjs' : 'js'}`, moduleUrl)
 }

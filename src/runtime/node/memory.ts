@@ -2,7 +2,7 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
 const MIB = 1024 * 1024
-/** Requests and responses in flight live outside the heap, so they get a share of the machine's memory. */
+/** The share of the machine's memory for in-flight requests and responses, which live outside the heap. */
 const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB
 const FLIGHT_BYTES_MAX = 1024 * MIB
@@ -17,7 +17,7 @@ export interface MemoryShares {
   readonly groupBytesMax: number
 }
 
-/** The memory of this machine or container, bytes. OTTLA_MEMORY_MIB lowers it for nodes that share a machine. */
+/** Returns the machine's or container's memory in bytes. OTTLA_MEMORY_MIB lowers it if nodes share a machine. */
 export function availableMemory(): number {
   // A limit that is not set is 0 or NaN.
   const limits = [process.constrainedMemory?.() ?? 0, Number(process.env.OTTLA_MEMORY_MIB) * MIB]

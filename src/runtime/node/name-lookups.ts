@@ -16,7 +16,7 @@ import { now, startTimer } from './real-time.js'
 const THREAD_WAIT_MS: Millis = 100
 /** A failed child process is not restarted until this long after its start. */
 const RESTART_MS: Millis = 60_000
-/** Matches executables that can run the child's script. Electron cannot, and Deno would ask for a permission. */
+/** Matches runtimes that can run the lookup process. Electron cannot, and Deno would prompt for permission. */
 const RUNTIME = /(^|[\\/])(node|nodejs|bun)[\d.-]*(\.exe)?$/i
 
 let inPool = 0
@@ -50,7 +50,7 @@ export async function lookUpAllAddresses(host: string): Promise<FoundAddress[]> 
   return (await forSettings.of(host)).map(withFamily)
 }
 
-/** Does a reverse lookup. It starts at once, but counts against the pool share of lookups. */
+/** Does a reverse DNS lookup. It never waits for a thread, but counts toward the limit on lookup threads. */
 export async function nameOfAddress(address: string, port: number): Promise<{ readonly hostname: string }> {
   const { lookupService } = await import('node:dns/promises')
   inPool++

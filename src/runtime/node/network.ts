@@ -35,7 +35,7 @@ const WINDOWS_ALONE_MAX = 4
 /** The queue of write callbacks is compacted when this many of its entries have been called. */
 const DONES_COMPACTED = 256
 
-/** Responses of at least this size are sent in two parts, the first of WAKING_BYTES, to wake the peer early. */
+/** From this size on, a response's first WAKING_BYTES are sent separately, to wake the peer early. */
 const WAKING_BYTES_MIN = 16 * 1024
 const WAKING_BYTES = 512
 
@@ -77,7 +77,7 @@ export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
     keepAlive: options.keepAlive ?? true,
     now: options.now ?? now,
   }
-  // Deno gets no shared buffer, because its TLS never reads from a socket that uses one.
+  // Disable the shared buffer on Deno, whose TLS layer cannot read from a socket that uses it.
   const rewrap = options.sharedBuffer ?? process.versions.deno === undefined
   return {
     listen: (listen, onConnection) => startListener(listen, shared, rewrap, onConnection),
@@ -249,7 +249,7 @@ class NodeConnection implements Connection {
   #written = 0
   #reported = 0
   #released = 0
-  /** The `done` callbacks that were not called yet, from index `#head`. */
+  /** Queue of pending `done` callbacks. It starts at index `#head`. */
   readonly #dones: ((() => void) | undefined)[] = []
   #head = 0
   #wantsDrain = false
@@ -303,7 +303,7 @@ class NodeConnection implements Connection {
     return (this.#target = this.#handler?.nextBuffer?.() ?? this.#shared.buffer)
   }
 
-  /** Bytes were read into the target. Returns whether to continue reading. */
+  /** Handles `length` bytes that were read into `#target`. Returns whether to continue reading. */
   received(length: number): boolean {
     if (this.#pace?.isExpecting === true) this.#pace.asked(this.#shared.now())
     if (!this.#handler!.onData(this.#target, 0, length)) {
@@ -432,7 +432,7 @@ class NodeConnection implements Connection {
     }
   }
 
-  /** Calls `done` of all writes up to number `upTo`. */
+  /** Calls the `done` callbacks of all writes up to sequence number `upTo`. */
   #release(upTo: number): void {
     const dones = this.#dones
     while (this.#released < upTo) {

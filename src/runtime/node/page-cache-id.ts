@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { wallTime } from './real-time.js'
 
-/** Outside Linux, the boot time, rounded to this step, identifies a boot. A mismatch only looks like a reboot. */
+/** Outside Linux, the boot id is the boot time rounded to this step. At worst, jitter is mistaken for a reboot. */
 const BOOT_TIME_STEP_MS = 20_000
 
 let bootId: string | undefined

@@ -4,7 +4,7 @@ import type { Random } from '../ports.js'
 const TWO_53 = 2 ** 53
 const TWO_26 = 2 ** 26
 
-/** Random numbers of the operating system. */
+/** Creates a random number source backed by the operating system. */
 export function createNodeRandom(): Random {
   const pool = Buffer.alloc(2048)
   let used = pool.length

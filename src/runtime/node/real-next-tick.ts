@@ -26,7 +26,7 @@ function useRealNextTick(): () => void {
   }
 }
 
-/** Returns the real `nextTick` behind a fake of @sinonjs/fake-timers; null if the argument is no such fake. */
+/** Returns the real `nextTick` behind a @sinonjs/fake-timers fake, or null if the argument is not such a fake. */
 function realNextTick(nextTick: NextTick): NextTick | null {
   const { clock } = nextTick as NextTick & { readonly clock?: { readonly _nextTick?: NextTick } }
   return clock?._nextTick ?? null

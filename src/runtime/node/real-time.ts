@@ -3,11 +3,11 @@ import * as timers from 'node:timers'
 import type { Millis } from '../ports.js'
 import { keepAliveByPort, startMessageTask, startSocketTimer } from './unfakeable-timers.js'
 
-/*
- * Test libraries replace the global timers and clocks with fakes that stand still. A broker in the same process must go
- * on, so this module copies the functions of Node.js when it is loaded, and no other module uses the global ones.
+/**
+ * Test libraries replace the global timers and clocks with frozen fakes. A broker in the same process must keep
+ * running, so this module saves the real functions at load time. No other module may use the global ones.
  *
- * If the fakes were installed before this module was loaded, it uses timers that test libraries cannot replace.
+ * If the fakes are already installed at load time, this module uses timers that test libraries cannot replace.
  */
 
 const isFakeAtLoad = [timers.setTimeout, timers.setImmediate].some(isFake)
@@ -66,9 +66,9 @@ function nodeClocks(): Clocks {
 }
 
 /**
- * The fakes of `bun test` replace no function. They stop the clocks inside Bun, so copies of `Date.now`,
- * `performance.now` and `process.hrtime` stand still too. Two clocks stay real: the start time of a timer of
- * `node:timers`, which has whole milliseconds, and the modification time of a new `File`.
+ * Returns clocks that keep running under the fake timers of `bun test`. Those fakes freeze Bun's internal clocks, so
+ * even saved copies of `Date.now`, `performance.now` and `process.hrtime` stop. Two sources stay real: the start time
+ * of a `node:timers` timer (in whole milliseconds), and the modification time of a new `File`.
  */
 function bunClocks(): Clocks {
   const fine = performance.now.bind(performance)

@@ -4,7 +4,7 @@ import { delimiter, join, sep } from 'node:path'
 import type { ProviderSources } from '../../config/providers.js'
 import { type SystemProperties, systemPropertiesOf } from '../../config/system-properties.js'
 
-/** The properties that Java and Kafka's scripts set by themselves. They are looked up only when a file names them. */
+/** The system properties that the JVM and Kafka's scripts predefine. Each is computed only on demand. */
 const PREDEFINED = new Map<string, () => string | undefined>([
   ['user.home', () => account()?.homedir ?? homedir()],
   ['user.name', () => account()?.username ?? '?'],

@@ -20,16 +20,16 @@ export interface TemporaryDirectory {
   remove(): Promise<void>
 }
 
-/** The process that uses a directory. A process id alone does not identify it: the system assigns it again. */
+/** The process that owns a directory. The pid alone cannot identify it, because pids are reused. */
 interface Owner {
   readonly pid: number
   /** When the process started, as Linux reports it; null on other systems. */
   readonly startTime: string | null
-  /** Where the process id is valid: this boot of this machine, and this container. */
+  /** Identifies the machine, boot and container in which `pid` is valid. */
   readonly pidSpace: string
 }
 
-/** Directories of this process, deleted when it exits without having removed them. */
+/** This process's temporary directories. Any that remain are deleted at exit. */
 const directories = new Set<string>()
 
 /** Resolves when the directories of crashed processes are deleted. The first new directory starts that. */
@@ -55,7 +55,7 @@ export function makeTemporaryDirectory(): TemporaryDirectory {
 }
 
 async function remove(root: string): Promise<void> {
-  // On Windows, a virus scanner may have a file open for a moment.
+  // Retry, because on Windows a virus scanner may briefly hold a file open.
   await rm(root, { recursive: true, force: true, maxRetries: 3 }).catch(() => {})
   await cleaning
   directories.delete(root)
@@ -105,7 +105,7 @@ function isRunning({ pid, startTime }: Owner): boolean {
 /** Field 22 of /proc/<pid>/stat: clock ticks between the boot and the start of the process. */
 function readStartTime(pid: number): string | null {
   try {
-    // The name of the program, in parentheses, may contain spaces.
+    // Skip past the program name in parentheses before splitting, because the name may contain spaces.
     return (
       readFileSync(`/proc/${pid}/stat`, 'latin1')
         .replace(/^.*\) /s, '')

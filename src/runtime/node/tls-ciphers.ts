@@ -23,7 +23,7 @@ export function buildCipherOptions({ cipherSuites, maxVersion }: TlsSettings): t
         'or none of them, or run Ottla on Node.js',
     )
   }
-  // Bun has no suites that need Diffie-Hellman parameters, and refuses that option.
+  // Omit `dhparam` on Bun, which rejects the option and has no cipher suites that need it.
   return { ciphers }
 }
 

@@ -6,15 +6,15 @@ import { handshakeError, tlsReason } from './tls-errors.js'
 import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
 
 /**
- * Bytes that are encrypted at once. Node.js encrypts a whole write into a buffer, and keeps that buffer until the
- * connection closes. Slices bound this memory, and the peer decrypts one slice while the next is encrypted.
+ * How many bytes are encrypted at a time. Node.js encrypts a whole write into one buffer, and keeps it until the
+ * connection closes. Slicing bounds this memory, and lets the peer decrypt one slice while we encrypt the next.
  */
 const SLICE_BYTES = 256 * 1024
 
 /** `write` returns false when at least this many bytes are waiting. A write counts until its callback has run. */
 const HIGH_WATER_BYTES = 64 * 1024
 
-/** Starts TLS on a socket. Calls `onSecure` if the peer is accepted, or else destroys the result with an error. */
+/** Starts TLS on a socket. Calls `onSecure` if the peer is accepted; otherwise destroys the TLS socket. */
 export type Handshake = (plain: Socket, onSecure: (peerCertificate: Buffer | null) => void) => TLSSocket
 
 /** An entry of the write queue. Only the last chunk of a write carries the `done` callback. */
@@ -173,7 +173,7 @@ export class TlsConnection implements Connection {
 
   get bytesLeaving(): number {
     if (this.#sliceBytes === -1) return this.#bytesWaiting
-    // The queue of the TCP handle holds the rest of the encrypted slice, and shrinks while the peer reads.
+    // Subtract the part of the slice that is already sent. The unsent part is in the TCP handle's write queue.
     const handle = (this.#plain as unknown as { _handle: { writeQueueSize?: number } | null })._handle
     return this.#bytesWaiting - Math.max(0, this.#sliceBytes - (handle?.writeQueueSize ?? this.#sliceBytes))
   }

@@ -87,8 +87,8 @@ export class PeerVerifier {
       this.#known.add(digest)
     } catch (error) {
       if (verdict !== null || !(error instanceof CertificateRefusal) || error.code !== NO_ISSUER) throw error
-      // OpenSSL found a path and we did not, so Node.js may have hidden part of the chain. Try again with the chain as
-      // it was sent. If Node.js shows no issuer at all, rely on OpenSSL for the issuers.
+      // OpenSSL found a trust path and we did not, so Node.js may have hidden part of the chain. Retry with the chain
+      // that the peer sent. If Node.js exposes no issuer at all, rely on OpenSSL's check of the issuers.
       const sent = readSentChain(socket, certificate)
       if (sent.length > 1 || linked.length > 1 || isSelfIssued(certificate)) store.verify(sent, wallTime())
       else checkCertificate(certificate, false, wallTime())
@@ -110,8 +110,8 @@ function readPeerCertificate(socket: TLSSocket): Certificate | null {
 }
 
 /**
- * All certificates that the peer has sent. This is the last resort, because `getPeerX509Certificate` takes them out of
- * the connection, and some versions of Node.js never free them.
+ * Returns all certificates that the peer sent. Use it only as a last resort: `getPeerX509Certificate` removes them from
+ * the connection, and some Node.js versions then leak them.
  */
 function readSentChain(socket: TLSSocket, certificate: Certificate): Certificate[] {
   const chain = [certificate]

@@ -25,7 +25,7 @@ export class TlsReadBuffers {
     this.record = sharedBuffer ? Buffer.allocUnsafeSlow(RECORD_BYTES) : null
   }
 
-  /** Flushes the staged bytes if they are another reader's or leave no room. Returns whether the stage is empty. */
+  /** Flushes the staging buffer if another reader owns it or `bytes` do not fit. Returns whether it is now empty. */
   makeRoom(reader: TlsReader, bytes: number): boolean {
     if (this.#owner !== reader || this.#stagedBytes + bytes > STAGE_BYTES) this.flush()
     return this.#owner === null

@@ -15,7 +15,7 @@ export function buildTlsOptions(settings: TlsSettings): tls.SecureContextOptions
   return {
     key: identities.map(({ key }) => key),
     cert: identities.map(({ chain }) => chain),
-    // Java trusts every certificate of a trust store, also one that is not a root.
+    // Like Java, trust every certificate in the trust store, even one that is not a root.
     ...(trusted === null ? {} : { ca: [...trusted], allowPartialTrustChain: true }),
     ...buildCipherOptions(settings),
     minVersion,

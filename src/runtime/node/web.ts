@@ -6,7 +6,7 @@ import { pause, startTimer } from './real-time.js'
 
 const HTTPS_PORT = 443
 
-/** HTTP requests with Node.js. Its modules for them are loaded by the first request. */
+/** Creates the HTTP client. The HTTP modules of Node.js are loaded on the first request. */
 export function createNodeWeb(): Web {
   return { request, pause }
 }

@@ -53,7 +53,7 @@ export interface CertificateExtension {
   readonly bytes: Buffer
 }
 
-/** The fields of a certificate that decide whether it is trusted. Reading them is much faster than OpenSSL's parser. */
+/** The certificate fields needed for trust decisions. Parsing only these is much faster than OpenSSL's full parse. */
 export interface Certificate {
   readonly raw: Buffer
   /** The X.509 version. Versions 1 and 2 have no extensions. */
@@ -112,7 +112,7 @@ export function entriesOf(certificate: Certificate, oid: string): DerElement[] {
   return value === null ? [] : childrenOf(value)
 }
 
-/** Whether the certificate has the bit in an extension that is a bit string. A missing extension allows everything. */
+/** Whether `bit` is set in a bit-string extension such as key usage. A missing extension allows everything. */
 export function allowsBit(certificate: Certificate, oid: string, bit: number): boolean {
   const value = extensionOf(certificate, oid)
   if (value === null) return true
@@ -141,7 +141,7 @@ export function buildChain(certificate: X509Certificate, others: readonly X509Ce
   return issuer === undefined ? [certificate] : [certificate, ...buildChain(issuer, rest)]
 }
 
-/** Why a certificate is not accepted. `code` is the one that Node.js has for this kind of problem. */
+/** The error for a rejected certificate. `code` is the Node.js error code for the same problem. */
 export class CertificateRefusal extends Error {
   readonly code: string
 

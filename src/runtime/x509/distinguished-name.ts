@@ -16,7 +16,7 @@ const KEYWORDS = new Map([
 /** UTF8String, PrintableString, T61String, IA5String, GeneralString, BMPString. Java 17 reads all of them as UTF-8. */
 const TEXT_TAGS = [0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1e]
 
-/** A name as Java's `X500Principal.getName()` prints it. ACLs and mapping rules depend on every character. */
+/** Formats a name exactly like Java's `X500Principal.getName()`, because ACLs and mapping rules match on it. */
 export function distinguishedName(name: DerElement): string {
   return childrenOf(name)
     .reverse()

@@ -12,10 +12,10 @@ type Name = Pick<DerElement, 'tag' | 'content'>
 
 const MAIL_ADDRESS = '1.2.840.113549.1.9.1'
 const HOST_NAME = /^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i
-/** The most comparisons of names with constraints per check, so that a huge certificate cannot stall the node. */
+/** The maximum number of name-to-constraint comparisons, so that a huge certificate cannot stall the node. */
 const COMPARISONS_MAX = 20_000
 
-/** Throws a CertificateRefusal unless the authority permits all names in `below`, which starts with the peer. */
+/** Throws a CertificateRefusal if a name in `below` violates the CA's constraints. `below[0]` is the peer. */
 export function checkNameConstraints(authority: Certificate, below: readonly Certificate[]): void {
   const [permitted, excluded] = [readSubtrees(authority, 0), readSubtrees(authority, 1)]
   const isAllowed = (name: Name): boolean => {

@@ -37,7 +37,7 @@ export function satisfiesPolicies(path: readonly Certificate[]): boolean {
   return withoutPolicy > 0 || expected.size > 0
 }
 
-/** Replaces each policy that the certificate maps to others. If mappings are forbidden, such a policy is dropped. */
+/** Applies the certificate's policy mappings. If mapping is not allowed, the mapped policies are dropped. */
 function mapped(policies: ReadonlySet<string>, certificate: Certificate, isAllowed: boolean): Set<string> {
   const result = new Set(policies)
   const pairs = entriesOf(certificate, EXTENSION.policyMappings).map(pair => ({
@@ -49,7 +49,7 @@ function mapped(policies: ReadonlySet<string>, certificate: Certificate, isAllow
   return result
 }
 
-/** `field` is 0 for requireExplicitPolicy, and 1 for inhibitPolicyMapping. */
+/** Reads a policy constraint. `field` is 0 for requireExplicitPolicy, and 1 for inhibitPolicyMapping. */
 function constraintOf(certificate: Certificate, field: number): number {
   const found = entriesOf(certificate, EXTENSION.policyConstraints).find(({ tag }) => tag === TAG.implicit + field)
   return found === undefined ? Infinity : integerOf(found, found.tag)

@@ -1,16 +1,16 @@
 import { allowsBit, type Certificate, CertificateRefusal, EXTENSION, entriesOf, nameOf } from './certificate.js'
 import { oidOf } from './der.js'
 
-/*
- * Java checks the purposes of the peer's own certificate only. OpenSSL also applies them to the authorities above it,
- * and does not know anyExtendedKeyUsage.
+/**
+ * Checks certificate purposes as Java does: only on the peer's own certificate. OpenSSL differs, because it also checks
+ * the issuing CAs and does not support anyExtendedKeyUsage.
  */
 
 export const KEY_USAGE = { digitalSignature: 0, keyEncipherment: 2, keyCertSign: 5 } as const
 export const SERVER_AUTH = '1.3.6.1.5.5.7.3.1'
 export const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2'
 const ANY_PURPOSE = '2.5.29.37.0'
-/** Netscape's and Microsoft's old identifiers for servers. */
+/** Netscape's and Microsoft's legacy OIDs for Server Gated Cryptography. */
 const SERVER_GATED = ['2.16.840.1.113730.4.1', '1.3.6.1.4.1.311.10.3.3']
 
 const SERVER = { purposes: [SERVER_AUTH, ANY_PURPOSE, ...SERVER_GATED], purposeName: 'serverAuth', netscapeBit: 1 }

@@ -47,7 +47,7 @@ export class TrustStore {
     }
   }
 
-  /** Whether this very certificate is in the store. */
+  /** Whether this exact certificate is in the store. */
   has({ subject, raw }: Certificate): boolean {
     return this.#trusted.get(canonicalName(subject))?.some(one => one.raw.equals(raw)) ?? false
   }

@@ -16,7 +16,7 @@ const UNQUOTED_LENGTH_MAX = 32_000
 /** Matches a semicolon before a formula. Some spreadsheets split the cell there, and would run the formula. */
 const INNER_FORMULA = /;(?=[\s"\\]*[=+\-@＝＋－＠])/g
 const NEEDS_QUOTES = /^$|^['"\s]|\s$/
-/** Integers that need no protection. Spreadsheets save larger ones with an exponent, which loses digits. */
+/** Integers that need no escaping. Spreadsheets save larger ones with an exponent, which loses digits. */
 const SMALL_INTEGER = /^(0|[1-9]\d{0,10})$/
 const UTC_TIME_OR_UUID = /^(\d{4}-\d\d-\d\dT[\d:.]+Z|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/
 const TEXT_START = /^[\p{L}[{]/u

@@ -5,7 +5,7 @@ import { type DecimalMark, numberWith, parseNumber, provenMark, refuseRounded } 
 import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'
 
-/** Returns JSON, or undefined to leave the field out. Throws FormatError. */
+/** Converts a cell to JSON, or returns undefined to omit the field. Throws FormatError. */
 export type CellReader = (cell: string) => string | undefined
 
 /** Longer numbers stay text, because many consumers read JSON numbers as doubles and would round them. */

@@ -23,7 +23,7 @@ export interface Table {
   readonly delimiter: string
   /** The column names from the header. An unnamed column has the empty string. */
   readonly names: readonly string[]
-  /** The first rows. */
+  /** The first data rows, as a sample. */
   readonly rows: readonly (readonly string[])[]
 }
 
@@ -112,7 +112,7 @@ function recordPaths(names: readonly string[]): Column[] | undefined {
     if (path === undefined) return undefined
     columns.push({ index, name, root: path.root, steps: path.steps.map(String) })
   }
-  // Columns named `timestamp` and `value` alone are more likely the fields of a measurement.
+  // Require a `key` column or a nested path. A table with just `timestamp` and `value` is probably ordinary data.
   const isRecord = columns.some(({ root, steps }) => root === 'key' || steps.length > 0)
   if (!isRecord || !columns.some(({ root }) => root === 'value')) return undefined
   const odd = columns.find(
@@ -128,7 +128,7 @@ function valuePaths(names: readonly string[], options: ColumnOptions): Column[] 
     const isDotted = !name.split('.').includes('') && typeAt(options, 'value', [name]) === undefined
     const steps = isDotted ? name.split('.') : [name]
     const isChosen = name === options.keyColumn || name === options.timestampColumn
-    // The key column and the timestamp column also go into the value, unless its schema has no such field.
+    // The key and timestamp columns are also copied into the value, unless the value's schema lacks that field.
     const isLeftOut = isChosen && schema !== null && typeAt(options, 'value', steps) === undefined
     return name === '' || isLeftOut ? [] : [{ index, name, root: 'value', steps }]
   })
@@ -217,7 +217,7 @@ function wholePart(names: readonly string[], cells: readonly string[], index: nu
   return { kind: 'text', text: cells[index]! }
 }
 
-/** Removes the quotes or the apostrophe of `escapeCell`, but only if an export would have written this very cell. */
+/** Reverses `escapeCell`. A cell that `escapeCell` could not have produced is returned unchanged. */
 function unprotected(cell: string): string {
   const text = /^['"]/.test(cell) ? unlessInvalid(() => unescapeCell(cell)) : undefined
   return typeof text === 'string' && escapeCell(text) === cell ? text : cell

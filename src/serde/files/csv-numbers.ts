@@ -1,4 +1,4 @@
-/** Numbers as spreadsheets save them: with a decimal point or a decimal comma, and with groups of thousands. */
+/** Parses numbers as spreadsheets save them, with a decimal point or comma and with thousands separators. */
 import { FormatError } from '../formats/format.js'
 
 export type DecimalMark = '.' | ','

@@ -1,4 +1,4 @@
-/** Records as rows of CSV. The default columns hold all that an import needs to write the same records. */
+/** Writes records as CSV rows. The default columns contain everything that an import needs to recreate them. */
 
 import { unquote } from '../../base/json-scanner.js'
 import { dateOf } from '../../runtime/node/real-time.js'
@@ -13,12 +13,12 @@ import { headerMembers } from './json-writer.js'
 
 /** The default columns. `encoding` holds further fields as JSON, such as valueSchemaId. */
 export const RECORD_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers', 'encoding']
-/** The first millisecond of the year 10000, from which ISO times need a sign. */
+/** The first millisecond of the year 10000. From then on, ISO 8601 years need a sign. */
 const ISO_MS_END = 253_402_300_800_000
 
 /** Formats records as CSV rows, without line endings. */
 export class CsvWriter {
-  /** The first line. Put U+FEFF before it in a file, because Excel otherwise does not read UTF-8. */
+  /** The header row. In a file, prefix it with U+FEFF, or Excel will not read the file as UTF-8. */
   readonly header: string
   readonly #paths: readonly FieldPath[] | null
 

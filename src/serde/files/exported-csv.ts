@@ -6,7 +6,7 @@ import { isJson, splitObject } from './json-parts.js'
 import { buildRecord } from './json-record.js'
 import { inField, type PartInput, type RecordInput } from './record-input.js'
 
-/** Whether these lower-case column names are an export's, even if columns were moved, added or removed. */
+/** Detects an export by its lower-case column names, even if columns were moved, added or removed. */
 export function isExportedCsv(names: readonly string[]): boolean {
   return (
     ['value', 'encoding'].every(name => names.includes(name)) &&

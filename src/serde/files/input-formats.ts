@@ -39,7 +39,7 @@ async function* linesOrExport(chunks: AsyncGenerator<Buffer>, options: InputOpti
   try {
     yield* isExport ? csvEntries(all(), options) : lineEntries(all(), options)
   } finally {
-    // An import that stops in the first chunk must close its input too, or an open pipe would keep the process alive.
+    // Close the input even if the import stops in the first chunk. An open pipe would keep the process alive.
     await chunks.return(undefined)
   }
 }

@@ -1,4 +1,4 @@
-/** The names of input formats and encodings. Each command loads this module for its options, so it has no imports. */
+/** The names of input formats and encodings. This module has no imports, because every command loads it. */
 
 export const INPUT_FORMATS = ['lines', 'jsonl', 'json', 'records', 'csv'] as const
 export type InputFormat = (typeof INPUT_FORMATS)[number]

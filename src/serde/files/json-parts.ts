@@ -1,4 +1,4 @@
-/** Works on valid JSON as text, because JSON.parse would round numbers and reorder names. */
+/** Splits and joins JSON without parsing the values, because JSON.parse would round numbers and reorder keys. */
 
 import { DocumentError } from '../../base/document.js'
 import { parseJsonDocument } from '../../base/json-document.js'
@@ -40,7 +40,7 @@ export function splitObject(json: string): Map<string, string> {
   return members
 }
 
-/** The reverse of `splitObject`. */
+/** Builds a JSON object from names and JSON texts. It is the inverse of `splitObject`. */
 export function joinObject(members: Iterable<readonly [name: string, json: string]>): string {
   let text = ''
   for (const [name, json] of members) text += `${text && ','}${JSON.stringify(name)}:${json}`

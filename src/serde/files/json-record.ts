@@ -1,4 +1,4 @@
-/** Reads a record that json-writer.ts, `kcat -J` or a person wrote. Errors quote no values, which may be secret. */
+/** Parses a JSON record from json-writer.ts, `kcat -J` or a user. Errors never quote values, as they may be secret. */
 
 import { compact, splitItems, unquote } from '../../base/json-scanner.js'
 import { listed, shown, suggestion } from '../../base/place.js'

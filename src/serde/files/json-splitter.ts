@@ -23,17 +23,17 @@ export interface JsonPiece {
 }
 
 /**
- * Cuts a stream into JSON values: JSON Lines, values that span lines, and the items of lists of any size. It follows
- * only strings and brackets. A value with a missing quote or bracket ends with its line where that can be seen, so
- * that one bad line does not take the others with it.
+ * Splits a stream into JSON values: JSON Lines, multi-line values, and the items of arbitrarily large lists. It tracks
+ * only strings and brackets. If it detects a missing quote or bracket, it ends the value at the line break, so that one
+ * bad line does not swallow the following lines.
  *
- * It cannot use `JsonScanner`, which needs a whole, decoded text and stops at the first mistake. The splitter works on
- * bytes that may not be UTF-8, and resumes at any byte of a chunk.
+ * It cannot use `JsonScanner`, which needs the whole decoded text and stops at the first error. The splitter works on
+ * bytes that may not be UTF-8, and can resume at any chunk boundary.
  */
 export class JsonSplitter {
   /** The line of the next byte. */
   line = 1
-  /** Whether the splitter is between the brackets of a list whose items it returns. */
+  /** Whether the splitter is inside a list that it is splitting into items. */
   isInList = false
   readonly pending = new Pending()
   readonly #opensLists: boolean

@@ -1,4 +1,4 @@
-/** A record as one line of JSON, with the fields of seed files. json-record.ts reads it. */
+/** Writes a record as one line of JSON, with the same fields as in seed files. json-record.ts is the reader. */
 import { isUtf8 } from 'node:buffer'
 import { groupBy } from '../../base/lists.js'
 import { printable } from '../../runtime/text.js'
@@ -9,8 +9,8 @@ import { exportedPart, type JsonMember } from './exported-part.js'
 import { findLongNumbers } from './long-numbers.js'
 
 /**
- * Returns the line without its end. Without a codec, keys and values are text or Base64. With one, call
- * `codec.loadSubjects` once, and `codec.load` for each record.
+ * Formats a record as one JSON line, without the newline. Without a codec, keys and values are text or Base64. With a
+ * codec, first call `codec.loadSubjects` once, and `codec.load` for each record.
  */
 export function recordToJson(record: PlacedRecord, codec: RecordCodec | null): string {
   const { topic, partition, offset, timestamp } = record
@@ -58,7 +58,7 @@ export function headerMembers(headers: RecordBytes['headers']): JsonMember[] {
   return [...members, ['headerOrder', JSON.stringify(headers.map(({ key }) => key))]]
 }
 
-/** The name and content of a field: text if all values are UTF-8, otherwise Base64. */
+/** Returns a JSON field's name and content. The content is text if all values are UTF-8, and otherwise Base64. */
 function encoded(name: string, values: readonly (Uint8Array | null)[]): [string, unknown] {
   const isText = values.every(bytes => bytes === null || isUtf8(bytes))
   const texts = values.map(bytes => bytes && bufferOf(bytes).toString(isText ? 'utf8' : 'base64'))

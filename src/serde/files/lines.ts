@@ -10,7 +10,7 @@ import type { PartInput, RecordInput } from './record-input.js'
 
 const LF = 0x0a
 const CR = 0x0d
-/** CR alone ends lines only if the input has a CR but no LF in this many bytes. Otherwise it is part of a value. */
+/** A lone CR counts as a line ending only if this many leading bytes of the input contain a CR but no LF. */
 const CR_ONLY_BYTES = 1024 * 1024
 const CSV_HEADER = /^"?\p{L}[\p{L}\d_.-]*"?(?:([,;\t])"?\p{L}[\p{L}\d_. -]*"?)+$/u
 const HEADER_LENGTH_MAX = 4096
@@ -83,7 +83,7 @@ function noteOtherFormat(line: Buffer, next: Buffer | undefined, note: Note): vo
   }
 }
 
-/** Yields the lines that each chunk completes, without their ends. It stops after a line that exceeds `bytesMax`. */
+/** Yields each chunk's complete lines, without line endings. Stops after a line that exceeds `bytesMax`. */
 async function* readLines(input: Chunks, bytesMax: number): AsyncGenerator<Buffer[]> {
   const pending = new Pending()
   for await (const chunk of withLineFeeds(input)) {
@@ -112,7 +112,7 @@ async function* withLineFeeds(input: Chunks): AsyncGenerator<Buffer> {
     return Buffer.from(text.replace(/\r\n?/g, '\n'), 'latin1')
   }
   const first = (bytes: Buffer) => {
-    // The last byte is left out because it may be the first half of CRLF.
+    // Ignore a CR in the last byte of the sample, because it may be the first half of CRLF.
     const start = bytes.subarray(0, CR_ONLY_BYTES)
     isCrOnly = !start.includes(LF) && start.subarray(0, CR_ONLY_BYTES - 1).includes(CR)
     return converted(bytes)

@@ -58,7 +58,7 @@ export class RecordEncoder {
     return this.#defaults[part]
   }
 
-  /** Whether input that names neither a schema nor a format is written unchanged. */
+  /** Whether input is written unchanged when it specifies no schema or format. */
   isVerbatim(part: Part): boolean {
     return this.#defaults[part] === null && (chosenFormat(this.#codec, part) ?? 'text') === 'text'
   }
@@ -100,7 +100,7 @@ export class RecordEncoder {
     if (BINARY_FORMATS.includes(format)) return this.#unchanged(plainBytes(text, format as PlainFormat), part)
     const namesSchema = format === 'schema' || (input.schemaId ?? input.subject ?? input.message) !== undefined
     const chosen = chosenFormat(this.#codec, part)
-    // Detect an already encoded payload. `consume --json` without a codec, and kcat, may print one as a string.
+    // Detect an already encoded payload. kcat prints it as a string, and so can `consume --json` without a codec.
     const isPayload = kind === 'string' && !namesSchema && !format && (text[0] === '\0' || header !== undefined)
     if (isPayload && chosen === undefined) return this.#unchanged(plainBytes(text, 'text'), part)
     if (this.#isForced(part)) return this.#withDefault(input, part)
@@ -143,7 +143,7 @@ export class RecordEncoder {
       return encode(text)
     }
     try {
-      // The line 42 is a number for the schema "long", and a string for the schema "string".
+      // Try both readings: the input `42` is a number for the schema "long", but a string for the schema "string".
       if (!isString && isJson(text)) {
         const [first, second] = kind === 'text' ? [text, JSON.stringify(text)] : [JSON.stringify(text), text]
         return await encode(first).catch(error => encode(second).catch(() => Promise.reject(error)))

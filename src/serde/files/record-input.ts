@@ -31,7 +31,7 @@ export interface RecordInput {
   readonly timestamp?: number | undefined
 }
 
-/** Puts the name of a field or column before the message of a FormatError. */
+/** Runs `work`, and prefixes the message of any FormatError with the field or column name. */
 export function inField<T>(name: string, work: () => T): T {
   try {
     return work()

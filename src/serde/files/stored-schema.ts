@@ -7,7 +7,7 @@ import { bufferOf } from '../plain.js'
 import type { Part, RecordBytes } from '../types.js'
 import { isSameJson } from './json-parts.js'
 
-/** A schema, and the place where a record names it: before the payload, in a header, or nowhere. */
+/** A record's schema, and how the record identifies it: by an id before the payload, by a header, or not at all. */
 export interface StoredSchema {
   readonly schema: ParsedSchema
   readonly message: string | undefined

@@ -1,6 +1,6 @@
 /**
- * Comparisons. A string is converted to the number, time or bytes that it represents, because users copy values from
- * JSON. Operands that cannot be compared give Unknown. CEL's `==` would return false and hide the mistake.
+ * Comparison operators. Strings are converted to the number, time or bytes that they represent, because users copy
+ * values from JSON. Comparing incompatible operands gives Unknown, whereas standard CEL's `==` hides the mistake.
  */
 import { Instant, UUID } from '../formats/values.js'
 import { readNumber } from '../numbers.js'
@@ -124,7 +124,7 @@ export function compare(leftGiven: Operand, rightGiven: Operand, scope: Scope): 
   if (one instanceof Instant && other instanceof Instant) return orderOf(one.nanos, other.nanos)
   if (one instanceof Duration && other instanceof Duration) return orderOf(one.nanos, other.nanos)
   if (typeof left === 'string' && typeof right === 'string') {
-    // Compare as strings, unless a time meets a date that is not ISO 8601, such as "31.01.2025".
+    // Compare as strings, but refuse to compare a timestamp with a non-ISO date such as "31.01.2025".
     const beside = one instanceof Instant ? right : other instanceof Instant ? left : ''
     if (!/^\d/.test(beside) || ISO_START.test(beside)) return orderOf(left, right)
   }

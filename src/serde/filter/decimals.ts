@@ -27,7 +27,7 @@ export function isNumeric(operand: Operand | undefined): operand is Numeric {
   return typeof operand === 'bigint' || typeof operand === 'number' || operand instanceof ExactDecimal
 }
 
-/** The number in a text such as "12.50", "+007" or "1e3". */
+/** Parses a number such as "12.50", "+007" or "1e3". */
 export function parseDecimal(text: string): bigint | ExactDecimal | undefined {
   const match = text.length > DIGITS_MAX ? null : NUMBER.exec(text)
   if (match === null) return undefined
@@ -100,7 +100,7 @@ export function negated(number: Numeric): Numeric {
   return number instanceof ExactDecimal ? new ExactDecimal(-number.unscaled, number.scale) : -number
 }
 
-/** `number * 10 ** shift` without its fraction. Undefined for NaN, for the infinities and beyond DIGITS_MAX. */
+/** Truncates `number * 10 ** shift` to an integer. Returns undefined if it is not finite or exceeds DIGITS_MAX. */
 export function truncated(number: Numeric, shift = 0): bigint | undefined {
   const exact = toExact(number)
   if (exact === undefined) return undefined

@@ -9,7 +9,7 @@ import { CHARACTERS_PER_STEP, type Scope } from './scope.js'
 import { dateOfTime, timeOfMillis } from './times.js'
 
 interface Builtin {
-  /** The number of operands, including the one before the dot. */
+  /** The number of operands, including the receiver: `a.f(b)` has 2. */
   readonly arity: 1 | 2
   run(scope: Scope, first: Operand, second: Operand): Result
 }

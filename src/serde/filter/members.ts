@@ -13,7 +13,7 @@ const NAME_LENGTH_MAX = 64
 /** Returns a member of a list or object, or undefined if there is no such member. */
 export function lookUp(container: Operand, key: Operand, scope: Scope): Operand | undefined {
   if (Array.isArray(container)) return typeof key === 'bigint' ? container[Number(key)] : undefined
-  // Avro shows bytes as {"hex": "ff"} or {"text": "a"}.
+  // Bytes have the pseudo-fields `hex` and `text`, to match how Avro bytes are displayed: {"hex": "ff"}.
   if (container instanceof Uint8Array && (key === 'hex' || key === 'text')) {
     scope.spend(10 + container.length / CHARACTERS_PER_STEP)
     return bufferOf(container).toString(key === 'hex' ? key : 'utf8')
@@ -26,7 +26,7 @@ export function lookUp(container: Operand, key: Operand, scope: Scope): Operand 
   return memberNamed<Operand>(container, name)
 }
 
-/** Explains why `lookUp` found nothing. `owner` is the container as the filter names it. */
+/** Explains why `lookUp` found nothing. `owner` is the container's expression in the filter text. */
 export function missingMember(owner: string, container: Operand, key: Operand): Unknown {
   if (container === null || key === null) return ABSENT
   const name = typeof key === 'string' ? quoted(key) : typeof key === 'bigint' ? Number(key) : described(key)

@@ -43,7 +43,7 @@ export function typeError(problem: string, ...operands: readonly Operand[]): Unk
   return operands.includes(null) ? ABSENT : new Unknown(problem)
 }
 
-/** The name of the type in CEL, which has no decimals. */
+/** Returns the operand's CEL type name. Decimals are reported as 'double', because CEL has no decimal type. */
 export function typeOf(operand: Operand): keyof typeof KINDS {
   if (operand === null) return 'null_type'
   if (typeof operand === 'string') return 'string'

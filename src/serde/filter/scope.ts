@@ -16,7 +16,7 @@ export type Meaning = Numeric | Instant | Duration | undefined
 
 /** The state of a filter while it is evaluated for one record. */
 export class Scope {
-  /** The variables of the macros, from the outermost to the innermost. */
+  /** The values of the macro variables in scope, such as `x` in `list.all(x, …)`, outermost first. */
   readonly locals: Operand[] = []
   /** The top-level fields of the value that the filter reads. Undefined if it needs the whole value. */
   valueFields: Set<string> | undefined = new Set()

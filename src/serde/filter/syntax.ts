@@ -1,4 +1,4 @@
-/** The text of a filter becomes CEL's syntax tree. Mistakes get a position and a hint. */
+/** Parses a filter into a CEL syntax tree. Syntax errors include a position and a hint. */
 import { type ASTNode, Environment, ParseError } from '@marcbachmann/cel-js'
 import { FormatError } from '../formats/format.js'
 
@@ -42,7 +42,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
 export class Syntax {
   readonly root: ASTNode
   readonly #source: string
-  /** The source in CEL's own spelling. The positions of nodes refer to it. */
+  /** The source, translated to standard CEL. Positions in the syntax tree refer to this text. */
   readonly #cel: string
   /** For each position in `#cel`, the position in the source. */
   readonly #positions: number[] = []
@@ -62,7 +62,7 @@ export class Syntax {
     return text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text
   }
 
-  /** The token of a literal, with all of its digits. */
+  /** Returns a literal's source text, which keeps all digits of a number. */
   tokenOf({ start, end }: ASTNode): string {
     return this.#cel.slice(start, end)
   }

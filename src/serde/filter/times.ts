@@ -14,10 +14,10 @@ const UNITS: Units = new Map([
 ])
 /** Longer text is not parsed as a duration. This bounds the work for strings from records. */
 const DURATION_LENGTH_MAX = 256
-/** The years 1973 to 5138. A current time in seconds or microseconds, read as milliseconds, falls outside. */
+/** Plausible times: the years 1973 to 5138. Seconds or microseconds misread as milliseconds fall outside. */
 const PLAUSIBLE_NANOS = { min: 10n ** 17n, max: 10n ** 20n }
 
-/** Whether a text that `parseTime` accepts has no time of day. */
+/** Whether the text is a date without a time of day. The text must be valid for `parseTime`. */
 export function isDay(text: string): boolean {
   return text.length === 10
 }

@@ -7,13 +7,13 @@ const STEPS_MAX = 1_000_000
 export const REASONS_MAX = 100
 const CHARACTERS_PER_STEP = 32
 
-/** The step limit of `briefly`, for all budgets together. It amounts to a few milliseconds. */
+/** The step limit for one call of `briefly`, shared by all budgets. It equals a few milliseconds of work. */
 const BRIEF_STEPS = 20_000
 
 export const NOT_BRIEF = Symbol('not brief')
 let briefStepsLeft = Infinity
 
-/** Runs `work`, but stops it and returns NOT_BRIEF if it takes many steps. */
+/** Runs `work`, but aborts it and returns NOT_BRIEF if it exceeds BRIEF_STEPS. */
 export function briefly<T>(work: () => T): T | typeof NOT_BRIEF {
   briefStepsLeft = BRIEF_STEPS
   try {
@@ -67,7 +67,7 @@ export class Budget {
     return text
   }
 
-  /** Runs `work` one level deeper. */
+  /** Runs `work` one nesting level deeper. Throws FormatError beyond DEPTH_MAX. */
   nested<T>(work: () => T): T {
     if (++this.#depth > DEPTH_MAX) throw new FormatError(`${this.#subject} is nested deeper than ${DEPTH_MAX} levels`)
     const result = work()

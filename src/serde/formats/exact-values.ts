@@ -1,4 +1,4 @@
-/** Converts JSON values for Avro and Protobuf, and detects values that the type of a field would change. */
+/** Converts JSON values for Avro and Protobuf, and detects values that a field's type cannot store exactly. */
 
 import { shortestFloat, toDecimal } from './java-numbers.js'
 import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
@@ -21,7 +21,7 @@ export function numberOf(value: Json): JsonNumber | undefined {
   return value instanceof JsonNumber ? value : undefined
 }
 
-/** The integer `number * 10 ** scale`, unless that has a fraction or more than `digitsMax` digits. */
+/** Returns `number * 10 ** scale`, or undefined if that is not an integer or exceeds `digitsMax` digits. */
 export function scaledInteger(number: JsonNumber, scale: number, digitsMax: number): bigint | undefined {
   const { digits, exponent } = significantPart(number.text)
   if (digits === '') return 0n
@@ -34,7 +34,7 @@ type FloatKind = 'float' | 'double'
 
 /**
  * Returns an error message if a float or double cannot hold the number. A fraction may be rounded, as in every
- * serializer. An integer must stay exact, because it is often an id. No number may become zero or infinite.
+ * serializer. An integer must stay exact, because it is often an id. Underflow to zero and overflow are errors.
  */
 export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
   const stored = storedAs(kind, number)
@@ -43,10 +43,7 @@ export function floatProblem(number: JsonNumber, kind: FloatKind): string | unde
   return `a ${kind} would round the number to ${shortestText(kind, stored)}`
 }
 
-/**
- * Whether the stored value has all the digits that were given. No binary type holds 0.1 exactly, but a float keeps its
- * digits. It does not keep those of 1234567.89.
- */
+/** Whether the number prints with the same digits after being stored. In a float, 0.1 does; 1234567.89 does not. */
 export function keepsDigits(number: JsonNumber, kind: FloatKind): boolean {
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return false

@@ -4,7 +4,7 @@ import type { Value } from './values.js'
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
 
-/** A schema, a payload or a JSON value is invalid or exceeds a limit. Formats throw no other error for bad input. */
+/** Thrown for a schema, payload or JSON value that is invalid or exceeds a limit. Bad input causes no other error. */
 export class FormatError extends Error {
   override readonly name = 'FormatError'
 }
@@ -39,7 +39,7 @@ export interface TagChange {
   readonly remove: readonly string[]
 }
 
-/** Tells the messages about incompatibilities which schema to call 'new' and which 'old'. */
+/** Which schema is called 'new' and which 'old' in incompatibility messages. */
 export interface SchemaRoles {
   readonly reader: 'new' | 'old'
   readonly writer: 'new' | 'old'
@@ -47,7 +47,7 @@ export interface SchemaRoles {
 
 /** The kind of value that a field accepts. It guides the conversion of untyped input such as CSV. */
 export interface FieldType {
-  /** A symbol is text of a fixed form, such as a date or the name in an enum. A structure is a list or an object. */
+  /** 'symbol' is text with a fixed form, such as a date or an enum name. 'structure' is a list or an object. */
   readonly kind: 'text' | 'symbol' | 'integer' | 'decimal' | 'float' | 'boolean' | 'structure'
   readonly isNullable: boolean
 }
@@ -60,23 +60,23 @@ export interface ParsedSchema {
   readonly recordName: string | undefined
   /** Protobuf: the full names of the messages that `encode` accepts. Otherwise empty. */
   readonly messages: readonly string[]
-  /** The names of the top-level fields, for the check of reserved fields. */
+  /** The top-level field names, used to detect conflicts with reserved fields. */
   readonly fieldNames: readonly string[]
   /** The text that Confluent stores with `normalize=true`. */
   normalized(): string
-  /** Avro: a text that is equal for schemas that differ only in the order of properties or in the use of references. */
+  /** Avro: returns a canonical text that ignores property order and whether references are inlined. */
   identity?(): string
-  /** Prints the schema as `resolved`, `serialized` or `ignore_extensions`. An unknown format returns `text`. */
+  /** Prints the schema as `resolved`, `serialized` or `ignore_extensions`. For other formats, returns `text`. */
   formatted(format: string): string
-  /** The tags in the text, as the changes that would add them. */
+  /** Lists the schema's inline tags, each as a TagChange that adds them. */
   inlineTags(): TagChange[]
-  /** The text with changed inline tags. */
+  /** Returns the schema text with the tag changes applied. */
   withTags(changes: readonly TagChange[]): string
-  /** Confluent's messages on why this schema cannot read data of `writer`; empty if it can. */
+  /** Lists why this schema cannot read `writer`'s data, in Confluent's wording. Empty if they are compatible. */
   incompatibilities(writer: ParsedSchema, roles: SchemaRoles): string[]
   /** Decodes the bytes after the schema id to JSON. In Protobuf, they start with the message indexes. */
   decode(payload: Uint8Array): DecodedPayload
-  /** Decodes a payload to a typed value. If it has all top-level `fields`, other fields may be omitted. */
+  /** Decodes a payload to a typed value. If all top-level `fields` exist, the other fields may be omitted. */
   read(payload: Uint8Array, fields?: ReadonlySet<string>): Value
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
   encode(json: string, message?: string): Uint8Array

@@ -1,4 +1,4 @@
-/** Avro and JSON Schema keep the tags of a record or field in one of its properties. */
+/** Inline tags for Avro and JSON Schema, which store them in a property of the tagged record or field. */
 import type { Budget } from './budget.js'
 import { FormatError, type TagChange } from './format.js'
 import { type Json, memberOf } from './json-text.js'
@@ -16,7 +16,7 @@ export function changeTags(properties: Json | undefined, change: TagChange, budg
   else properties.set(TAGS, [...tags])
 }
 
-/** The change that would add the tags in `properties`, or none if there are no tags. */
+/** Returns the tags in `properties` as one TagChange, or an empty list if there are no tags. */
 export function tagsAt(
   entityType: TagChange['entityType'],
   entityPath: string,

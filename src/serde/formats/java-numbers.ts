@@ -1,4 +1,4 @@
-/** Confluent stores the numbers of a schema as Java prints them. Lookups compare this text. */
+/** Formats numbers as Java does. Confluent stores schemas with that formatting, and lookups compare the text. */
 import { isReadableNumber, type JsonNumber } from './json-text.js'
 
 /** A finite number as `unscaled * 10 ** -scale`. */

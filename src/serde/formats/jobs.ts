@@ -13,7 +13,7 @@ import {
 import { TextCache } from './text-cache.js'
 
 export interface JobSchema {
-  /** A hash of the type and of all texts. */
+  /** A hash of the schema's type, text and references. */
   readonly key: string
   readonly type: SchemaType
   readonly text: string

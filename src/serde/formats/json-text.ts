@@ -15,7 +15,7 @@ export class JsonNumber {
     return Number(this.text)
   }
 
-  /** Whether it is written without a fraction and an exponent. */
+  /** Whether the number's text has neither a fraction nor an exponent. */
   get isInteger(): boolean {
     return /^-?\d+$/.test(this.text)
   }
@@ -126,7 +126,7 @@ class Parser {
   }
 }
 
-/** Compact text with the escapes of Jackson, Confluent's JSON library. `spell` gives the text of a number. */
+/** Prints compact JSON, escaped like Jackson (Confluent's JSON library). `spell` formats each number. */
 export function printJson(root: Json, spell = (number: JsonNumber) => number.text): string {
   const print = (value: Json): string => {
     if (typeof value === 'string') return quote(value)
@@ -155,12 +155,12 @@ export function sortedKeys<T extends Json>(value: T): T {
   return new Map([...value.keys()].sort().map(key => [key, sortedKeys(value.get(key) as Json)])) as T
 }
 
-/** The member of an object, if `value` is one. */
+/** Returns the property `key`, or undefined if it is missing or `value` is not an object. */
 export function memberOf(value: Json | undefined, key: string): Json | undefined {
   return value instanceof Map ? value.get(key) : undefined
 }
 
-/** The member of an object, if it is a string. */
+/** Returns the property `key` if it is a string, and otherwise undefined. */
 export function textOf(value: Json | undefined, key: string): string | undefined {
   const member = memberOf(value, key)
   return typeof member === 'string' ? member : undefined

@@ -1,6 +1,6 @@
 /**
- * Parses JSON to typed values with exact numbers. Filters do this for each record, so this parser reads the characters
- * itself: built on `JsonScanner`, it makes filters 5 to 15% slower.
+ * Parses JSON to typed values with exact numbers. Filters call this for every record, so it has its own tokenizer.
+ * Using `JsonScanner` would make filters 5 to 15% slower.
  */
 import { FormatError } from './format.js'
 import { ExactDecimal, type Value } from './values.js'
@@ -26,8 +26,8 @@ const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const EXPONENT = /[eE][+-]?\d+/y
 
 /**
- * Parses a text, or returns undefined if it is not JSON. Throws FormatError if it exceeds a limit. If the top-level
- * object has all `fields`, its other fields are omitted.
+ * Parses JSON, or returns undefined if the text is not JSON. Throws FormatError if the text exceeds a limit. If the
+ * top-level object contains all of `fields`, only those fields are returned.
  */
 export function parseJsonValue(text: string, fields?: ReadonlySet<string>): Value | undefined {
   const value = new Reader(text, fields).document()

@@ -14,7 +14,7 @@ interface Entry<Value> {
 
 /** An LRU cache of values that were derived from schema texts. */
 export class TextCache<Value> {
-  /** Least recently used first. */
+  /** The cache entries, least recently used first. */
   readonly #entries = new Map<string, Entry<Value>>()
   #length = 0
 

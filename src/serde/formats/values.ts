@@ -22,9 +22,9 @@ export class Instant {
 }
 
 /**
- * A value has the names and the nesting of the JSON that `decode` prints. Integers of all sizes are bigints, and only
- * `float` and `double` are numbers. Dates, times of day, UUIDs and the symbols of enums are the texts that people see.
- * A Protobuf field that is not set is null, although the JSON leaves it out.
+ * A decoded value, with the same field names and nesting as the JSON that `decode` prints. All integers are bigints;
+ * only `float` and `double` are numbers. Dates, times of day, UUIDs and enum symbols are strings in their display form.
+ * An unset Protobuf field is null, although the JSON omits it.
  */
 export type Value =
   | null

@@ -78,7 +78,7 @@ function findNames(root: Json): Names {
   const used: string[][] = []
   const qualified = (name: string, namespace: string) =>
     name.includes('.') || namespace === '' ? name.replace(/^\./, '') : `${namespace}.${name}`
-  /** Returns the full name of a named type. */
+  /** Collects the names that a type defines and uses. Returns its full name if it is a named type. */
   const visit = (json: Json | undefined, namespace: string): string | undefined => {
     if (Array.isArray(json)) for (const branch of json) visit(branch, namespace)
     const kind = typeof json === 'string' ? json : textOf(json, 'type')

@@ -25,7 +25,7 @@ export function protoImports(root: SchemaSource, importPaths: readonly string[],
     for (const implied of packageRoot(folder, name)) roots.add(implied)
     const uses: Use[] = []
     for (const { kind, path } of imports) {
-      // Confluent's clients for JavaScript and Python have the file of the decimal in confluent/types.
+      // Skip built-in files. Confluent's JavaScript and Python clients spell `confluent/type` as `confluent/types`.
       if (builtInFiles().has(path.replace(/^confluent\/types\//, 'confluent/type/'))) continue
       const above = rootsAbove(folder, path.split('/')[0]!)
       const folders = [...new Set([...importPaths, ...roots, folder, dirname(root.path), ...above])]

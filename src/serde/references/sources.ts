@@ -35,7 +35,7 @@ export class SourceFiles {
   async read(path: string): Promise<SchemaSource | undefined> {
     try {
       const status = await stat(path)
-      // A pipe, as in `<(curl …)`, has no real path.
+      // Resolve the real path only for regular files. A pipe, as in `<(curl …)`, has none.
       const key = status.isFile() ? await realpath(path) : path
       if (!this.#sources.has(key)) {
         if (!status.isFile() && !status.isFIFO()) throw new FormatError('it is not a file')
@@ -64,8 +64,8 @@ export class SourceFiles {
   }
 
   /**
-   * The JSON files with this extension in a folder and below it, one list for each depth. Files that cannot be read or
-   * parsed are left out, because they may have nothing to do with the schema.
+   * Yields the JSON files with this extension under `root`, one list per directory depth. Files that cannot be read or
+   * parsed are skipped, because they may be unrelated to the schema.
    */
   async *below(root: string, extension: string): AsyncIterable<JsonFile[]> {
     let entries = 0

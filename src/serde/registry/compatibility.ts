@@ -22,8 +22,8 @@ export async function check(registry: RegistryAccess, subject: string, version: 
     const path = `/compatibility/subjects/${segment(subject)}/versions${suffix}?verbose=true&${optionsOf(version)}`
     return callRegistry<Response>(registry, 'POST', path, requestOf(version))
   }
-  // The path without a version follows transitive compatibility levels, but not all registries have it. The path with
-  // `/latest` fails for a new subject.
+  // Prefer the endpoint without a version, which honors transitive compatibility levels. Not all registries have it, so
+  // fall back to `/latest`, which returns 404 for a new subject.
   const verdict = (await ask('').catch(nullFor(404, 405))) ?? (await ask('/latest').catch(nullFor(404)))
   return {
     isCompatible: verdict?.is_compatible ?? true,
@@ -47,12 +47,12 @@ export async function checkSchema(
   })
 }
 
-/** Checks compatibility locally, because a registry cannot test a schema whose references it lacks. */
+/** Checks compatibility locally. A registry cannot check a schema whose references are not registered yet. */
 async function compareHere(registry: RegistryAccess, texts: SchemaTexts, step: Step): Promise<SchemaVerdict> {
   const { subject, text, before: references } = step
   const versions = (await listVersions(registry, subject, false).catch(nullFor(404))) ?? []
   if (versions.length === 0) return { isCompatible: true, reasons: [] }
-  // BACKWARD is the default of registries. It applies here if the user may not read the level.
+  // If the user may not read the compatibility level, assume the registry default, BACKWARD.
   const level = (await readLevel(registry, subject)).level ?? (await readLevel(registry, null)).level ?? 'BACKWARD'
   const schema = (await loadFormat(texts.type)).parse(text, { references })
   const parsed = new SchemaCache()

@@ -1,11 +1,11 @@
-/** Registers schemas with calls that all Confluent-compatible registries have. */
+/** Registers schemas, using only endpoints that every Confluent-compatible registry supports. */
 import { HttpError } from '../../base/http.js'
 import type { ResolvedReference, SchemaType } from '../formats/format.js'
 import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, inContextOf, nullFor, segment } from './registry-calls.js'
 import type { NewVersion, Registered } from './types.js'
 
-/** A schema with the texts that it uses, as `readSchemaFile` gives it. `uses` names the direct references. */
+/** A schema and its references' texts, as returned by `readSchemaFile`. `uses` names the direct references. */
 export interface SchemaTexts {
   readonly type: SchemaType
   readonly text: string
@@ -69,7 +69,7 @@ export async function registeredId(
   return found.at(-1)!.id
 }
 
-/** Visits the references and then the schema. Later steps refer to the versions that `visit` has returned. */
+/** Calls `visit` for each reference, then for the schema. Each step references the versions returned earlier. */
 export async function walk<T extends { readonly version: number | null }>(
   subject: string,
   texts: SchemaTexts,
@@ -95,7 +95,7 @@ export async function walk<T extends { readonly version: number | null }>(
   return [...results, await visit(stepOf(subject, texts))]
 }
 
-/** The version of the subject that has this schema. Null if there is none, or if the user may not read the subject. */
+/** Finds the subject's version with this schema. Returns null if there is none or the user may not read it. */
 export async function findVersion(
   registry: RegistryAccess,
   subject: string,

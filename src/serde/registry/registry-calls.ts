@@ -3,7 +3,7 @@ import type { SchemaReference } from './types.js'
 
 export const NO_REGISTRY = 'there is no schema registry: use --registry'
 
-/** A schema as registries return it. Some leave out the id, subject and version unless they were asked by subject. */
+/** A schema as a registry returns it. Some registries include id, subject and version only in lookups by subject. */
 export interface RegisteredSchema {
   readonly schema: string
   readonly schemaType?: string
@@ -25,7 +25,7 @@ export async function callRegistry<T>(
   const response = await registry.request(method, path, body)
   if (response.status < 300) return response.body as T
   const { message = `the schema registry responded with status ${response.status}` } = Object(response.body)
-  // Report 401 as 403, because the console's page would take 401 for the end of its own session.
+  // Report 401 as 403, because the console UI treats 401 as the expiry of its own session.
   const status = response.status === 401 ? 403 : response.status >= 400 && response.status < 500 ? response.status : 502
   throw new HttpError(status, String(message))
 }

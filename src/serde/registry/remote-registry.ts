@@ -34,7 +34,7 @@ export function remoteRegistry(
   }
   let current = 0
   const request: RegistryAccess['request'] = async (method, path, value) => {
-    // A URL drops the segments '.' and '..', and would then name another resource.
+    // Reject the segments '.' and '..', which URL normalization would resolve to a different resource.
     if (/^[^?]*\/(\.|%2e){1,2}([/?]|$)/i.test(path)) throw new HttpError(400, 'A URL cannot have the name "." or "..".')
     const body = value === undefined ? null : JSON.stringify(value)
     for (let attempts = method === 'GET' ? urls.length : 1; ; ) {
@@ -42,7 +42,7 @@ export function remoteRegistry(
       try {
         const url = new URL(urls[index] + path)
         const response = await web.request({ ...limits, url, method, headers, body, tls, signal })
-        // Do not pass 401 on, because the console's page would take it for the end of its own session.
+        // Do not forward 401, because the console UI treats it as the expiry of its own session.
         if (response.status === 401) throw new Error('it refuses the credentials; set basic.auth.user.info')
         return { status: response.status, body: JSON.parse(response.body.toString() || 'null') }
       } catch (error) {

@@ -27,7 +27,7 @@ const CACHED_LENGTH_MAX = 4 * 1024 * 1024
 
 /** Caches parsed schemas by their text. Users can share the cache, because a lookup requires the text. */
 export class SchemaCache {
-  /** Least recently used first. */
+  /** The cache entries, least recently used first. */
   readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
   #length = 0
 

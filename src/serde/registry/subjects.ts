@@ -9,7 +9,7 @@ const USAGES_MAX = 50
 
 export interface SubjectQuery {
   readonly search: string
-  /** Lists the soft-deleted subjects instead of the others. */
+  /** Whether to list the soft-deleted subjects instead of the active ones. */
   readonly deleted: boolean
   readonly offset: number
   readonly limit: number
@@ -85,7 +85,7 @@ export async function readVersion(
   }
 }
 
-/** The versions that refer to this one. */
+/** Lists the versions that reference the given version. */
 export async function readUsage(registry: RegistryAccess, subject: string, version: number): Promise<Usage> {
   const path = `/subjects/${segment(subject)}/versions/${version}/referencedby`
   const ids = (await getList<number>(registry, path).catch(nullFor(404))) ?? []

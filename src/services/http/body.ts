@@ -8,7 +8,7 @@ import type { MemoryBudget } from '../../runtime/memory-budget.js'
 
 /** The most JSON values in a body, to bound the parsing time. The console's largest request has 600,000. */
 const VALUES_MAX = 1_000_000
-/** Higher limits for a body with records. A list or an object takes about ten times the memory of a number. */
+/** Higher limits for a body with records. Lists and objects have their own limit, as they take 10x the memory. */
 const RECORDS_BODY_VALUES_MAX = 10_000_000
 const RECORDS_BODY_CONTAINERS_MAX = 2_000_000
 
@@ -43,7 +43,7 @@ export class RequestBody {
     }
   }
 
-  /** Gives the memory back. The rest of the body is discarded. */
+  /** Returns the body's memory to the budget, and discards any unread data. */
   release(): void {
     this.#stream.removeAllListeners('data')
     this.#budget.give(this.#taken)
@@ -73,7 +73,7 @@ export class RequestBody {
   }
 }
 
-/** Parses a body with records. The contents that `isVerbatim` selects stay text, so each counts as one value. */
+/** Parses a body with records. A value selected by `isVerbatim` is kept as text, and counts as a single value. */
 export function parseRecordsBody(bytes: Buffer, isVerbatim: IsVerbatim): unknown {
   let values = 0
   let containers = 0

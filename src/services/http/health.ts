@@ -3,7 +3,7 @@ import type { NodeParts } from '../../broker/node-parts.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import { isVoter, replicaKey } from '../../metadata/voters.js'
 
-/** Why a node is not ready. Anybody can read it, so it has no names, paths or addresses. */
+/** Why a node is not ready. The reason is public, so it must not contain names, paths or addresses. */
 export interface HealthReason {
   readonly code: 'starting' | 'stopping' | 'failed' | 'no-controller' | 'fenced' | 'disk-stalled' | 'catching-up'
   readonly message: string
@@ -27,7 +27,7 @@ const DISK_STALLED: HealthReason = {
 /** Decides whether a node is alive and ready. */
 export class HealthCheck {
   readonly #broker: () => Broker | null
-  /** The states that the node has reached since each of its starts. */
+  /** The milestones reached by each Broker instance. A restart creates a new instance. */
   readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
   /** The node has started and has applied its seed. */
   hasStarted = false
@@ -66,8 +66,8 @@ export class HealthCheck {
   }
 
   /**
-   * Like `whyNotReady`, but the node must also have caught up once since its start. A later lag does not count: it is
-   * often the fault of the leader, and would make all its followers unready.
+   * Like `whyNotReady`, but the node must also have caught up once since it started. Later lag is ignored, because a
+   * slow leader would otherwise make all its followers unready.
    */
   whyNotInSync(): readonly HealthReason[] {
     const reasons = this.whyNotReady()

@@ -22,7 +22,7 @@ const CHALLENGE = { 'www-authenticate': 'Basic realm="Ottla", charset="UTF-8"' }
 
 export interface HttpLogin {
   readonly principal: Principal
-  /** The SASL client with which to log in at brokers as the same user. */
+  /** The SASL client for authenticating to brokers as this user. */
   readonly mechanism: ClientMechanism
   /** When the login expires, in wall time. */
   readonly validUntil: Millis
@@ -133,7 +133,7 @@ export class Logins {
   }
 }
 
-/** Throws HttpError unless the node serves clients. */
+/** Returns the node if it is serving clients. Otherwise throws HttpError. */
 export function servingNode(broker: Broker | null): Broker {
   if (broker?.isServing) return broker
   throw new HttpError(503, 'the node is starting or stopping: try again, or use another node')

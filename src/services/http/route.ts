@@ -3,13 +3,13 @@ import type { Method } from '../../base/http.js'
 import { printable } from '../../runtime/text.js'
 
 export interface Route {
-  /** GET routes also answer HEAD. */
+  /** The HTTP method. GET routes also answer HEAD. */
   readonly method: Method
   /** The path pattern, which may have parameters or end with a wildcard: '/topics/:topic/records', '/files/*'. */
   readonly path: string
-  /** Anybody may call the route, also without `http.token`. */
+  /** Whether anybody may call the route, even without `http.token`. */
   readonly isPublic?: boolean
-  /** An HttpError becomes a response with its status. Any other error is logged and becomes status 500. */
+  /** Handles a request. A thrown HttpError sets the response status. Other errors are logged and return 500. */
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>
 }
 
@@ -38,7 +38,7 @@ export interface HttpResponse {
   readonly headers?: Readonly<Record<string, string>>
   /** Text, or pieces of bytes. */
   readonly body?: string | readonly Uint8Array[]
-  /** Streams a body of unknown size. It resolves with true if complete; otherwise the connection is aborted. */
+  /** Streams a body of unknown size. Must resolve with true when complete, or the connection is aborted. */
   stream?(write: WriteBody): Promise<boolean>
 }
 
@@ -46,7 +46,7 @@ export interface HttpResponse {
 export type WriteBody = (bytes: Uint8Array, signal: AbortSignal) => Promise<void>
 
 export function json(value: unknown, status = 200): HttpResponse {
-  // Escape the control characters that JSON.stringify leaves, because a terminal would interpret them.
+  // Also escape the control characters that JSON.stringify does not, because a terminal would interpret them.
   const body = `${printable(JSON.stringify(value ?? null))}\n`
   return { status, headers: { 'content-type': 'application/json; charset=utf-8' }, body }
 }

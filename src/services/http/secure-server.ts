@@ -17,8 +17,8 @@ export interface ServerTls {
 }
 
 /**
- * An HTTPS server whose new connections get the current certificate. It accepts the same clients as a Kafka listener.
- * When `serve` gets a request, `authorized` of its socket says whether the client has a verified certificate.
+ * Creates an HTTPS server that uses the latest certificate for each new connection, and accepts the same clients as a
+ * Kafka listener. In `serve`, `socket.authorized` tells whether the client has a verified certificate.
  */
 export function createSecureServer(
   tls: ServerTls,
@@ -57,7 +57,7 @@ export function createSecureServer(
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }
   server.prependListener('connection', applySettings)
-  // On Bun, poll for the certificate. Bun starts the handshake before the 'connection' event could set it.
+  // On Bun, poll for the certificate, because Bun starts the handshake before our 'connection' listener runs.
   const awaitSettings = (): void => {
     applySettings()
     if (applied === null && server.listening) startTimer(STORES_POLL_MS, awaitSettings)

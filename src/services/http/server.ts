@@ -21,7 +21,7 @@ const PIPELINED_MAX = 16
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 /** The limit for responses that clients have not read. Beyond it, the connections of the oldest ones are closed. */
 const UNSENT_BYTES_MAX = 64 * 1024 * 1024
-/** A connection is closed if it sends no request, or reads nothing, for this long. Longer than a scrape interval. */
+/** The timeout for a client that sends no request or reads nothing. It must exceed a typical scrape interval. */
 const IDLE_MS: Millis = 75_000
 const USUAL_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' }
 
@@ -38,7 +38,7 @@ export interface HttpServerOptions extends HttpAddress, AccessRules {
 export interface HttpServer {
   readonly port: number
   readonly url: string
-  /** Closes all connections, also those with a request in progress. */
+  /** Closes all connections, including those with a request in progress. */
   close(): Promise<void>
 }
 
@@ -194,6 +194,6 @@ function plainError({ status, message }: HttpError): HttpResponse {
 
 function verifiedCertificateOf(socket: Partial<TLSSocket>): Buffer | null {
   const raw = socket.authorized ? socket.getPeerCertificate?.()?.raw : undefined
-  // Deno returns a plain Uint8Array.
+  // Convert to a Buffer, because Deno returns a plain Uint8Array.
   return raw === undefined ? null : Buffer.from(raw)
 }

@@ -1,4 +1,4 @@
-/** The setup that the servers of the registry and the console share. */
+/** Setup code shared by the registry server and the console server. */
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
@@ -30,7 +30,7 @@ export function servicePartsOf(options: ServiceOptions): ServiceParts {
   return { ...options, listener, logins: new Logins(listener, broker, createNodeClock(), logger) }
 }
 
-/** Starts a server at the address in an option. Rejects with a message that names the option. */
+/** Starts a server at the address configured by `option`. Rejects with a message that names the option. */
 export async function listenAs<T>(
   option: 'registry.listener' | 'console.listener',
   { config, isImage = false }: ServiceOptions,

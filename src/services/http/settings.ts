@@ -11,7 +11,7 @@ export const NODE_HEADER = 'ottla-node'
 
 export interface HttpSettings extends HttpAddress {
   readonly token: string | null
-  /** Whether the server is on only by default. If so, the node runs without it when its port is in use. */
+  /** True if the server is enabled by default, not by the user. It is then skipped if its port is in use. */
   readonly isOptional: boolean
   /** Whether /metrics names topics and groups. */
   readonly showsNames: boolean
@@ -48,7 +48,7 @@ export function addressOfOption(option: string, text: string, config: BrokerConf
   throw new Error(`${option}=${printable(text)}: expected a port up to 65535, host:port, or :port for every interface`)
 }
 
-/** Returns the most widely reachable host of the Kafka listeners, so that HTTP is exposed no further. */
+/** Returns the most widely reachable Kafka listener host, so that HTTP is no more exposed than Kafka is. */
 function widestHostOf({ node }: BrokerConfig): string {
   const hosts = node.listeners.map(({ host }) => host ?? '')
   if (hosts.some(host => ['', '0.0.0.0', '::'].includes(host))) return ''

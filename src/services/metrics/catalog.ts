@@ -226,7 +226,7 @@ export const METRICS = {
 
 export type MetricName = keyof typeof METRICS
 
-/** Receives one series with its label values. The total over all topics has no label values. */
+/** Callback that receives one series and its label values. An all-topics total is reported without labels. */
 export type ReportSeries = (name: MetricName, value: number, ...labels: readonly (string | number)[]) => void
 
 export interface Metric {
@@ -244,7 +244,7 @@ export function definitionOf(metric: MetricName | Metric): Metric {
   return { name: metric, help, labels }
 }
 
-/** Work that yields whenever the event loop may run. */
+/** A metrics collection task. It yields at each point where it may be paused for the event loop. */
 export type Scrape = Generator<void, void, void>
 
 export function isCounter(name: string): boolean {

@@ -28,7 +28,7 @@ export interface CollectorParts {
   /** Returns the running node, or null if there is none. */
   readonly broker: () => Broker | null
   readonly isReady: () => boolean
-  /** Real time, also if the node has a virtual clock. */
+  /** A real-time clock, even if the node uses a virtual clock. */
   readonly clock: Clock
 }
 

@@ -2,7 +2,7 @@ import type { NodeParts } from '../../broker/node-parts.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import type { ReportSeries, Scrape } from './catalog.js'
 
-/** The state of the cluster. As in Kafka, every controller reports it, not only the active one. */
+/** Reports cluster-wide metrics. As in Kafka, standby controllers report them too. */
 export function* reportController({ controller, image }: NodeParts, report: ReportSeries): Scrape {
   if (controller === null) return
   const { cluster, topics } = image()
@@ -27,7 +27,7 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', imbalanced)
 }
 
-/** Reports automatic balancing. The gauges are 0 unless this node is the active controller and balances. */
+/** Reports the balancer's metrics. The gauges are 0 unless this is the active controller and balancing is on. */
 function reportBalancer({ balancing }: NonNullable<NodeParts['controller']>, report: ReportSeries): void {
   const { runningMoves = 0, plannedMoves = 0, journal } = balancing.driver?.balancer ?? {}
   report('ottla_auto_balance_running_moves', runningMoves)

@@ -30,7 +30,7 @@ export function reportDisks(parts: NodeParts, report: ReportSeries): void {
 function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: string, report: ReportSeries): void {
   const { path, io } = directory
   try {
-    // With inline I/O, ask the disk directly, because a failure of `directory.space` would take it offline.
+    // With inline I/O, ask the disk directly: an error in `directory.space` would take the directory offline.
     const { totalBytes, usableBytes } = io.mode === 'inline' ? ports.disk.space(path) : directory.space()
     if (totalBytes < 0) return
     report('ottla_log_directory_capacity_bytes', totalBytes, label)

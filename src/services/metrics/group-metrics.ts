@@ -94,7 +94,7 @@ export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks
   report('ottla_consumergroup_unknown_lags', unknown)
 }
 
-/** Lists the topics of each group. It iterates over copies, because the groups may change between two steps. */
+/** Lists each group's topics. It iterates over copies, because groups may change while the generator is paused. */
 export function* consumedTopics(
   shards: readonly GroupMachine[],
   shared: readonly ConsumedTopic[],

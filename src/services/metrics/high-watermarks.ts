@@ -60,8 +60,8 @@ export class HighWatermarks {
   }
 
   /**
-   * The high watermark from the leader's response, or else from an in-sync replica on this broker, which is close
-   * enough. Null if there is neither.
+   * Returns the high watermark reported by the leader. Falls back to that of a local in-sync replica, which is close
+   * enough. Returns null if neither is available.
    */
   of(topic: string, partition: number): number | null {
     const answer = this.#remote.get(topic)?.get(partition)

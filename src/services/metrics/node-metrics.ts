@@ -3,7 +3,7 @@ import type { LifecycleState } from '../../metadata/registration/broker-lifecycl
 import type { ReportSeries } from './catalog.js'
 import { reportDisks } from './disk-metrics.js'
 
-/** The numbers of Kafka's BrokerState. */
+/** The numeric values of Kafka's BrokerState. */
 const BROKER_STATES: Readonly<Record<LifecycleState, number>> = {
   idle: 1,
   registering: 1,

@@ -7,7 +7,7 @@ import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { definitionOf, isCounter, type SeriesTarget } from './catalog.js'
 import type { Collector } from './collector.js'
 
-/** The library encodes a request in one step, which must be short. */
+/** The most data points per request. The library encodes a request synchronously, blocking the event loop. */
 const POINTS_PER_REQUEST = 2000
 
 type Batch = Map<string, { readonly help: string; readonly points: DataPoint<number>[] }>
@@ -22,15 +22,15 @@ export interface OtlpExportParts {
 }
 
 /**
- * Sends all metrics to an OpenTelemetry collector regularly. It registers no global provider, which would replace that
- * of an application with an embedded broker. A failed export is dropped: the next one has the same counters.
+ * Periodically sends all metrics to an OpenTelemetry collector. It registers no global provider, so that an embedding
+ * application keeps its own. A failed export is not retried, because counters are cumulative.
  */
 export class OtlpExport {
   readonly #parts: OtlpExportParts
   readonly #resource: Resource
   readonly #failures: OnceLog
   readonly #startTime: HrTime
-  /** Each request gets a new AbortController, because a signal keeps all sockets that have used it. */
+  /** Aborts the current request. It is not reused, because a signal retains every socket that has used it. */
   #sending: AbortController | null = null
   #isClosed = false
   #timer: Timer
@@ -45,7 +45,7 @@ export class OtlpExport {
     this.#timer = this.#schedule()
   }
 
-  /** Ends an export in progress. */
+  /** Stops exporting, and aborts an export in progress. */
   close(): void {
     this.#timer.cancel()
     this.#isClosed = true
@@ -57,7 +57,7 @@ export class OtlpExport {
     return clock.at(clock.now() + intervalMs, async () => {
       const failure = await this.#export().catch((error: Error & { code?: unknown }) => error.message || error.code)
       if (this.#isClosed) return
-      // The rest of the URL may contain a secret.
+      // Log only the origin, because the rest of the URL may contain a secret.
       if (failure) this.#failures.warn({}, `cannot export metrics to ${url.origin}: ${failure}`)
       this.#timer = this.#schedule()
     })

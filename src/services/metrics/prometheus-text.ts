@@ -1,7 +1,7 @@
 import { definitionOf, histogramOf, isCounter, type SeriesTarget } from './catalog.js'
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
-/** The output is encoded in pieces of this length, so that no step is long and the heap stays small. */
+/** The output is encoded in pieces of this length, to keep event loop pauses short and the heap small. */
 const PIECE_LENGTH = 32_768
 
 /** Writes series in Prometheus' text format, which needs all series of a metric together. */

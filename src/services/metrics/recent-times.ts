@@ -7,7 +7,7 @@ const BUCKETS = 28 * BUCKETS_PER_DOUBLING
 
 /** Counts the durations of the current and the previous period, for their quantiles. */
 export class RecentTimes {
-  /** The number of durations in all periods. */
+  /** The total number of durations ever recorded. */
   count = 0
   #current = new Uint32Array(BUCKETS)
   #previous = new Uint32Array(BUCKETS)

@@ -7,12 +7,12 @@ import type { Scrape } from './catalog.js'
 import { toLabel } from './catalog.js'
 import type { ConsumedTopic, GroupPosition } from './group-metrics.js'
 
-/** The most pending reads. It leaves most of the share state client's capacity to acknowledgements. */
+/** The maximum number of pending reads. Most of the share state client's capacity stays free for acknowledgements. */
 const PENDING_MAX = 50_000
 
 /** Reads the start offsets of this broker's share groups from the share coordinators, for one scrape. */
 export class SharePositions {
-  /** A position is null until its answer arrives. */
+  /** The share groups' positions per topic. A position is null until the coordinator has responded. */
   readonly topics: ConsumedTopic[] = []
   readonly answers: Promise<void>[] = []
   readonly #client: Pick<ShareStateClient, 'readSummary'>

@@ -1,4 +1,4 @@
-/** The metrics of tiered storage. Only a broker that has a store loads this file. */
+/** Tiered storage metrics. This module is loaded only if the broker has a remote store. */
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'

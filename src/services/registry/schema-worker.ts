@@ -1,4 +1,4 @@
-/* The script of the thread for large schemas. An error that is not about a schema ends the thread. */
+/** The worker thread that processes large schemas. Any error other than a schema error terminates it. */
 import { parentPort } from 'node:worker_threads'
 import type { JobMessage, OutcomeMessage } from '../../runtime/node/job-thread.js'
 import { type SchemaJob, SchemaJobs, type SchemaOutcome } from '../../serde/formats/jobs.js'

@@ -10,7 +10,7 @@ import { listenAs, type ServiceParts } from '../http/service.js'
 import { openRegistry, type Registry } from './registry.js'
 import { REGISTRY_JSON } from './rest/media-types.js'
 
-/** The HTTP server of the registry. It keeps its port while the node restarts; each run has its own registry. */
+/** The registry's HTTP server. It keeps its port across node restarts, but each restart gets a new Registry. */
 export class RegistryServer {
   readonly #parts: ServiceParts
   readonly #runs = new Map<Broker, { readonly registry: Registry; readonly router: Router }>()
@@ -30,7 +30,7 @@ export class RegistryServer {
         ...address,
         logger,
         tls: listener.tls,
-        // A client whose base URL ends with a slash sends two slashes in a row.
+        // Collapse repeated slashes, which a client sends if its base URL ends with a slash.
         routes: { find: (method, path) => this.#router().find(method, path.replace(/\/{2,}/g, '/')) },
         // The origin is checked even with logins: a browser that was given a password sends it on behalf of any page.
         guard: request =>

@@ -15,7 +15,7 @@ export const OPENING_APIS: ReadonlySet<string> = new Set(['ApiVersions', 'SaslHa
 const FOLLOWER = /^broker-\d+-fetcher-\d+$/
 const TRANSACTION_SENDER = /^(markers|verification)-\d+$/
 const NODE_LOGIN = 'ottla'
-/** Only brokers send AddPartitionsToTxn in this version or later. */
+/** From this version on, AddPartitionsToTxn is sent only by brokers. */
 const VERIFICATION_FROM = 4
 
 /** Whether another node sent the request. Nodes share the listener with clients, and may run in other processes. */

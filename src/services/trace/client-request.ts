@@ -9,7 +9,7 @@ import { CLIENT_APIS, isFromNode, OPENING_APIS } from './client-apis.js'
 // biome-ignore lint/suspicious/noExplicitAny: decoded messages of all APIs
 export type ApiBody = Record<string, any>
 
-/** The header of a request of a client, and the node that received it. */
+/** A client request's header, and the node that received the request. */
 export interface ClientRequest {
   readonly nodeId: number
   readonly api: Api
@@ -21,7 +21,7 @@ export interface ClientRequest {
 /** The session epoch of a Fetch that wants no session. */
 export const SESSIONLESS = -1
 const SESSIONS_FROM = 7
-/** Where the body of a Fetch has its session epoch. Before version 15, it begins with a replica id. */
+/** The session epoch's offset in a Fetch request body. Before version 15, the body starts with a replica id. */
 const sessionEpochAt = (version: number): number => (version < 15 ? 21 : 17)
 
 const CLIENT_ID_AT = 10

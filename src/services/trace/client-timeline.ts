@@ -89,7 +89,7 @@ export class ClientTimeline {
     this.#allowance -= Math.floor(
       frame.length / FRAME_BYTES_PER_REQUEST + JSON.stringify(message).length / SUMMARY_CHARACTERS_PER_REQUEST,
     )
-    // A Fetch in a session, or Metadata for all topics, has its topics only in the response.
+    // Prefer the longer list: an incremental Fetch or an all-topics Metadata names its topics only in the response.
     if (topics.length > entry.topics.count) entry.topics = namesOf(topics)
     if (groups.length > entry.groups.count) entry.groups = namesOf(groups)
     if (side === 'response') entry.errors = errors

@@ -31,7 +31,7 @@ export function rootOf(request: ApiBody): ApiItem {
   return { group: request.groupId || (request.keyType === 0 && request.key) || undefined }
 }
 
-/** The item for an element of a list. APIs differ in the names of the fields, and some lists have plain values. */
+/** Converts a list element to an ApiItem. Field names vary by API, and some elements are plain values. */
 function within(outer: ApiItem, level: ListLevel, element: ApiBody | string | number, nameOf: TopicNames): ApiItem {
   if (typeof element !== 'object') return { ...outer, [level]: element }
   switch (level) {
@@ -72,7 +72,7 @@ export function visitItems(
 
 /** The innermost items of a request; at least one, which may be empty. */
 export function listItems(request: ApiBody, { request: path }: ApiLayout, nameOf: TopicNames): ApiItem[] {
-  // The keys of FindCoordinator are groups only with key type 0.
+  // A FindCoordinator request with a nonzero key type names no groups.
   if (request.keyType) return [{}]
   const items: ApiItem[] = []
   visitItems(request, path, rootOf(request), nameOf, (item, _element, isInnermost) => {
@@ -100,7 +100,7 @@ export function withoutItems(
   return prune(request, layout.request, rootOf(request))
 }
 
-/** Puts the errors into a response: replaces the elements of failed items, or adds them. */
+/** Writes errors into a response. Each failed item's element is replaced, or added if it is missing. */
 export function addFailures(
   response: ApiBody,
   root: ApiItem,

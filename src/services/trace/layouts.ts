@@ -4,7 +4,7 @@ import type { Api } from '#protocol/schema.js'
 /** The kind of the elements of a list. A resource is a topic, group or node in a request about configs. */
 export type ListLevel = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
 
-/** Nested lists of a message, the outermost first: the field, and what its elements are. */
+/** A path through a message's nested lists, outermost first. Each step is a field name and its element kind. */
 export type ListPath = readonly (readonly [field: string, level: ListLevel])[]
 
 /** Where the messages of an API name groups, topics and partitions. */
@@ -12,9 +12,9 @@ export interface ApiLayout {
   readonly request: ListPath
   /** The lists of the response that have error codes. Empty if the request can only fail as a whole. */
   readonly response: ListPath
-  /** The fields of a failed element, where Kafka does not use the defaults. */
+  /** Field values for a response element that has an error, where Kafka's values differ from the defaults. */
   readonly failed?: object
-  /** An outer level that has error codes too. It gets the error unless the filter selects only a part of it. */
+  /** An outer level with its own error code. It gets the error when the filter selects a whole group or topic. */
   readonly outerErrors?: 'group' | 'topic'
   /** Whether clients expect this error at topics or partitions, although the response has a code for the whole. */
   readonly isInnerError?: (code: number) => boolean

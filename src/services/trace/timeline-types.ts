@@ -15,7 +15,7 @@ export interface TimelineEntry {
   errors: readonly string[]
   /** The number of records that were produced or fetched. Null for other APIs. */
   records: number | null
-  /** The size of the request and the response together. Null if it could tell something about a password. */
+  /** The combined size of the request and response. Null if the size could leak information about a password. */
   bytes: number | null
 }
 

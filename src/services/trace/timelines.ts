@@ -30,10 +30,7 @@ interface Waiting {
   readonly stopObserving: () => void
 }
 
-/**
- * Records the requests of the clients that somebody watches. While no client is watched, requests do not pass through
- * this class at all.
- */
+/** Records the requests of watched clients. While no client is watched, requests bypass this class entirely. */
 export class Timelines {
   readonly #parts: TimelineParts
   readonly #frames: FrameHandler

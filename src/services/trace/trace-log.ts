@@ -7,7 +7,7 @@ import { traceText } from './trace-text.js'
 import type { Trace, TracedRebalance, TracedRequest } from './trace-types.js'
 
 export const ENTRIES_MAX = 10_000
-/** The limits in characters for all entries together, and for one message as JSON. */
+/** Size limits in characters: one for the whole trace, and one for a single message as JSON. */
 export const SIZE_MAX = 8 * 1024 * 1024
 const MESSAGE_SIZE_MAX = 256 * 1024
 /** Most traces are never read. So a frame up to this size is only copied, and decoded on demand. */

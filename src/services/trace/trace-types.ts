@@ -40,7 +40,7 @@ export interface TracedRebalance {
   readonly timestamp: number
   readonly nodeId: number
   readonly group: string
-  /** The generation or group epoch that ends. */
+  /** The generation or group epoch before the rebalance. */
   readonly generation: number
   /** A human-readable reason for the rebalance. */
   readonly reason: string

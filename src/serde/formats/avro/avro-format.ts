@@ -34,7 +34,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     recordName: root.kind === 'record' ? root.fullName : undefined,
     messages: [],
     fieldNames: root.kind === 'record' ? [...root.fields.keys()] : [],
-    // Normalization can change names, so its result is parsed again: an invalid text must not be stored.
+    // Parse the result again, because normalization can change names and an invalid schema must not be stored.
     normalized: () => parse(printAvro(root, referenced, 'normalized'), options).text,
     identity: () => printAvro(root, [], 'sorted'),
     formatted: format => (format === 'resolved' ? printAvro(root, [], 'stored') : text),

@@ -22,7 +22,7 @@ import { WireReader } from './wire.js'
 export const UUID_EXAMPLE = '123e4567-e89b-12d3-a456-426614174000'
 export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 
-/** The parsed bytes, an error message, or undefined if the value has another notation. */
+/** The parsed bytes, an error message, or undefined if the parser does not recognize the notation. */
 type Outcome = Buffer | string | undefined
 
 /** Parses Avro's JSON encoding of bytes, and decimals. A union tries these notations first. */

@@ -38,7 +38,7 @@ const DESCRIPTIONS = {
     `The field '${detail}' at path '${path}' in the ${reader} schema matches multiple fields in the ${writer} schema`,
 }
 
-/** For each type of a writer, the other types as which a reader may read it. */
+/** Avro's type promotions: maps a writer's type to the other reader types that can read it. */
 const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
   long: ['float', 'double'],
@@ -92,7 +92,7 @@ class Resolution {
       : []
   }
 
-  /** The branches whose name or kind suits the writer. An index keeps the time linear for unions of many records. */
+  /** Finds the union branches that match the writer's name or kind. An index avoids quadratic time on large unions. */
   #candidates(union: UnionType, writer: AvroType): AvroType[] {
     const index = this.#branches.get(union) ?? indexBranches(union, this.#budget)
     this.#branches.set(union, index)

@@ -25,7 +25,7 @@ export function unscaledOf(number: JsonNumber, { scale, precision, limit }: Deci
   const { text } = number
   const point = text.length - scale - 1
   if (text[point] !== '.' || /e/i.test(text)) return scaledInteger(number, scale, precision)
-  // Most numbers are written with the scale of their type, and need no arithmetic.
+  // Fast path: the number has exactly `scale` decimal places, so just remove the decimal point.
   const unscaled = BigInt(text.slice(0, point) + text.slice(point + 1))
   return (unscaled < 0n ? -unscaled : unscaled) < limit ? unscaled : undefined
 }

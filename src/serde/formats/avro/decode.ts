@@ -1,6 +1,6 @@
 /**
- * Reads an Avro payload. The result has the nesting of Avro's JSON encoding, except that an optional value has no
- * wrapper with the name of its type. A value that its logical type cannot express appears as the underlying type.
+ * Decodes an Avro payload. The result is structured like Avro's JSON encoding, but optional values are not wrapped as
+ * in `{"string": "a"}`. A value that is invalid for its logical type is shown as the underlying type.
  */
 
 import { Budget } from '../budget.js'
@@ -121,7 +121,7 @@ class AvroDecoder<T> {
   /** The number of items in the next block of a collection. The last block is empty. */
   #blockCount(): number {
     const count = this.#wire.int()
-    // The size of the block in bytes follows a negative count.
+    // A negative count is followed by the block's size in bytes. Skip it.
     if (count < 0) this.#wire.int()
     this.#budget.expect(Math.abs(count))
     return Math.abs(count)

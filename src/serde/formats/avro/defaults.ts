@@ -18,7 +18,7 @@ export function checkDefaults(types: Iterable<NamedType>): void {
   }
 }
 
-/** Whether a default fits its type. As in Java, enum and fixed take any string, and a union its first branch. */
+/** Whether a default fits its type. As in Java, any string fits enum and fixed; a union checks its first branch. */
 function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean {
   budget.spend()
   switch (type.kind) {

@@ -1,6 +1,6 @@
 /**
- * JSON as an Avro payload. Accepts the output of decode.ts, Avro's JSON encoding, unions without wrappers, and numbers
- * and booleans as text, as CSV has them.
+ * Encodes JSON as an Avro payload. It accepts the output of decode.ts and Avro's JSON encoding. It also accepts
+ * unwrapped union values, and numbers and booleans given as strings (as in CSV).
  */
 
 import { Budget } from '../budget.js'
@@ -59,7 +59,7 @@ export function encodeDefault(layout: AvroLayout, value: Json, budget: Budget): 
 
 class AvroEncoder {
   readonly #budget: Budget
-  /** The current value is part of a default in the schema. */
+  /** Whether the value being encoded comes from a default in the schema. */
   #isInDefault: boolean
   /**
    * A union first looks for a branch that takes the value without a conversion, so that "5" and "2025-01-31" are
@@ -73,7 +73,7 @@ class AvroEncoder {
   }
 
   payload(layout: AvroLayout, value: Json): Mismatch | undefined {
-    // Confluent's serializers write a value of the schema "bytes" without its length.
+    // Like Confluent's serializers, write a top-level "bytes" value without a length prefix.
     return layout.kind === 'bytes' ? this.#binary(layout, value, false) : this.#value(layout, value)
   }
 
@@ -259,7 +259,7 @@ function bigDecimal(value: Json): Buffer | string | undefined {
   return wire.take(start)
 }
 
-/** Parses an integer of plain digits. 1.23457E+18 may be a rounded id, and 1.000 may mean a thousand. */
+/** Parses an integer, accepting only plain digits: 1.23457E+18 may be a rounded id, and 1.000 may mean 1000. */
 function parseInteger(text: string): Long | undefined {
   if (!/^[+-]?\d{1,30}$/.test(text)) return undefined
   return text.length < 16 ? Number(text) : BigInt(text)
@@ -269,7 +269,7 @@ function fits(count: Long, bits: 32 | 64): boolean {
   return typeof count === 'bigint' ? BigInt.asIntN(bits, count) === count : bits === 64 || count === (count | 0)
 }
 
-/** A measure for the work of converting a number. */
+/** Returns the length of a number's text, as an estimate of its conversion cost. */
 function numberLengthOf(value: Json): number {
   return value instanceof JsonNumber ? value.text.length : 0
 }

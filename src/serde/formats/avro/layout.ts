@@ -22,7 +22,7 @@ export class AvroLayout {
   readonly size: number | undefined
   /** Whether this is a union with at most one branch other than null. Its values need no wrapper. */
   readonly isOptional: boolean
-  /** The layouts of the schema so far. Each named type has only one. */
+  /** Cache of the schema's layouts, so that each named type has exactly one. */
   readonly #known: Map<AvroType, AvroLayout>
   #members: readonly AvroMember[] | undefined
 
@@ -35,7 +35,7 @@ export class AvroLayout {
     this.#known = known.set(type, this)
   }
 
-  /** Members are made on first use, because types can be recursive. */
+  /** The type's fields, branches or element. They are created lazily, because types can be recursive. */
   get members(): readonly AvroMember[] {
     this.#members ??= membersOf(this.type).map(({ name, type }) => ({
       name,

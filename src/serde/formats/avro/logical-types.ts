@@ -12,8 +12,8 @@ export interface DecimalType extends Decimal {
 }
 
 /**
- * A logical type. 'big-decimal' stores the scale in each value, and so does Debezium's record 'variable-decimal'.
- * 'opaque' is a numeric type with invalid parameters, whose bytes are shown only as hexadecimal.
+ * A logical type. 'big-decimal' and Debezium's 'variable-decimal' store the scale in each value. 'opaque' is a numeric
+ * type with invalid parameters; its bytes are shown as hexadecimal.
  */
 export type LogicalType =
   | TimeType

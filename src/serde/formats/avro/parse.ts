@@ -22,7 +22,7 @@ import {
 
 export interface AvroSchema {
   readonly root: AvroType
-  /** The top-level types of the references. The stored text only names them. */
+  /** The top-level types of the referenced schemas. The stored text refers to them by name only. */
   readonly referenced: readonly AvroType[]
   /** The named types that the text itself defines. */
   readonly defined: readonly NamedType[]
@@ -51,8 +51,8 @@ class Parser {
   readonly #budget = new Budget('The schema')
 
   /**
-   * Parses one schema text. It may define a nested type of a reference again if both definitions are equal, because
-   * Confluent stores such texts.
+   * Parses one schema text. The text may repeat the exact definition of a type that is nested in a referenced schema,
+   * because Confluent stores such texts.
    */
   document(text: string): Omit<AvroSchema, 'referenced'> {
     this.#defined.clear()

@@ -15,12 +15,15 @@ import {
   type UnionType,
 } from './types.js'
 
-/** `sorted` only sorts properties and aliases. `normalized` also rewrites defaults and drops empty docs of types. */
+/**
+ * How to print a schema. 'sorted' sorts properties and aliases. 'normalized' does the same, and also rewrites defaults
+ * and drops a type's empty `doc`.
+ */
 export type Style = 'stored' | 'sorted' | 'normalized'
 
 const KINDS = new Set<string>([...PRIMITIVES, 'record', 'enum', 'fixed', 'array', 'map', 'union'])
 
-/** The logical types without parameters that Java knows, by the type that they annotate. */
+/** The parameterless logical types that Java's Avro library knows, keyed by underlying type. */
 const LOGICAL_TYPES: Partial<Record<AvroType['kind'], RegExp>> = {
   int: /^(date|time-millis)$/,
   long: /^(time-micros|(local-)?timestamp-(millis|micros))$/,

@@ -1,4 +1,4 @@
-/** An example of a value, for people to fill in. */
+/** Generates an example Avro value for the user to fill in. */
 import { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
 import { decimalText } from '../readable/decimals.js'
@@ -10,7 +10,7 @@ import { encodeDefault } from './encode.js'
 import type { AvroLayout, AvroMember } from './layout.js'
 import type { EnumType, RecordType } from './types.js'
 
-/** After this many values, optional ones are null and collections are empty. */
+/** After this many values, the template uses null for optional fields and leaves collections empty. */
 const DETAILED_VALUES_MAX = 1000
 const SIMPLE_EXAMPLES = {
   null: 'null',

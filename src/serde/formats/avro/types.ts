@@ -71,7 +71,7 @@ export function isNamed(type: AvroType): type is NamedType {
   return 'fullName' in type
 }
 
-/** The name that tells a type from the other branches of a union. */
+/** The name that distinguishes a type from the other branches of a union. */
 export function branchName(type: AvroType): string {
   return isNamed(type) ? type.fullName : type.kind
 }

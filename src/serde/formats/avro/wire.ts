@@ -17,7 +17,7 @@ const CONVERSION = new DataView(new ArrayBuffer(8))
 export class WireReader {
   at = 0
   readonly bytes: Buffer
-  /** The bytes as Latin-1. */
+  /** The whole payload decoded as Latin-1, cached for slicing out ASCII strings. */
   #text: string | undefined
 
   constructor(bytes: Uint8Array) {

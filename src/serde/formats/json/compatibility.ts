@@ -128,7 +128,7 @@ class Comparison implements Comparer {
       }
       return false
     }
-    // Unchanged members come first, so that a usual change takes linear time.
+    // Match unchanged members first, so that a typical schema change takes linear time.
     const changed: SchemaShape[] = []
     for (const [text, member] of fewer.members) {
       const twin = more.members.get(text)

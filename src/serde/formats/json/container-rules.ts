@@ -15,7 +15,7 @@ export interface Comparer {
 
 type Content = 'open' | 'closed' | SchemaShape
 
-/** Yields the reasons member by member, so that the caller can stop early. */
+/** Compares two object schemas. Yields incompatibilities per property, so that the caller can stop early. */
 export function* objectReasons(comparer: Comparer, reader: SchemaShape, writer: SchemaShape): Generator<Reasons> {
   const read = reader.entries('properties')
   const written = writer.entries('properties')
@@ -101,7 +101,7 @@ function notCovered(change: string, causes: Reasons): Reasons {
   return causes.length === 0 ? [] : causes.concat(reason(`${change}_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`))
 }
 
-/** Compares the content models, which apply to members that neither schema declares. */
+/** Compares how two schemas treat undeclared properties or items (their open or closed content models). */
 function undeclared(comparer: Comparer, members: string, reader: Content, writer: Content): Reasons {
   if (reader === 'open' || writer === 'closed') return []
   if (reader === 'closed') return reason(`ADDITIONAL_${members}_REMOVED`)

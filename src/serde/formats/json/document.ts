@@ -27,7 +27,7 @@ export class SchemaDocument {
   /** The schemas that a `$ref` can name, by URL. The URL of an anchor has a fragment. */
   readonly #resources = new Map<string, Json>()
   readonly #targets = new Map<Json, Json>()
-  /** The schemas in use, with their paths. Up to draft 7, a definition that nothing uses may be invalid. */
+  /** The reachable subschemas and their paths. Up to draft 7, unused definitions are not validated. */
   readonly #used = new Map<Json, string>()
   #hasPatternProperties = false
 
@@ -55,7 +55,7 @@ export class SchemaDocument {
     return this.#scopes.get(schema)!.draft
   }
 
-  /** The schema that the `$ref` of `schema` names. */
+  /** Returns the target of the schema's `$ref`. */
   target(schema: Json): Json | undefined {
     return this.#targets.get(schema)
   }

@@ -1,7 +1,7 @@
 /** The keywords of each draft of JSON Schema. Like Confluent, we check their values without a meta-schema. */
 import { type Json, JsonNumber, textOf } from '../json-text.js'
 
-/** Confluent reads 2019-09 as 2020-12. */
+/** The supported JSON Schema drafts. As in Confluent, 2019-09 is treated as 2020-12. */
 export type JsonDraft = 4 | 6 | 7 | 2020
 
 export type KeywordForm = keyof typeof FORMS
@@ -104,7 +104,7 @@ export function draftOf(root: Json): JsonDraft | undefined {
   return DRAFTS.get(/^https?:\/\/json-schema\.org\/(.{0,20})schema#?$/.exec(textOf(root, '$schema') ?? '')?.[1])
 }
 
-/** The value of a keyword, with each schema in it replaced. `path` is empty or starts with a slash. */
+/** Applies `replace` to each subschema in a keyword's value. `path` is empty or starts with a slash. */
 export function mapSchemas(form: KeywordForm, value: Json, replace: (schema: Json, path: string) => Json): Json {
   if (!form.includes('schema')) return value
   if (Array.isArray(value)) return value.map((item, index) => replace(item, `/${index}`))

@@ -1,4 +1,4 @@
-/** Generates text that matches a `pattern`, such as "AAA" for `^[A-Z]{3}$`. It uses the first alternative. */
+/** Generates text that matches a `pattern`, such as "AAA" for `^[A-Z]{3}$`. For `a|b`, it picks `a`. */
 import type { Budget } from '../budget.js'
 
 const TOKEN =

@@ -26,7 +26,7 @@ function isRegExp(pattern: string): boolean {
   }
 }
 
-/** The compiled patterns of one task. */
+/** Compiles and caches the regular expressions for one operation, such as a compatibility check. */
 export class Patterns {
   /** The size of the largest program so far. A match takes at most this many steps for each character. */
   largestProgram = 0

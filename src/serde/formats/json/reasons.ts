@@ -3,7 +3,7 @@ import type { SchemaRoles } from '../format.js'
 
 export interface JsonReason {
   readonly type: string
-  /** The path, starting at the compared pair of schemas. It is empty, or has a slash before each step. */
+  /** The path relative to the two compared schemas: empty, or of the form `/a/b`. */
   readonly path: string
 }
 

@@ -14,12 +14,12 @@ export type ShapeKind = Combiner | JsonType | 'empty' | 'false' | 'enum' | 'cons
 
 export class SchemaShape {
   readonly kind: ShapeKind
-  /** The schema that this shape is, or is a part of. */
+  /** The schema from which this shape was derived. One schema can be split into several shapes. */
   readonly source: Json
   /** The keywords of `source` that its draft defines. */
   readonly keywords: JsonMap
   readonly shapes: Shapes
-  /** The name in `type` that this shape stands for. */
+  /** The JSON type that this shape represents, such as 'string'. */
   readonly type: string | undefined
   /** The members of an implied combination, such as the anyOf that a list of types stands for. */
   readonly parts: readonly SchemaShape[] | undefined
@@ -114,7 +114,7 @@ export class SchemaShape {
   }
 }
 
-/** The shapes of one document for one task, each made on first use. */
+/** Creates and caches the shapes of one document, for a single operation such as a compatibility check. */
 export class Shapes {
   readonly document: SchemaDocument
   readonly budget: Budget

@@ -1,4 +1,4 @@
-/** Confluent's paths to objects and properties, such as `object.lines.array.oneof.1.object.price`. */
+/** Inline tags in JSON Schema, addressed by Confluent's paths such as `object.lines.array.oneof.1.object.price`. */
 import { Budget } from '../budget.js'
 import type { TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'
@@ -6,7 +6,7 @@ import { type Json, memberOf, printJson, textOf } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 import { type SchemaShape, Shapes } from './shapes.js'
 
-/** A step from a schema to one inside it. */
+/** One step of a tag path, from a schema to a subschema. */
 interface Step {
   readonly path: string
   readonly shape: SchemaShape

@@ -7,7 +7,7 @@ import { type Json, type JsonMap, JsonNumber, memberOf, printJson } from '../jso
 import type { SchemaDocument } from './document.js'
 import { patternExample } from './pattern-example.js'
 
-/** After this many values, or below this depth, an example has only what is required. */
+/** Beyond this value count or nesting depth, an example contains only required values. */
 const DETAILED_VALUES_MAX = 1000
 const DETAILED_DEPTH_MAX = 12
 const FORMAT_EXAMPLES: Readonly<Partial<Record<string, string>>> = {
@@ -80,12 +80,12 @@ class Examples {
     this.#open.add(document.root)
   }
 
-  /** Generates a value for all of the schemas, or undefined. `variant` varies it, for lists of unique items. */
+  /** Generates a value that satisfies all `schemas`, or undefined. Change `variant` to get a different value. */
   of(schemas: readonly Json[], variant = 0): Json | undefined {
     return this.#budget.nested(() => this.#choose(schemas, [], variant))
   }
 
-  /** Picks a branch of each `anyOf` and `oneOf`, then generates the value. `chosen` lists those already decided. */
+  /** Picks a branch of each `anyOf` and `oneOf` that is not yet in `chosen`, then generates the value. */
   #choose(schemas: readonly Json[], chosen: readonly Json[], variant: number): Json | undefined {
     const rules = new Rules()
     const targets: Json[] = []

@@ -1,4 +1,4 @@
-/** Bounds the work of Ajv and re2js, whose steps a budget cannot count. */
+/** Runs Ajv and re2js under a time limit, because a Budget cannot count the steps inside those libraries. */
 import { type Context, createContext, runInContext } from 'node:vm'
 import { leaveBriefWork } from '../budget.js'
 import { FormatError } from '../format.js'

@@ -19,7 +19,7 @@ const ALTERNATIVES_MAX = 5
 const DETAIL_LENGTH_MAX = 200
 /** The most work (schema size times value length) that runs without `withinTimeLimit`: under a second. */
 const BRIEF_WORK_MAX = 50_000_000
-/** A step of re2js counts as this many characters of a schema. */
+/** The weight of one re2js instruction in `Validator.size`, where one schema character weighs 1. */
 const PATTERN_STEP_COST = 4
 const DEADLINE_KEYWORD = 'checksDeadline'
 
@@ -67,8 +67,8 @@ function findErrors(document: SchemaDocument, value: Json, length: number): Erro
 }
 
 /**
- * Whether a validation is small enough to run without `withinTimeLimit`, which is slow because it starts a thread. The
- * work between two checks of the deadline is at most the schema's size times the value's length.
+ * Whether a validation is small enough to skip `withinTimeLimit`, which is slow because it starts a thread. Schema size
+ * times value length is an upper bound on the work between two deadline checks.
  */
 function isBrief({ size, comparesItems }: Validator, length: number): boolean {
   return size * length * (comparesItems ? Math.max(1, length / 16) : 1) <= BRIEF_WORK_MAX
@@ -192,7 +192,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
   return root
 }
 
-/** Rewrites the tuples of drafts 4 to 7 and the exclusive limits of draft 4. */
+/** Converts tuples (drafts 4 to 7) and exclusive limits (draft 4) to their current syntax. */
 function modernized(schema: JsonMap): JsonMap {
   const items = schema.get('items')
   if (Array.isArray(items)) schema.set('prefixItems', items).set('items', schema.get('additionalItems') ?? true)

@@ -1,4 +1,4 @@
-/** Finds the limits on values that the reader's schema makes stricter. These keywords contain no schemas. */
+/** Finds value constraints, such as `maximum`, that are stricter in the reader's schema than in the writer's. */
 import { toDecimal } from '../java-numbers.js'
 import { type Json, JsonNumber, printJson, sortedKeys } from '../json-text.js'
 import { type Reasons, reason } from './reasons.js'

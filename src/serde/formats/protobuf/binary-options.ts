@@ -73,8 +73,8 @@ export class BinaryOptions {
   }
 
   /**
-   * The members of a message, by key and by number. In the text, fields come first, then Confluent's extensions, then
-   * the other extensions by number.
+   * Indexes a message's members by key and by number. `rank` is their printing order: fields first, then Confluent's
+   * extensions, then the other extensions by number.
    */
   #membersOf(owner: ProtoType): Map<string | number, Member> {
     const known = this.#members.get(owner)

@@ -1,4 +1,4 @@
-/** Finds the changes between two schemas that Confluent's registry refuses, and reports them in its words. */
+/** Finds the schema changes that Confluent's registry rejects, and reports them with Confluent's wording. */
 import { REASONS_MAX } from '../budget.js'
 import type { SchemaRoles } from '../format.js'
 import { budget, TOKENS_MAX } from './limits.js'
@@ -20,7 +20,7 @@ const DESCRIPTIONS = {
   FIELD_MOVED_TO_EXISTING_ONEOF: 'A field in the oneof at path PATH in READER is outside an existing oneof in WRITER',
 }
 
-/** Types with the same encoding can replace each other. */
+/** Maps each scalar type to its wire encoding. Types with the same encoding are compatible. */
 const ENCODINGS = new Map(
   Object.entries({
     varint: ['int32', 'int64', 'uint32', 'uint64', 'bool'],
@@ -41,7 +41,7 @@ type Shape =
 interface Finding {
   readonly type: keyof typeof DESCRIPTIONS
   readonly path: string
-  /** The finding holds only if this comparison of imported messages fails. */
+  /** A comparison of imported messages. If set, the finding is reported only when that comparison fails. */
   readonly ifFailed?: Check
 }
 

@@ -1,4 +1,4 @@
-/** The forms of decimals and amounts of money. They are JSON numbers with all their digits. */
+/** The JSON forms of decimals and money amounts: JSON numbers that keep every digit. */
 import { numberOf, scaledInteger } from '../exact-values.js'
 import { toDecimal } from '../java-numbers.js'
 import { type Json, JsonNumber } from '../json-text.js'

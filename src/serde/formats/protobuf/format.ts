@@ -32,10 +32,10 @@ export const protobufFormat: Format = {
     // The stored text can have a few more tokens than the text that was registered, and must still be readable.
     const spend = budget(lenient ? 2 * TOKENS_MAX : TOKENS_MAX, 'The schema with its references', 'tokens')
     const files = new Map<string, ProtoFile>()
-    // The custom options of a reference have no effect on this schema, so their declarations are not needed.
+    // Read each reference without its imports. Only its custom options need them, and those do not matter here.
     for (const reference of references) files.set(reference.name, readFile(reference.text, new Map(), spend))
     const symbols = new Symbols(readFile(text, files, spend), files)
-    // Normalizing resolves all types, which is the only check that Confluent makes.
+    // Validate by normalizing, which resolves all type names. Confluent checks nothing more.
     if (!lenient) normalize(symbols)
     return createSchema(symbols)
   },
@@ -48,7 +48,7 @@ function readFile(text: string, references: Files, spend: Spend): ProtoFile {
   const file = withFormatErrors('Invalid options in the descriptor', () =>
     fromDescriptor(descriptor, (typeName, bytes) => options.decode(typeName, bytes)),
   )
-  // Print and parse again, so that the tree equals the one that the stored text gives after a restart.
+  // Print and reparse, to get the same tree as parsing the stored text will give after a restart.
   return parseProto(printProto(file), spend)
 }
 

@@ -1,4 +1,4 @@
-/** Turns JSON into a message. A value that its field would change is refused, with the path of the field. */
+/** Converts JSON to a message. A value that its field cannot store exactly causes an error with the field path. */
 import { ScalarType } from '@bufbuild/protobuf'
 import { labelledBytes } from '../exact-values.js'
 import { FormatError } from '../format.js'
@@ -38,7 +38,7 @@ export class MessageInput {
     return message
   }
 
-  /** Reads an object with a member for each field, even if the type has a shorter form. */
+  /** Reads a message in its generic form, one JSON property per field, even if the type has a special JSON form. */
   members(type: MessageType, json: Json): MessageData {
     if (!(json instanceof Map)) this.fail(`expected an object with the fields of ${type.name}`)
     const message = messageWith(type)

@@ -21,7 +21,7 @@ import { wireTypeOf } from './wire.js'
 
 /** This many characters of a name count as one value against PAYLOAD_VALUES_MAX. */
 const CHARACTERS_PER_VALUE = 32
-/** The member of a JSON object that has the bytes of the fields which the schema lacks. */
+/** The JSON property that holds the raw bytes of unknown fields. */
 export const UNKNOWN_FIELDS = '@unknown'
 const NO_BYTES = Buffer.alloc(0)
 
@@ -34,7 +34,7 @@ export interface MessageData {
   readonly type: MessageType
   /** The values by field index. A field that is not set has undefined. */
   readonly values: (Element | Element[] | Map<Scalar, Element> | undefined)[]
-  /** The fields that the schema lacks, each with its tag. */
+  /** The unknown fields, as raw bytes that include the tag. */
   unknown: { readonly number: number; readonly bytes: Uint8Array }[] | undefined
 }
 
@@ -64,7 +64,7 @@ export interface MessageField {
   /** The wire type of a single, unpacked item. */
   readonly wireType: WireType
   readonly oneof: string | undefined
-  /** The field has no presence: its zero value is shown, but not written. */
+  /** Whether the field has implicit presence. If so, its zero value is displayed but not encoded. */
   readonly isImplicit: boolean
   readonly isRequired: boolean
   readonly isPacked: boolean

@@ -3,7 +3,7 @@ import { checkNesting } from './limits.js'
 import type { Scanner } from './scanner.js'
 import { type Aggregate, listOf, type OptionNode, type OptionValue } from './syntax-tree.js'
 
-/** Takes an `option` statement if one comes next. */
+/** Parses an `option` statement if one comes next. */
 export function acceptOption(scanner: Scanner, options: OptionNode[]): boolean {
   if (!scanner.accept('option')) return false
   options.push(option(scanner))
@@ -11,7 +11,7 @@ export function acceptOption(scanner: Scanner, options: OptionNode[]): boolean {
   return true
 }
 
-/** The options in square brackets, if there are any, and the semicolon that ends the statement. */
+/** Parses the end of a statement: any options in square brackets, and the semicolon. */
 export function trailingOptions(scanner: Scanner): OptionNode[] {
   const options: OptionNode[] = []
   if (scanner.accept('[')) {

@@ -15,7 +15,7 @@ import {
 } from './message-types.js'
 import { wireTypeOf } from './wire.js'
 
-/** This many bytes of a `bytes` field or an unknown field count as one value. */
+/** This many bytes in a `bytes` or unknown field count as one value toward the payload's value limit. */
 const BYTES_PER_VALUE = 8
 
 export function readMessage(type: MessageType, bytes: Buffer, spend: Spend, depth = 1): MessageData {

@@ -46,7 +46,7 @@ export class Scanner {
     return word
   }
 
-  /** The name of a type. It may have white space around its dots. */
+  /** Reads a type name, which may have white space around its dots. */
   typeName(): string {
     let name = this.word()
     while (name.endsWith('.') || this.token.startsWith('.')) {

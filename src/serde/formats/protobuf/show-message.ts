@@ -16,10 +16,10 @@ import {
 
 export class Display<T> {
   readonly output: ValueOutput<T>
-  /** Whether the output is JSON, which must encode to the same bytes again. Typed values need not. */
+  /** Whether the output is JSON. Unlike typed values, JSON must encode back to the same bytes. */
   readonly isJson: boolean
   readonly spend: Spend
-  /** The number of messages around the current value. */
+  /** The message nesting depth of the current value. */
   depth = 0
 
   constructor(output: ValueOutput<T>, spend: Spend) {

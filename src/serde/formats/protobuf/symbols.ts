@@ -14,7 +14,7 @@ import {
   type ProtoFile,
 } from './syntax-tree.js'
 
-/** The most parts in a full name, counting the package and the nested messages together. */
+/** The maximum number of parts in a full name, counting both the package and the nested messages. */
 const NAME_PARTS_MAX = NESTING_MAX + 16
 
 /** A node in the tree of names: a package, a type or an extension. */

@@ -226,7 +226,7 @@ function checkFields(fields: readonly FieldNode[], scope: NameScope): void {
 
 const IMPORT_DEPTH_MAX = 500
 
-/** Gives the types of a schema to the Protobuf library, which resolves the presence and the encoding of each field. */
+/** Builds a type registry with the Protobuf library, which resolves each field's presence and encoding. */
 export function runtimeTypes(symbols: Symbols): Registry {
   const builder = new DescriptorBuilder(symbols)
   const seen = new Set<ProtoFile>()

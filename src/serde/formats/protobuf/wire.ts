@@ -5,7 +5,7 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 export interface WireField {
   readonly number: number
   readonly wireType: WireType
-  /** The bytes of the value, without the length before it and without the end tag of a group. */
+  /** The value's bytes, excluding any length prefix or group end tag. */
   readonly data: Uint8Array
 }
 

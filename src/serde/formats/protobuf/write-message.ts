@@ -1,4 +1,4 @@
-/** Writes a message as Google's libraries do: fields by ascending number, and no zero values of implicit fields. */
+/** Encodes a message like Google's libraries: in field number order, omitting zeros in implicit-presence fields. */
 
 import { ScalarType } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
@@ -9,7 +9,7 @@ import { wireTypeOf } from './wire.js'
 /** The bit patterns that are written for NaN. They are fixed here because JavaScript engines differ. */
 const FLOAT_NAN = 0x7fc00000
 const DOUBLE_NAN = 0x7ff8n << 48n
-/** The writer has a method for each scalar type, with the name of that type. */
+/** Maps each scalar type to the BinaryWriter method of the same name. */
 const WRITE_METHODS = new Map([...SCALARS].map(([name, type]) => [type, BinaryWriter.prototype[name as 'int32']]))
 
 export function writeMessage(message: MessageData): Buffer {

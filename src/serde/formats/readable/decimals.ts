@@ -1,12 +1,12 @@
-/** The unscaled value of a decimal is a big-endian integer in two's complement. */
+/** Converts decimals to and from bytes. The unscaled value is a big-endian two's complement integer. */
 import { plainDecimal, toDecimal } from '../java-numbers.js'
 import type { JsonNumber } from '../json-text.js'
 import { ExactDecimal } from '../values.js'
 
-/** Larger decimals are shown as bytes, because the time to convert them grows faster than their size. */
+/** The digit limit for decimals. Longer ones are shown as bytes, because conversion time is superlinear. */
 export const DECIMAL_DIGITS_MAX = 200
 
-/** Buffer reads and writes integers of up to six bytes without a bigint. */
+/** The largest integer size that Buffer can read and write without a bigint. */
 const NUMBER_BYTES_MAX = 6
 const UNSCALED_LIMIT = 10n ** BigInt(DECIMAL_DIGITS_MAX)
 
@@ -31,7 +31,7 @@ export function decimalText({ unscaled, scale }: ExactDecimal): string {
   return scale < 0 ? `${unscaled}e+${-scale}` : plainDecimal(unscaled, scale)
 }
 
-/** Converts a number to a decimal with the scale of its text. Returns an error message if it is too large. */
+/** Converts a number to a decimal with the scale as written (2 for 1.50). Returns an error message if too large. */
 export function decimalAsWritten(number: JsonNumber): ExactDecimal | string {
   const { unscaled, scale } = toDecimal(number)
   const fits = (unscaled < 0n ? -unscaled : unscaled) < UNSCALED_LIMIT && Math.abs(scale) <= DECIMAL_DIGITS_MAX

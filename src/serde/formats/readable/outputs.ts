@@ -6,7 +6,7 @@ import { type Long, type TimeType, timeText } from './times.js'
 
 interface Member {
   readonly name: string
-  /** The name as JSON, with its colon. */
+  /** The JSON-quoted name, followed by a colon. */
   readonly key: string
 }
 
@@ -24,7 +24,7 @@ export interface ValueOutput<T> {
   time(type: TimeType, count: Long): T
   array(items: T[]): T
   map(entries: Map<string, T>): T
-  /** The fields of a record, or the one branch of a union. */
+  /** Builds a record from its fields, or a union wrapper from its selected branch. */
   record(members: readonly Member[], values: readonly T[]): T
 }
 

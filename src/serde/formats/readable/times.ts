@@ -1,4 +1,4 @@
-/** Dates, times of day, timestamps and durations as the text of ISO 8601. */
+/** Formats and parses dates, times of day, timestamps and durations in ISO 8601. */
 
 /** A 64-bit integer. Values that a number holds exactly use a number, because bigints are slow. */
 export type Long = number | bigint
@@ -38,7 +38,7 @@ export function expectedTime({ name }: TimeType): string {
   return `expected a ${name === 'local-timestamp' ? 'local timestamp' : name} such as "${TIME_EXAMPLES[name]}"`
 }
 
-/** Formats a number of days or fractions of a second as ISO 8601. Returns undefined if it is out of range. */
+/** Formats a count of the type's units (such as days or ms) as ISO 8601. Returns undefined if out of range. */
 export function timeText({ name, digits }: TimeType, count: Long): string | undefined {
   if (name === 'date') return dateText(Number(count))
   const unit = POWERS[digits]!

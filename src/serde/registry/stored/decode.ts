@@ -18,7 +18,7 @@ const INT_MAX = 2 ** 31 - 1
 export interface Unreadable {
   readonly type: 'UNREADABLE'
   readonly reason: string
-  /** The subject of the record, or the empty string if it cannot be read. */
+  /** The record's subject, or the empty string if the subject is unreadable. */
   readonly subject: string
   /** The schema id in the record: 'unknown' if it cannot be read, and 'none' if the record is no schema. */
   readonly id: number | 'unknown' | 'none'
@@ -141,7 +141,7 @@ function readRule(value: unknown): DataRule {
   })
 }
 
-/** The fields that are known and not null. */
+/** Reads the fields listed in `readers`, skipping those that are null or missing. */
 function pick<T>(value: unknown, readers: { readonly [K in keyof T]-?: Read<T[K]> }): T {
   const fields = object(value)
   const present = Object.entries<Read<unknown>>(readers).filter(([name]) => fields[name] != null)

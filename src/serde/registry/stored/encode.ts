@@ -1,4 +1,4 @@
-/** Encodes records as Confluent's registry does. Keys must match byte for byte, or compaction would keep both. */
+/** Encodes records exactly like Confluent's registry. Compaction only works if the keys match byte for byte. */
 import type { ConfigValue, DataRule, Metadata, RegistryRecord, RuleSet, SchemaRecord } from './records.js'
 
 /** USED_ID is stored as a NOOP record whose subject has this prefix. Other registries skip it. */

@@ -80,7 +80,7 @@ export type RegistryRecord =
   /** Creates or removes a context. Its name begins with a dot. */
   | { readonly type: 'CONTEXT'; readonly context: string; readonly exists: boolean }
   /**
-   * New ids in the context of `subject` must be above `id`. The log replays this in place of a damaged record, and
-   * stores it with each hard deletion, because compaction removes all other traces of the id.
+   * Reserves schema ids up to `id` in the context of `subject`. It is written with each hard deletion, because
+   * compaction would remove every other trace of the id. During replay, it also stands in for a damaged record.
    */
   | { readonly type: 'USED_ID'; readonly subject: string; readonly id: number }

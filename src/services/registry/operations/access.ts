@@ -72,7 +72,7 @@ export class Access {
     return undefined
   }
 
-  /** Throws if the caller may read neither the subject nor a version. The error does not reveal if they exist. */
+  /** Throws unless the caller may read the subject or one of `versions`. The error hides whether they exist. */
   async requireReadable(state: RegistryState, subject: string, versions: Iterable<SchemaVersion>): Promise<void> {
     if ((await this.findReadable(state, versions)) === undefined) this.require('DESCRIBE', subject)
   }

@@ -15,8 +15,8 @@ export const QUOTED_LENGTH_MAX = 10 * 1024
 export interface Submission extends SchemaContent {
   readonly subject: string
   /**
-   * A version number, ANY_VERSION or LATEST. With LATEST, the schema becomes the latest version even if an earlier
-   * version has it.
+   * The requested version: a number, ANY_VERSION or LATEST. With LATEST, the schema becomes the latest version even if
+   * it is already registered as an earlier version.
    */
   readonly version: number
   /** The id that an import asks for, or else ANY_ID. */

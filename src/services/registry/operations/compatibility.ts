@@ -10,7 +10,7 @@ import { type Config, configOf } from './settings.js'
 
 const RESERVED_PROPERTY = 'confluent:reserved'
 
-/** Checks a schema against version `number`, or else against the versions that the subject's level requires. */
+/** Checks a schema against version `number` if given, or else as the subject's compatibility level requires. */
 export async function testCompatibility(
   call: RegistryCall,
   submission: Submission,

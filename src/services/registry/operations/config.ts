@@ -24,8 +24,8 @@ export function updateConfig(call: RegistryCall, scope: string | null, changes: 
 }
 
 /**
- * Authorizes a config update, and returns whether to store it. A user with only WRITE may set the level that already
- * applies, as @kafkajs/confluent-schema-registry does for a new subject. That succeeds, but stores nothing.
+ * Authorizes a config update, and returns whether to store it. A user with only WRITE may set the compatibility level
+ * to its current value, which stores nothing. @kafkajs/confluent-schema-registry does this for a new subject.
  */
 function requireUpdate(call: RegistryCall, scope: string | null, changes: ConfigValue): boolean {
   const { access } = call

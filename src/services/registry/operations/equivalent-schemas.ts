@@ -13,8 +13,8 @@ interface Index {
 }
 
 /**
- * Finds the versions of a subject that define the same schema in other words: another registry has formatted the text,
- * or a client has inlined the references. Each version is parsed once, when its subject is first searched.
+ * Finds a subject's versions that define the same schema with different text, for example reformatted by another
+ * registry or with inlined references. Each version is parsed once, when its subject is first searched.
  */
 export class EquivalentSchemas {
   readonly #indexes = new WeakMap<Subject, Index>()
@@ -31,7 +31,7 @@ export class EquivalentSchemas {
         return [...index.byFingerprint.get(wanted)].flatMap(({ version }) => subject.get(version) ?? []).reverse()
       }
       const fingerprint = await computeFingerprint(call, next)
-      // Another request may have indexed it in the meantime.
+      // Another request may have indexed this version in the meantime.
       if (index.through >= next.version) continue
       index.byFingerprint.add(fingerprint, { version: next.version })
       index.through = next.version

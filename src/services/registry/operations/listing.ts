@@ -74,7 +74,7 @@ export function* listSchemas({ state, access }: RegistryCall, search: SchemaSear
   }
 }
 
-/** The newest version of each subject that has the id of `schema`, sorted by subject. */
+/** Lists the versions that share `schema`'s id: the newest one per subject, sorted by subject. */
 export function* listUses(
   { state, access }: RegistryCall,
   schema: SchemaVersion,

@@ -64,7 +64,7 @@ export async function versionBySchema(
   const accepts = (old: SchemaVersion): boolean => includesDeleted || !old.deleted
   for (const subject of isEmpty(submission) ? [] : acrossContexts(state, submission.subject)) {
     const candidate = await parseCandidate(call, { ...submission, subject }, false).catch((error: unknown) => {
-      // The schema may be invalid in another context, because that context may lack its references.
+      // Ignore an invalid schema when searching another context, which may lack the schema's references.
       if (subject === submission.subject || !isInvalidSchema(error)) throw error
     })
     if (candidate === undefined) continue
@@ -76,7 +76,7 @@ export async function versionBySchema(
   throw missing(call, submission.subject, includesDeleted, errors.schemaNotFound())
 }
 
-/** The newest accepted version with the same content, or else with an equivalent one. */
+/** Finds the newest version that passes `accepts` and has the candidate's content, or else equivalent content. */
 export async function findCandidate(
   call: RegistryCall,
   candidate: NewSchema,

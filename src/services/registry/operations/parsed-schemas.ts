@@ -36,7 +36,10 @@ export interface SchemaThread {
   attempt(job: SchemaJob): Promise<SchemaOutcome>
 }
 
-/** A valid schema. The methods of ParsedSchema may run on another thread here, and reject with FormatError. */
+/**
+ * A validated schema, with async versions of ParsedSchema's methods. They may run on a worker thread, and reject with
+ * FormatError.
+ */
 export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'recordName' | 'fieldNames'> {
   readonly input: JobSchema
   messages(): Promise<readonly string[]>
@@ -51,10 +54,10 @@ export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'rec
 }
 
 /**
- * Parses schemas and keeps the ones used last. The key covers all texts, so no deletion makes an entry stale.
+ * Parses schemas, with an LRU cache. The key hashes the schema and its references, so entries never become stale.
  *
- * A schema at the limits takes a second to parse or to compare. So only short texts are tried on the event loop, and
- * only for a few milliseconds, because a short text can also cause much work. All other jobs run on the thread.
+ * The largest schemas take a second to parse or compare, so jobs run on a worker thread. Short schemas are first tried
+ * on the event loop, but only for a few milliseconds, because even a short schema can be expensive.
  */
 export class ParsedSchemas {
   readonly #checked = new TextCache<CheckedSchema>()

@@ -140,7 +140,7 @@ function addVersion(state: RegistryState, candidate: NewSchema, version: number,
   if (version > NUMBER_MAX) throw errors.notPermitted(`Subject ${subject} has the highest possible version.`)
   const value = { id, schemaType, schema, references, metadata, ruleSet, deleted: false }
   const records: RegistryRecord[] = state.hasContext(context) ? [] : [{ type: 'CONTEXT', context, exists: true }]
-  // A soft-deleted schema that is registered again moves to the new version.
+  // When a soft-deleted schema is registered again, remove its old versions unless they are referenced.
   const moved = state
     .subjectVersionsWithId(subject, id)
     .filter(old => old.deleted && old.version < version && !state.hasReferrers(subject, old.version))

@@ -1,6 +1,6 @@
 /**
- * The config and the mode that apply to a subject. As in Confluent's registry, the nearest entry applies as a whole:
- * that of the subject, or else that of its context. The global entry belongs to the default context.
+ * Resolves a subject's config and mode. As in Confluent's registry, settings are not merged: the subject's own entry
+ * applies if it exists, and otherwise its context's entry. The global entry applies only to the default context.
  */
 
 import type { CompatibilityLevel, ConfigValue, RegistryMode } from '../../../serde/registry/stored/records.js'

@@ -1,4 +1,4 @@
-/** The bodies of requests. */
+/** Parses the request bodies of the registry's REST API. */
 
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { TagChange } from '../../../serde/formats/format.js'

@@ -13,7 +13,7 @@ export function checkContentType(header: string | undefined): void {
   if (header && !REQUEST_TYPES.includes(withoutParameters(header))) throw errors.unsupportedMediaType()
 }
 
-/** The type with the highest quality in an Accept header. With equal quality, a named type wins over a wildcard. */
+/** Picks the media type with the highest `q` in an Accept header. On a tie, an exact type beats a wildcard. */
 export function chooseResponseType(accept: string | undefined): string {
   if (!accept) return REGISTRY_JSON
   const qualities = new Map(

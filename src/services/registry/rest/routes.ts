@@ -22,7 +22,7 @@ import { schemaEndpoints } from './schemas.js'
 import { settingsEndpoints } from './settings.js'
 import { compatibilityEndpoints, subjectEndpoints } from './subjects.js'
 
-/** The release of Confluent's registry whose API this is. */
+/** The Confluent Schema Registry release whose API we implement. */
 const API_VERSION = '8.0.0'
 
 export interface RegistryRouteOptions {
@@ -31,7 +31,7 @@ export interface RegistryRouteOptions {
   readonly clock: Clock
   readonly defaultLevel: CompatibilityLevel
   readonly clusterId: () => string
-  /** The cache of parsed schemas, if it is shared with other users of the state. */
+  /** An existing cache of parsed schemas to share, if any. */
   readonly schemas?: ParsedSchemas
 }
 

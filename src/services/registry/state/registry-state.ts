@@ -156,8 +156,8 @@ export class RegistryState {
   }
 
   /**
-   * Whether any version refers to this one, which itself may be gone. Soft-deleted referrers count, because their ids
-   * can still be read.
+   * Whether any version references the given version, which need not exist anymore. Soft-deleted versions count,
+   * because they can still be fetched by id.
    */
   hasReferrers(subject: string, version: number): boolean {
     return this.#referrers.count(versionKey(subject, version)) > 0

@@ -24,7 +24,7 @@ export function contextOf(subject: string): string {
   return splitSubject(subject).context
 }
 
-/** The stored form of a subject. `context` applies unless the subject names its own. */
+/** Returns the context-qualified subject name, as stored. `context` is the default for an unqualified subject. */
 export function qualify(subject: string, context = DEFAULT_CONTEXT): string {
   const parts = isQualified(subject) ? splitSubject(subject) : { context, name: subject }
   if (parts.context === DEFAULT_CONTEXT && !isQualified(parts.name)) return parts.name
@@ -37,7 +37,7 @@ export function hasPrefix(subject: string, prefix: SubjectName): boolean {
 }
 
 const SUBJECT_LENGTH_MAX = 4096
-/** The name of a context is limited, because each reference of a schema repeats it. */
+/** The maximum length of a context name. It is limited because every schema reference repeats the name. */
 const CONTEXT_LENGTH_MAX = 255
 
 export function isTooLong(subject: string): boolean {

@@ -14,7 +14,7 @@ export interface SchemaVersion extends SchemaValue {
 export class Subject {
   readonly name: string
   readonly #versions: SchemaVersion[]
-  /** The highest version number that this object has had. */
+  /** The highest version number that this Subject has ever held, including removed versions. */
   #versionMax: number
   #revision = 0
 

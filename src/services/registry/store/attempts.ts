@@ -43,7 +43,7 @@ export class Attempts {
     }
   }
 
-  /** Each pause is a little longer than the one before. */
+  /** Waits before the next attempt, with a growing back-off. */
   pause(): Promise<void> {
     return this.#retry.pause()
   }

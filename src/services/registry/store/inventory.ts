@@ -3,7 +3,7 @@ import { type EncodedRecord, encodeKey, encodeRecord } from '../../../serde/regi
 import type { RegistryRecord } from '../../../serde/registry/stored/records.js'
 import { contextOf, qualify } from '../state/subject-name.js'
 
-/** The memory of a record beyond its text: objects and entries of indexes. */
+/** The estimated memory overhead per record, for its objects and index entries. */
 const RECORD_OVERHEAD_BYTES = 500
 /** The most ids from `#unsaved` that one write saves as USED_ID records. */
 const SAVED_IDS_MAX = 100
@@ -13,7 +13,7 @@ export class Inventory {
   /** An estimate of the memory of the live records. */
   bytes = 0
   readonly #sizes = new Map<string, number>()
-  /** Maps our text of a key to the other spellings in the topic, which differ in field order or magic. */
+  /** Maps a canonical key to its other spellings in the topic, which differ in field order or `magic`. */
   readonly #spellings = new Map<string, Set<string>>()
   readonly #highestIds = new Map<string, number>()
   /** Contexts that need a USED_ID record, because compaction may remove all records with their highest id. */

@@ -71,7 +71,7 @@ export class ReplayedLog<S extends ReplayedState> {
       // If the compression codec is still loading, the batch is not damaged. Throw, so that it is read again.
       if (!(error instanceof InvalidRecordError) || error.kind === 'UNSUPPORTED_COMPRESSION_TYPE') throw error
       this.#warn(next, error.message)
-      // Reserve one id in every context for each unreadable record, because any of them may have used one.
+      // Each unreadable record may have assigned a schema id, so reserve one id per record in every context.
       for (const { subject, id } of [{ subject: '', id: 0 }, ...this.inventory.usedIds]) {
         records.push(this.inventory.reserve({ subject, id: id + end - next })!)
       }

@@ -20,8 +20,8 @@ import { StoreError } from './log.js'
 
 const FETCH_LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
 /**
- * An append waits only briefly, because reads queue behind it on the connection. The writer learns the outcome from the
- * log anyway.
+ * The produce timeout. It is short because reads queue behind the request on the same connection. The writer learns the
+ * outcome by reading the log anyway.
  */
 const APPEND_WAIT_MS: Millis = 250
 /** How long a confirmed leader is trusted. Controllers take longer than this to replace an unresponsive one. */
@@ -38,7 +38,7 @@ export interface SchemasLeader {
   readonly epoch: number
 }
 
-/** Requests for the one partition of the schemas topic. Each method tries once, and rejects with the reason. */
+/** A client for the single-partition schemas topic. Its methods do not retry; they reject with the reason. */
 export class SchemasTopic {
   readonly name: string
   readonly #broker: RegistryBroker
@@ -115,8 +115,8 @@ export class SchemasTopic {
   }
 
   /**
-   * Whether `leader` is current. A node that was frozen or cut off may not know of a new topic, or may still take
-   * itself for the leader.
+   * Checks that `leader` is up to date. After a freeze or a network partition, this node may have missed the topic's
+   * creation, or may wrongly believe that it is still the leader.
    */
   async confirmLeader(): Promise<boolean> {
     const { clock } = this.#parts.ports

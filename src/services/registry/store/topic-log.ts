@@ -17,7 +17,7 @@ const CONFIRM_WAIT_MS: Millis = 5000
 /** A problem that lasts this long is logged. */
 const WARN_AFTER_MS: Millis = 30_000
 
-/** The log of a registry in the schemas topic. It follows the topic from its construction until `close`. */
+/** The registry's log, stored in the schemas topic. It keeps consuming the topic until `close` is called. */
 export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
   /** Resolves when the topic is loaded or was refused, or when the log is closed. */
   readonly ready: Promise<void>
@@ -114,7 +114,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     const { topic } = this.#options
     this.#hadTopic ||= topic.leader !== null
     try {
-      // After a deletion only a write creates the topic, so that an operator can create it with other options.
+      // Do not recreate a deleted topic until the next write, so that an operator can recreate it with other configs.
       if (!this.#hadTopic) await topic.create()
       this.#hadTopic = true
     } finally {

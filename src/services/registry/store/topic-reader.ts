@@ -6,7 +6,7 @@ import { ReplayedLog } from './replayed-log.js'
 import { isSameLeader, type SchemasLeader, type SchemasTopic } from './schemas-topic.js'
 
 const SLICE_MS: Millis = 5
-/** The shortest gap between reads that can force a reload because tombstones may have expired. */
+/** A long gap between reads forces a reload, as tombstones may have expired. Gaps shorter than this never do. */
 const ABSENCE_MS_MIN: Millis = 60_000
 const REMEDY = 'restore the topic from a copy, or import the schemas with their old ids in the mode IMPORT'
 
@@ -39,7 +39,7 @@ export class TopicReader<S extends ReplayedState> {
     this.log = this.#emptyLog(null)
   }
 
-  /** Replays all that was committed before the call. Rejects with StoreError if trying again would not help. */
+  /** Replays every record committed before the call. Rejects with StoreError for non-retriable failures. */
   readonly read = sharedRuns(() => this.#read())
 
   /** Runs `work` while no records are replayed. */
@@ -115,7 +115,7 @@ export class TopicReader<S extends ReplayedState> {
     this.isReplaying = true
     try {
       await this.exclusively(() => (slicing.isOver() ? null : inSlices(log.replay(records), slicing)))
-      // Yield to the event loop, because fetches from this node itself never do.
+      // Yield to the event loop explicitly, because a fetch from the local broker completes without yielding.
       await new Promise<void>(resolve => clock.soon(resolve))
     } finally {
       this.isReplaying = false

@@ -105,7 +105,7 @@ export class SchemaIdCheck implements SchemaCheck {
     return findings
   }
 
-  /** Returns a function that gives the problem of a key or value, or null. It looks each id up once. */
+  /** Creates a validator for keys or values, which returns an error message or null. It caches results by id. */
   #checkOf(batch: SchemaCheckedBatch, part: Part, bytes: Uint8Array, findings: Findings) {
     const problems = new Map<number, string | null>()
     return (start: number, length: number): string | null => {
@@ -138,7 +138,7 @@ export class SchemaIdCheck implements SchemaCheck {
       return null
     }
     const prefix = strategy === 'RecordNameStrategy' ? '' : `${topic}-`
-    // The producer may have no permission to read the schema, so the text does not name the record.
+    // Leave the record name out of the error, because the producer may lack permission to read the schema.
     return names.some(name => isIn(prefix + name)) ? null : problem(`that ${strategy} gives`)
   }
 }
