@@ -59,3 +59,8 @@ const STANDARD_MESSAGES: Partial<Record<ErrorName, string>> = {
 export function standardMessage(code: ErrorCode): string | null {
   return code === ErrorCode.NONE ? null : (STANDARD_MESSAGES[errorName(code)] ?? errorName(code))
 }
+
+/** Replaces PRODUCER_FENCED by INVALID_PRODUCER_EPOCH for request versions that predate it (KIP-588). */
+export function fencedErrorFor(errorCode: ErrorCode, knowsProducerFenced: boolean): ErrorCode {
+  return errorCode === ErrorCode.PRODUCER_FENCED && !knowsProducerFenced ? ErrorCode.INVALID_PRODUCER_EPOCH : errorCode
+}

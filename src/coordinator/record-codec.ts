@@ -19,3 +19,13 @@ export function prefixedBytes<F extends Fields>(
 export function readerOf(bytes: Uint8Array): Reader {
   return new Reader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
 }
+
+/**
+ * Copies bytes that will be kept for a long time. `Buffer.from` would allocate the copy in a block of 8 KiB that
+ * short-lived buffers share, and the copy would keep that whole block in memory.
+ */
+export function keptBytes(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length)
+  copy.set(bytes)
+  return copy
+}

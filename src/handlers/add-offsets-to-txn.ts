@@ -1,9 +1,9 @@
 import { AddOffsetsToTxn } from '#protocol/messages/add-offsets-to-txn.js'
 import { GROUP_TOPIC } from '../controller/internal-topics.js'
+import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import { handler } from '../request/handler.js'
-import { fencedErrorFor } from './support/fenced-error.js'
 
 export interface AddOffsetsToTxnServices {
   readonly groups: Pick<GroupCoordinator, 'partitionOf'>

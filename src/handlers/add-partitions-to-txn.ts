@@ -5,12 +5,12 @@ import {
   type AddPartitionsToTxnResponse,
 } from '#protocol/messages/add-partitions-to-txn.js'
 import { hashMapOrder, javaHash } from '../base/java-order.js'
+import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { TopicPartitions } from '../coordinator/transaction/marker-order.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import { isInternalTopic } from '../replication/topic-index.js'
 import { handler, requireCluster } from '../request/handler.js'
-import { fencedErrorFor } from './support/fenced-error.js'
-import type { TopicLookup } from './support/topic-lookup.js'
+import type { TopicLookup } from './support/committed-partitions.js'
 
 type Transaction = AddPartitionsToTxnRequest['transactions'][number]
 type TopicResults = AddPartitionsToTxnResponse['resultsByTopicV3AndBelow']

@@ -3,7 +3,7 @@ import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-off
 import { ZERO_UUID } from '#protocol/schema.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
-import { outcomeOf, type ShareGroupServices, standardError } from './support/share-group-services.js'
+import { outcomeOf, type ShareGroupServices, standardError } from './support/share-requests.js'
 
 /**
  * AlterShareGroupOffsets 0 (KIP-932).

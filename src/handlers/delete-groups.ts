@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
-import type { ShareGroupServices } from './support/share-group-services.js'
+import type { ShareGroupServices } from './support/share-requests.js'
 
 /**
  * DeleteGroups 0-3.

@@ -3,7 +3,7 @@ import { DeleteShareGroupOffsets } from '#protocol/messages/delete-share-group-o
 import { ZERO_UUID } from '#protocol/schema.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
-import { outcomeOf, type ShareGroupServices, standardError } from './support/share-group-services.js'
+import { outcomeOf, type ShareGroupServices, standardError } from './support/share-requests.js'
 
 const NO_OFFSETS = {
   errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

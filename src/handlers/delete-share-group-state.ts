@@ -1,6 +1,6 @@
 import { DeleteShareGroupState } from '#protocol/messages/delete-share-group-state.js'
 import { handler } from '../request/handler.js'
-import { runStateRequest, type ShareStateServices } from './support/share-state-requests.js'
+import { runStateRequest, type ShareStateServices } from './support/share-requests.js'
 
 /**
  * DeleteShareGroupState 0.

@@ -3,7 +3,7 @@ import { DescribeCluster, type DescribeClusterResponse } from '#protocol/message
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { handler, requireCluster } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
-import { clusterOperations } from './support/authorized-operations.js'
+import { clusterOperations } from '../security/acl/authorizer.js'
 import { controllerForClients, endpointOf } from './support/cluster-endpoints.js'
 
 export interface DescribeClusterServices {

@@ -2,8 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
-import { splitAllowed } from '../security/acl/authorizer.js'
-import { NOT_ASKED } from './support/authorized-operations.js'
+import { NOT_ASKED, splitAllowed } from '../security/acl/authorizer.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
 const DENIED = {

@@ -9,7 +9,7 @@ import { NO_SHARE_OFFSET } from '../coordinator/group/share/share-groups.js'
 import { handler } from '../request/handler.js'
 import { type Permissions, splitAllowed } from '../security/acl/authorizer.js'
 import { RepeatedItems } from './support/repeated-items.js'
-import { outcomeOf, type ShareGroupServices } from './support/share-group-services.js'
+import { outcomeOf, type ShareGroupServices } from './support/share-requests.js'
 
 type AskedGroup = DescribeShareGroupOffsetsRequest['groups'][number]
 type AskedTopic = NonNullable<AskedGroup['topics']>[number]

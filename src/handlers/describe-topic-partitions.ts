@@ -11,7 +11,7 @@ import { topicNameProblem } from '../controller/topic-name.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import type { ClusterImage, PartitionImage, TopicsImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
-import { NOT_ASKED } from './support/authorized-operations.js'
+import { NOT_ASKED } from '../security/acl/authorizer.js'
 import { leaderFor, offlineReplicas } from './support/cluster-endpoints.js'
 
 export interface DescribeTopicPartitionsServices {

@@ -1,7 +1,7 @@
 import { EndTxn } from '#protocol/messages/end-txn.js'
+import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import { handler } from '../request/handler.js'
-import { fencedErrorFor } from './support/fenced-error.js'
 
 /**
  * EndTxn 0-5.

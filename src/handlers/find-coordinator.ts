@@ -2,7 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { partitionOf } from '../base/java-order.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
-import { coordinatorKeyOf, parseCoordinatorKey } from '../coordinator/share/coordinator-key.js'
+import { coordinatorKeyOf, parseCoordinatorKey } from '../coordinator/share/share-state.js'
 import { handler } from '../request/handler.js'
 import { DENIALS } from '../security/acl/authorizer.js'
 

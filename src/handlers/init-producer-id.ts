@@ -1,10 +1,10 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import type { BrokerConfig } from '../config/broker-config.js'
+import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { IdentityResult, TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
 import type { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import { handler } from '../request/handler.js'
-import { fencedErrorFor } from './support/fenced-error.js'
 
 export interface InitProducerIdServices {
   readonly producerIds: Pick<ProducerIdBlocks, 'next'>

@@ -1,6 +1,6 @@
 import { InitializeShareGroupState } from '#protocol/messages/initialize-share-group-state.js'
 import { handler } from '../request/handler.js'
-import { runStateRequest, type ShareStateServices } from './support/share-state-requests.js'
+import { runStateRequest, type ShareStateServices } from './support/share-requests.js'
 
 /**
  * InitializeShareGroupState 0.

@@ -9,8 +9,7 @@ import type { PublishedMetadata } from '../metadata/delta.js'
 import type { BrokerRegistration, ClusterImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
-import { type Permissions, splitAllowed } from '../security/acl/authorizer.js'
-import { clusterOperations, NOT_ASKED } from './support/authorized-operations.js'
+import { clusterOperations, NOT_ASKED, type Permissions, splitAllowed } from '../security/acl/authorizer.js'
 import {
   controllerForClients,
   endpointOf,

@@ -1,8 +1,7 @@
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
-import { committedPartitions } from './support/committed-partitions.js'
-import type { TopicLookup } from './support/topic-lookup.js'
+import { committedPartitions, type TopicLookup } from './support/committed-partitions.js'
 
 /**
  * OffsetCommit 2-10.

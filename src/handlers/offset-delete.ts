@@ -4,8 +4,8 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import type { DeleteOffsetsCommand } from '../coordinator/group/group-commands.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
+import type { TopicLookup } from './support/committed-partitions.js'
 import { PartitionResults } from './support/partition-results.js'
-import type { TopicLookup } from './support/topic-lookup.js'
 
 /**
  * OffsetDelete 0.

@@ -5,8 +5,8 @@ import type { FetchedOffsets } from '../coordinator/group/group-commands.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'
+import type { TopicLookup } from './support/committed-partitions.js'
 import { RepeatedItems } from './support/repeated-items.js'
-import type { TopicLookup } from './support/topic-lookup.js'
 
 interface AskedTopic {
   readonly name: string

@@ -5,7 +5,7 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
-import { withPartitions } from './support/pending-partitions.js'
+import { withPartitions } from './support/partition-results.js'
 
 interface PartitionRequest {
   readonly partition: number

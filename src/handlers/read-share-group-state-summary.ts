@@ -1,6 +1,6 @@
 import { ReadShareGroupStateSummary } from '#protocol/messages/read-share-group-state-summary.js'
 import { handler } from '../request/handler.js'
-import { runStateRequest, type ShareStateServices } from './support/share-state-requests.js'
+import { runStateRequest, type ShareStateServices } from './support/share-requests.js'
 
 /**
  * ReadShareGroupStateSummary 0-1.

@@ -1,6 +1,6 @@
 import { ReadShareGroupState } from '#protocol/messages/read-share-group-state.js'
 import { handler } from '../request/handler.js'
-import { runStateRequest, type ShareStateServices } from './support/share-state-requests.js'
+import { runStateRequest, type ShareStateServices } from './support/share-requests.js'
 
 /**
  * ReadShareGroupState 0.

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { describeShareGroup, undescribedShareGroup } from '../coordinator/group/share/describe.js'
 import { handler } from '../request/handler.js'
-import type { ShareGroupServices } from './support/share-group-services.js'
+import type { ShareGroupServices } from './support/share-requests.js'
 import { visibleGroups } from './support/visible-groups.js'
 
 const HIDDEN_TOPICS = 'The group has described topic(s) that the client is not authorized to describe.'

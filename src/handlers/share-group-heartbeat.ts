@@ -5,7 +5,7 @@ import { formatClientHost } from '../coordinator/group/member-id.js'
 import { failedHeartbeat } from '../coordinator/group/share/share-groups.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'
-import type { ShareGroupServices } from './support/share-group-services.js'
+import type { ShareGroupServices } from './support/share-requests.js'
 
 const MEMBER_ID_LENGTH_MAX = 36
 

@@ -9,8 +9,7 @@ import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
-import { committedPartitions } from './support/committed-partitions.js'
-import type { TopicLookup } from './support/topic-lookup.js'
+import { committedPartitions, type TopicLookup } from './support/committed-partitions.js'
 
 const LOADING_FROM = 2
 const ABORTABLE_FROM = 4

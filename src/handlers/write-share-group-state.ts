@@ -1,6 +1,6 @@
 import { WriteShareGroupState } from '#protocol/messages/write-share-group-state.js'
 import { handler } from '../request/handler.js'
-import { runStateRequest, type ShareStateServices } from './support/share-state-requests.js'
+import { runStateRequest, type ShareStateServices } from './support/share-requests.js'
 
 /**
  * WriteShareGroupState 0-1.

@@ -14,8 +14,7 @@ import { createNodeRandom } from '../runtime/node/random.js'
 import { processProperties } from '../runtime/node/system-properties.js'
 import { createNodeWeb } from '../runtime/node/web.js'
 import type { TlsContext, TlsSettings } from '../runtime/ports.js'
-import type { ClientMechanism } from '../security/sasl/mechanism.js'
-import type { SaslPorts } from '../security/sasl/ports.js'
+import type { ClientMechanism, SaslPorts } from '../security/sasl/mechanism.js'
 import { usesIam, withIam } from './msk/properties.js'
 
 /** Reads the TLS and SASL settings of a properties file. Pass `bytes` if the file was already read. */

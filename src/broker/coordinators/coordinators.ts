@@ -11,7 +11,7 @@ import {
 import type { ShardLog } from '../../coordinator/shard-log.js'
 import type { StateBudget } from '../../coordinator/state-budget.js'
 import type { CoordinatorLocator } from '../../handlers/find-coordinator.js'
-import type { TopicLookup } from '../../handlers/support/topic-lookup.js'
+import type { TopicLookup } from '../../handlers/support/committed-partitions.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Partition } from '../../replication/partition/partition.js'

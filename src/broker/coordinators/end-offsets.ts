@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import type { Assignment } from '../../coordinator/group/assignors/types.js'
+import type { Assignment } from '../../coordinator/group/assignors/assignor.js'
 import type { ByPartition, EndOffset } from '../../coordinator/group/share/share-groups.js'
 import { type MetadataImage, NO_LEADER, type TopicImage } from '../../metadata/image.js'
 import type { OwnRequests } from '../network/own-requests.js'

@@ -4,12 +4,12 @@ import type { StateBudget } from '../../coordinator/state-budget.js'
 import type { MarkerSender } from '../../coordinator/transaction/marker-order.js'
 import { createMarkerSender } from '../../coordinator/transaction/marker-sender.js'
 import { createPartitionVerifier, type PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
-import type { TransactionConfig } from '../../coordinator/transaction/transaction-config.js'
 import {
   createTransactionCoordinator,
   type TransactionCoordinator,
   type TransactionCoordinatorControl,
 } from '../../coordinator/transaction/transaction-coordinator.js'
+import type { TransactionConfig } from '../../coordinator/transaction/transaction-turn.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { TRANSACTION_VERSION } from '../../metadata/supported-features.js'

@@ -2,7 +2,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../runtime/ports.js'
 import { batchBytes } from '../shard-machine.js'
-import type { Assignment } from './assignors/types.js'
+import type { Assignment } from './assignors/assignor.js'
 import { type GroupTurn, log } from './group-turn.js'
 import type { GroupRecord } from './records.js'
 import type { TopicView } from './topic-view.js'

@@ -3,7 +3,7 @@
  * replay: in a compacted log, two members can have the same partition for a while.
  */
 import { strict as assert } from 'node:assert'
-import type { TaskSet } from './assignors/types.js'
+import type { TaskSet } from './assignors/assignor.js'
 import type { ConsumerGroup } from './consumer/group.js'
 import type { CurrentAssignment } from './consumer/member.js'
 import type { TaskHolders } from './streams/task-holders.js'

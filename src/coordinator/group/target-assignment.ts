@@ -7,7 +7,7 @@
  * changed meanwhile, its epoch is higher, and a later heartbeat starts the next assignment.
  */
 import type { Millis } from '../../runtime/ports.js'
-import { completed, type Work } from './assignors/work.js'
+import { completed, type Work } from './assignors/assignor.js'
 import { type GroupTurn, groupAlarm, write } from './group-turn.js'
 import type { GroupRecord } from './records.js'
 

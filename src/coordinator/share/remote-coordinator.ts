@@ -6,7 +6,7 @@ import { ReadShareGroupStateSummary } from '#protocol/messages/read-share-group-
 import { WriteShareGroupState } from '#protocol/messages/write-share-group-state.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock } from '../../runtime/ports.js'
-import { DONE, failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import { DONE, failure, type StateOperation, type StateOutcome } from './share-state.js'
 
 const APIS = {
   initialize: InitializeShareGroupState,

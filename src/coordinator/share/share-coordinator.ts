@@ -6,10 +6,9 @@ import type { ShardKind, ShardState } from '../shard.js'
 import type { ShardLog } from '../shard-log.js'
 import { ShardRuntime } from '../shard-runtime.js'
 import type { StateBudget } from '../state-budget.js'
-import { coordinatorKeyOf } from './coordinator-key.js'
 import { decodeShareRecord, type ShareRecord } from './records.js'
 import { type ShareCommand, ShareMachine, type ShareMachineConfig, type ShareShardResponse } from './share-machine.js'
-import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import { coordinatorKeyOf, failure, type StateOperation, type StateOutcome } from './share-state.js'
 
 /** The most operations that may wait in one shard. */
 const TICKETS_MAX = 100_000

@@ -3,10 +3,9 @@ import type { Millis } from '../../runtime/ports.js'
 import type { RecordOrigin, ShardEffect, ShardEvent, ShardLimits, ShardMachine } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
 import { type ShareRecord, type ShareUpdate, snapshotRecord, storedBytes, updateRecord } from './records.js'
-import type { ShareKey, StateWrite } from './share-state.js'
+import { DONE, failure, type ShareKey, type StateOperation, type StateOutcome, type StateWrite } from './share-state.js'
 import { furthest, mergeBatches } from './state-batches.js'
 import { checkOperation } from './state-checks.js'
-import { DONE, failure, type StateOperation, type StateOutcome } from './state-operation.js'
 import { memoryBytes, type StoredState, StoredStates, updated } from './stored-states.js'
 
 export type ShareCommand =

@@ -1,5 +1,5 @@
 /** The stored state of share partitions, as group coordinators and partition leaders see it. */
-import type { ErrorCode } from '#protocol/errors.js'
+import { ErrorCode } from '#protocol/errors.js'
 
 /** A share partition: one partition of a topic, as one share group consumes it. */
 export interface ShareKey {
@@ -64,4 +64,47 @@ export interface ShareStateClient {
   write(key: ShareKey, change: StateWrite): Promise<StateResult>
   delete(key: ShareKey): Promise<StateResult>
   readSummary(key: ShareKey): Promise<StateSummary>
+}
+
+/** The text whose hash selects the partition of `__share_group_state`. */
+export function coordinatorKeyOf({ groupId, topicId, partition }: ShareKey): string {
+  return `${groupId}:${topicId}:${partition}`
+}
+
+/** Reads `group:topicId:partition`, the key in FindCoordinator. The group may contain colons. Null if it is invalid. */
+export function parseCoordinatorKey(text: string): ShareKey | null {
+  const parts = text.split(':')
+  // Kafka ignores colons at the end.
+  while (parts.at(-1) === '') parts.pop()
+  const number = parts.pop() ?? ''
+  const id = parts.pop() ?? ''
+  const groupId = parts.join(':')
+  if (!/[!-\uffff]/.test(groupId) || !/^[\w-]{22}(==)?$/.test(id) || !/^[+-]?\d+$/.test(number)) return null
+  const partition = Number(number)
+  if (partition !== (partition | 0)) return null
+  return { groupId, topicId: Buffer.from(id, 'base64url').toString('base64url'), partition }
+}
+
+/** An operation on the state of one share partition. Each type corresponds to one API of the share coordinator. */
+export type StateOperation =
+  | { readonly type: 'initialize'; readonly key: ShareKey; readonly stateEpoch: number; readonly startOffset: number }
+  | { readonly type: 'read'; readonly key: ShareKey; readonly leaderEpoch: number }
+  | { readonly type: 'write'; readonly key: ShareKey; readonly change: StateWrite }
+  | { readonly type: 'delete' | 'summary'; readonly key: ShareKey }
+
+/** The result of any operation. Fields that do not apply to the operation have the protocol's default values. */
+export type StateOutcome = StateRead & StateSummary
+
+export const DONE: StateOutcome = {
+  errorCode: ErrorCode.NONE,
+  errorMessage: null,
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: 0,
+  deliveryCompleteCount: -1,
+  stateBatches: [],
+}
+
+export function failure(errorCode: ErrorCode, errorMessage: string): StateOutcome {
+  return { ...DONE, errorCode, errorMessage }
 }

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import { failure, type StateOperation, type StateOutcome } from './share-state.js'
 import type { StoredState } from './stored-states.js'
 
 /** The longest group id that a record's key can store, because its length has 16 bits. */

@@ -2,11 +2,16 @@ import { ErrorCode } from '#protocol/errors.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
-import { coordinatorKeyOf } from './coordinator-key.js'
 import { RemoteCoordinator } from './remote-coordinator.js'
 import type { ShareCoordinator } from './share-coordinator.js'
-import type { ShareKey, ShareStateClient } from './share-state.js'
-import { failure, type StateOperation, type StateOutcome } from './state-operation.js'
+import {
+  coordinatorKeyOf,
+  failure,
+  type ShareKey,
+  type ShareStateClient,
+  type StateOperation,
+  type StateOutcome,
+} from './share-state.js'
 
 const CALLS_MAX = 500_000
 const BACK_OFF = doubling(10, 500)

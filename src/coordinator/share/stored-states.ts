@@ -1,7 +1,6 @@
 import type { StateAccount } from '../state-budget.js'
-import { coordinatorKeyOf } from './coordinator-key.js'
 import type { ShareRecord, ShareSnapshot, ShareUpdate } from './records.js'
-import type { ShareKey } from './share-state.js'
+import { coordinatorKeyOf, type ShareKey } from './share-state.js'
 import { mergeBatches } from './state-batches.js'
 
 export interface StoredState {

@@ -20,9 +20,9 @@ import type {
   TransactionResponses,
   VerifiedTopic,
 } from './transaction-commands.js'
-import { NO_TIMEOUT_MS, type TransactionConfig } from './transaction-config.js'
 import { TransactionFinisher } from './transaction-finisher.js'
 import { TransactionMachine } from './transaction-machine.js'
+import { NO_TIMEOUT_MS, type TransactionConfig } from './transaction-turn.js'
 import { TRANSACTION_STATES } from './transitions.js'
 
 export const TRANSACTION_TOPIC = '__transaction_state'

@@ -14,12 +14,12 @@ import type {
   TransactionResponse,
   TransactionResponses,
 } from './transaction-commands.js'
-import { NO_TIMEOUT_MS } from './transaction-config.js'
 import {
   append,
   decide,
   decisionOf,
   log,
+  NO_TIMEOUT_MS,
   type Transaction,
   type TransactionEffect,
   type TransactionParts,

@@ -5,7 +5,6 @@ import type { StateAccount } from '../state-budget.js'
 import type { PartitionSet } from './partition-set.js'
 import { type TransactionMetadata, type TransactionRecord, transactionRecord } from './records.js'
 import type { TransactionDecision, TransactionResponse } from './transaction-commands.js'
-import type { TransactionConfig } from './transaction-config.js'
 
 export type TransactionEffect = ShardEffect<TransactionResponse, TransactionRecord>
 
@@ -96,3 +95,20 @@ export function decisionOf(
 export function log(turn: TransactionTurn, level: LogLevel, fields: object, message: string): void {
   turn.effects.push({ type: 'log', level, fields, message })
 }
+
+/** The options of transactions. Always read them from here, because they can change while the broker runs. */
+export interface TransactionConfig {
+  /** `transaction.max.timeout.ms`. */
+  readonly timeoutMsMax: Millis
+  /** `transaction.abort.timed.out.transaction.cleanup.interval.ms`. */
+  readonly timeoutCheckIntervalMs: Millis
+  /** `transactional.id.expiration.ms`. */
+  readonly idExpirationMs: Millis
+  /** `transaction.remove.expired.transaction.cleanup.interval.ms`. */
+  readonly idExpirationCheckIntervalMs: Millis
+  /** `transaction.two.phase.commit.enable`. */
+  readonly isTwoPhaseCommitEnabled: boolean
+}
+
+/** The timeout value that means "never". Transactions with two-phase commit have it. */
+export const NO_TIMEOUT_MS: Millis = 2 ** 31 - 1

@@ -2,7 +2,6 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
 import { PartitionResults } from './partition-results.js'
-import type { TopicLookup } from './topic-lookup.js'
 
 interface CommittedTopic<Partition> {
   readonly name: string
@@ -45,4 +44,13 @@ export function committedPartitions<Partition extends { readonly partitionIndex:
 function topicError(name: string, topicId: string, permissions: Permissions): ErrorCode {
   if (!permissions.allows('READ', 'TOPIC', name)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
   return topicId === ZERO_UUID ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NONE
+}
+
+/** What handlers need to know about topics. */
+export interface TopicLookup {
+  /** The id of a topic, or undefined if there is no topic with this name. */
+  topicIdOf(name: string): string | undefined
+  /** The name of a topic, or undefined if there is no topic with this id. */
+  topicNameOf(topicId: string): string | undefined
+  hasPartition(name: string, partition: number): boolean
 }

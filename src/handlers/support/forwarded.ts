@@ -1,9 +1,10 @@
+import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
-import type { ControllerRequests } from '../../controller/controller-driver.js'
+import type { Command } from '../../controller/command.js'
+import type { ControllerRequests, RunOptions } from '../../controller/controller-driver.js'
 import type { Forwarder } from '../../peers/forwarder.js'
 import { type Handler, permissionsOf } from '../../request/handler.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
-import { WatchedController } from './watched-controller.js'
 
 /** What a broker needs to forward requests to the active controller. */
 export interface ForwardingServices {
@@ -64,3 +65,27 @@ export function forwarded<Services, SplitServices = unknown>(
 export const FORWARDABLE_KEYS: ReadonlySet<number> = new Set([
   19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81, 94,
 ])
+
+/** Wraps the controller of this process and remembers whether it responded with NOT_CONTROLLER. */
+export class WatchedController implements ControllerRequests {
+  readonly #inner: ControllerRequests
+  #wasLost = false
+
+  constructor(inner: ControllerRequests) {
+    this.#inner = inner
+  }
+
+  /** Whether the local controller has answered NOT_CONTROLLER, so that the request must be forwarded. */
+  get wasLost(): boolean {
+    return this.#wasLost
+  }
+
+  async run<Response>(command: Command<Response>, options?: RunOptions): Promise<Response> {
+    try {
+      return await this.#inner.run(command, options)
+    } catch (error) {
+      if (error instanceof ApiError && error.code === ErrorCode.NOT_CONTROLLER) this.#wasLost = true
+      throw error
+    }
+  }
+}

@@ -15,9 +15,8 @@ import {
 } from '../../object-store/s3/credential-sources.js'
 import { HttpClient } from '../../object-store/s3/http-client.js'
 import type { S3Error } from '../../object-store/s3/s3-error.js'
-import type { ClientMechanism } from '../../security/sasl/mechanism.js'
+import type { ClientMechanism, SaslPorts } from '../../security/sasl/mechanism.js'
 import { oauthClient } from '../../security/sasl/oauth/exchange.js'
-import type { SaslPorts } from '../../security/sasl/ports.js'
 import { REGION_OPTION } from './properties.js'
 import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } from './settings.js'
 

@@ -4,7 +4,7 @@ import type { AwsLocation } from '../../object-store/s3/aws-settings.js'
 import type { IamRole } from '../../object-store/s3/credential-sources.js'
 import { parseJaasEntry } from '../../security/sasl/jaas.js'
 import { readJaasFile } from '../../security/sasl/jaas-file.js'
-import type { SaslPorts } from '../../security/sasl/ports.js'
+import type { SaslPorts } from '../../security/sasl/mechanism.js'
 import { suggestion } from '../failure.js'
 import { HANDLER_OPTIONS, IAM_PACKAGE, REGION_OPTION } from './properties.js'
 

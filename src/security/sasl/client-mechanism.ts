@@ -1,12 +1,10 @@
 import type { ConfigMap } from '../../config/layers.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { CLIENT_CLASS_OPTIONS, OAuthClass } from './classes.js'
-import type { SaslConfigError } from './config-error.js'
-import type { ClientMechanism } from './mechanism.js'
+import type { ClientMechanism, SaslConfigError, SaslPorts } from './mechanism.js'
 import { isExtension, oauthClient } from './oauth/exchange.js'
 import { unsecuredTokens } from './oauth/unsecured.js'
 import { plainClient } from './plain.js'
-import type { SaslPorts } from './ports.js'
 import { scramClient } from './scram/client.js'
 import { SaslSettings } from './settings.js'
 

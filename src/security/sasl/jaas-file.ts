@@ -2,9 +2,8 @@
 import { isUtf8 } from 'node:buffer'
 import type { SystemProperties } from '../../config/system-properties.js'
 import { decodeText } from '../../config/text-file.js'
-import { SaslConfigError } from './config-error.js'
 import { type JaasEntry, parseJaasSection } from './jaas.js'
-import type { SaslPorts } from './ports.js'
+import { SaslConfigError, type SaslPorts } from './mechanism.js'
 import { fileExists, pathOfUrl, readSmallFile } from './small-file.js'
 
 export const JAAS_FILE = 'java.security.auth.login.config'

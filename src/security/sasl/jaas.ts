@@ -8,7 +8,7 @@
  *
  * Errors give a position and never quote the text: after a missing quote, any word may be part of a password.
  */
-import { SaslConfigError } from './config-error.js'
+import { SaslConfigError } from './mechanism.js'
 
 export interface JaasEntry {
   /** The class of the login module. */

@@ -1,4 +1,6 @@
-import type { Millis } from '../../runtime/ports.js'
+import type { Disk } from '#storage/disk.js'
+import type { SystemProperties } from '../../config/system-properties.js'
+import type { Clock, Logger, Millis, Random, Web } from '../../runtime/ports.js'
 import type { Principal } from '../principal.js'
 
 /** The server's response to one message of a login. */
@@ -56,4 +58,20 @@ export interface ClientMechanism {
   readonly loginAdvice?: string
   /** Starts a login. `host` is the server name that the client has connected to. */
   begin(host?: string): ClientLogin
+}
+
+/** The SASL settings are invalid. The message names the option and the remedy, and contains no secret. */
+export class SaslConfigError extends Error {
+  override readonly name = 'SaslConfigError'
+}
+
+/** The I/O that SASL logins depend on. Nonces come from node:crypto instead of `random`, which may be seeded. */
+export interface SaslPorts {
+  readonly clock: Clock
+  readonly random: Random
+  readonly disk: Disk
+  readonly logger: Logger
+  readonly web: Web
+  /** Java's system properties (-Dname=value), such as java.security.auth.login.config. */
+  readonly systemProperties: SystemProperties
 }

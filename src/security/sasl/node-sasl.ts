@@ -11,10 +11,14 @@ import type { Millis } from '../../runtime/ports.js'
 import { tokenSecretOf } from '../delegation-token.js'
 import { MECHANISM_CLASSES } from './classes.js'
 import { missingCredentials, openClientMechanism } from './client-mechanism.js'
-import { SaslConfigError } from './config-error.js'
 import { failure } from './login-steps.js'
-import type { ClientMechanism, ListenerMechanisms, ServerLogin } from './mechanism.js'
-import type { SaslPorts } from './ports.js'
+import {
+  type ClientMechanism,
+  type ListenerMechanisms,
+  SaslConfigError,
+  type SaslPorts,
+  type ServerLogin,
+} from './mechanism.js'
 import { type Recipe, Replaceable } from './replaceable.js'
 import { type MetadataOnDisk, readStoredUsers } from './scram/stored-users.js'
 import { openServerMechanism } from './server-mechanism.js'

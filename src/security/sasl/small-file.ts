@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import type { Disk } from '#storage/disk.js'
 import { decodeText } from '../../config/text-file.js'
-import { SaslConfigError } from './config-error.js'
+import { SaslConfigError } from './mechanism.js'
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024
 

@@ -1,10 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
-import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
-import type { ShareKey, ShareStateClient } from '../../coordinator/share/share-state.js'
+import { coordinatorKeyOf, type ShareKey, type ShareStateClient } from '../../coordinator/share/share-state.js'
 import type { TopicsImage } from '../../metadata/image.js'
-import type { Scrape } from './catalog.js'
-import { toLabel } from './catalog.js'
+import { type Scrape, toLabel } from './catalog.js'
 import type { ConsumedTopic, GroupPosition } from './group-metrics.js'
 
 /** The maximum number of pending reads. Most of the share state client's capacity stays free for acknowledgements. */

@@ -1,7 +1,6 @@
 import { ApiError, ErrorCode, isRetriable } from '#protocol/errors.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
-import { coordinatorKeyOf } from '../../coordinator/share/coordinator-key.js'
-import type { ShareKey } from '../../coordinator/share/share-state.js'
+import { coordinatorKeyOf, type ShareKey } from '../../coordinator/share/share-state.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { DeadLetterDestination } from './dead-letter-topics.js'
 import type { DeadLetterRange, LetterOwner } from './dead-letters.js'

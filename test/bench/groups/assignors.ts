@@ -1,8 +1,7 @@
 /** The time from the members of a large group to the list of changed targets. Also compares the results. */
 import assert from 'node:assert/strict'
-import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignment.js'
+import { completed, NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
-import { completed } from '#src/coordinator/group/assignors/work.js'
 import {
   assignedMembers,
   type Case,

@@ -1,16 +1,17 @@
 /** Inputs that both Ottla and Assign.java understand. */
+
+import {
+  type AssignorMember,
+  type AssignorTopic,
+  completed,
+  type ShareAssignorGroup,
+  type TaskGroup,
+} from '#src/coordinator/group/assignors/assignor.js'
 import { HashTable, INTEGERS, type KeyType, STRINGS } from '#src/coordinator/group/assignors/java/hash-table.js'
 import { assignRange } from '#src/coordinator/group/assignors/range.js'
 import { assignSimple } from '#src/coordinator/group/assignors/simple.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
-import type {
-  AssignorMember,
-  AssignorTopic,
-  ShareAssignorGroup,
-  TaskGroup,
-} from '#src/coordinator/group/assignors/types.js'
 import { assignUniform } from '#src/coordinator/group/assignors/uniform.js'
-import { completed } from '#src/coordinator/group/assignors/work.js'
 
 const ASSIGNORS = { uniform: assignUniform, range: assignRange, simple: assignSimple }
 

@@ -1,13 +1,13 @@
 /** Random groups with a history: the targets of one case are the earlier targets of the next. */
-import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignment.js'
+import {
+  type AssignorMember,
+  type AssignorSubtopology,
+  completed,
+  type GroupMembers,
+  NO_ASSIGNMENT,
+  type TaskMember,
+} from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
-import type {
-  AssignorMember,
-  AssignorSubtopology,
-  GroupMembers,
-  TaskMember,
-} from '#src/coordinator/group/assignors/types.js'
-import { completed } from '#src/coordinator/group/assignors/work.js'
 import type { SeededRandom } from '../../support/random.js'
 import {
   assignedMembers,

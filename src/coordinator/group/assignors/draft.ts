@@ -1,9 +1,14 @@
 /** The target assignment of one member while an assignor edits it. The first edit copies the previous target. */
-import { countSteps, sameAssignment } from './assignment.js'
+import {
+  type Assignment,
+  type AssignorMember,
+  countSteps,
+  type GroupAssignment,
+  sameAssignment,
+  type Work,
+} from './assignor.js'
 import { storedPartitions, storedTopicIds } from './input-order.js'
 import { buildTable, copiedSet, HashTable, INTEGERS, UUIDS } from './java/hash-table.js'
-import type { Assignment, AssignorMember, GroupAssignment } from './types.js'
-import type { Work } from './work.js'
 
 interface Copy {
   readonly topicIds: HashTable<string>

@@ -1,8 +1,7 @@
 /** The order in which Kafka's coordinator presents members, subscriptions and earlier targets to an assignor. */
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
+import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, GroupMembers, Work } from './assignor.js'
 import { buildTable, copiedSet, HashTable, INTEGERS, type KeyType, STRINGS, UUIDS } from './java/hash-table.js'
-import type { Assignment, AssignorGroup, AssignorMember, AssignorTopic, GroupMembers } from './types.js'
-import type { Work } from './work.js'
 
 export const TOPICS: KeyType<AssignorTopic> = {
   hash: topic => UUIDS.hash(topic.id),

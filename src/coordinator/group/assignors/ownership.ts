@@ -1,8 +1,7 @@
 /** The single owner of each partition in a consumer group. Members are known by their index. */
-import { countSteps } from './assignment.js'
+import { countSteps, type Work } from './assignor.js'
 import type { TargetDraft } from './draft.js'
 import { type SubscribedTopic, subscribes } from './subscriptions.js'
-import type { Work } from './work.js'
 
 export const NO_OWNER = -1
 

@@ -2,12 +2,18 @@
  * The `range` assignor: each subscriber gets consecutive partitions of a topic. Topics with the same subscribers and
  * the same number of partitions are divided alike, so that a consumer can join them by key.
  */
-import { countSteps, sameAssignment } from './assignment.js'
+import {
+  type Assignment,
+  type AssignorGroup,
+  type AssignorMember,
+  countSteps,
+  type GroupAssignment,
+  sameAssignment,
+  type Work,
+} from './assignor.js'
 import { orderedMembers, orderedNames } from './input-order.js'
 import { buildTable, capacityFor, STRINGS, UUIDS } from './java/hash-table.js'
 import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
-import type { Assignment, AssignorGroup, AssignorMember, GroupAssignment } from './types.js'
-import type { Work } from './work.js'
 
 export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)

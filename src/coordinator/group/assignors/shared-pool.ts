@@ -1,8 +1,9 @@
 /** Spreads a set of partitions evenly over members of a share group. Members are identified by their index. */
+
+import type { Work } from './assignor.js'
 import type { TargetDraft } from './draft.js'
 import { storedPartitions } from './input-order.js'
 import { buildTable, capacityFor, HashTable, INTEGERS, type KeyType, STRINGS } from './java/hash-table.js'
-import type { Work } from './work.js'
 
 export interface PoolTopic {
   readonly id: string

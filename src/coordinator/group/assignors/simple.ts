@@ -3,13 +3,12 @@
  * A homogeneous group shares one pool of all its partitions. Any other group has a pool for each topic.
  */
 import { uuidHash } from '../../../base/java-order.js'
+import type { AssignorTopic, GroupAssignment, ShareAssignorGroup, Work } from './assignor.js'
 import { finishAll, TargetDraft } from './draft.js'
 import { existingTopics, orderedMembers, orderedNames, storedTopicIds, TOPICS } from './input-order.js'
 import { HashTable } from './java/hash-table.js'
 import { type PoolTopic, SharedPool } from './shared-pool.js'
 import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
-import type { AssignorTopic, GroupAssignment, ShareAssignorGroup } from './types.js'
-import type { Work } from './work.js'
 
 export function* assignSimple(group: ShareAssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)

@@ -2,12 +2,18 @@
  * The `sticky` assignor of streams groups. A task stays with a member that has its state, up to an even quota. Other
  * tasks go to the process with the least load. No process gets two copies of a task.
  */
-import { NO_ASSIGNMENT, sameAssignment } from './assignment.js'
+import {
+  type Assignment,
+  NO_ASSIGNMENT,
+  sameAssignment,
+  type TaskGroup,
+  type TaskMember,
+  type TaskSet,
+  type Work,
+} from './assignor.js'
 import { hashedByMemberId, orderedMembers } from './input-order.js'
 import { HashTable, STRINGS } from './java/hash-table.js'
 import { LoadQueue } from './java/load-queue.js'
-import type { Assignment, TaskGroup, TaskMember, TaskSet } from './types.js'
-import type { Work } from './work.js'
 
 type Role = 'active' | 'standby'
 

@@ -1,6 +1,5 @@
 /** Finds the subscribers of each topic. Members are identified by their index. */
-import type { AssignorGroup, AssignorMember, AssignorTopic } from './types.js'
-import type { Work } from './work.js'
+import type { AssignorGroup, AssignorMember, AssignorTopic, Work } from './assignor.js'
 
 export interface SubscribedTopic extends AssignorTopic {
   readonly name: string

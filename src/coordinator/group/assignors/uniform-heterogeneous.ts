@@ -3,9 +3,9 @@
  * load. Then partitions move from the most to the least loaded subscribers, topic by topic, until nothing moves.
  */
 import { compareUuids } from '../../../base/java-order.js'
+import type { Work } from './assignor.js'
 import { capacityFor } from './java/hash-table.js'
 import { NO_OWNER, type OwnedTopic, type Ownership } from './ownership.js'
-import type { Work } from './work.js'
 
 const ROUNDS_MAX = 16
 

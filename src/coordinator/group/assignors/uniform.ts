@@ -1,4 +1,6 @@
 /** The `uniform` assignor gives all members about the same number of partitions, and moves as few as possible. */
+
+import type { AssignorGroup, GroupAssignment, Work } from './assignor.js'
 import { finishAll, TargetDraft } from './draft.js'
 import {
   existingTopics,
@@ -11,9 +13,7 @@ import {
 import { copiedSet } from './java/hash-table.js'
 import { keepEarlierOwners, NO_OWNER, type Ownership } from './ownership.js'
 import { subscribedTopics } from './subscriptions.js'
-import type { AssignorGroup, GroupAssignment } from './types.js'
 import { balanceByTopic } from './uniform-heterogeneous.js'
-import type { Work } from './work.js'
 
 interface Partition {
   readonly topicId: string

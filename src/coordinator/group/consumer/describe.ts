@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { hashSetOrder, javaHash } from '../../../base/java-order.js'
-import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import type { GroupTurn } from '../group-turn.js'
 import { withTopicNames } from './embedded-protocol.js'
 import { requireGroup } from './heartbeat.js'

@@ -1,6 +1,6 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { Assignment } from '../assignors/types.js'
+import type { Assignment } from '../assignors/assignor.js'
 import type { GroupBase } from '../group-rules.js'
 import {
   type ConsumerMember,

@@ -1,6 +1,6 @@
 /** Adds and updates members. ConsumerGroupHeartbeat and JoinGroup share these steps. */
 
-import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import { expectFreePartitions } from '../invariants.js'

@@ -2,7 +2,7 @@
 
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import { ClassicGroup, type ClassicMember, NO_BYTES, newMember } from '../classic/group.js'
 import { joinError, respondToJoin, respondToSync, syncError, watchSession } from '../classic/members.js'
 import { prepareRebalance } from '../classic/rebalance.js'

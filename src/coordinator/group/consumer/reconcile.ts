@@ -6,7 +6,7 @@
  *
  * A member skips the states in which it has nothing to wait for.
  */
-import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConsumerGroup } from './group.js'
 import {

@@ -1,5 +1,5 @@
 /** Applies log records to a consumer group. No record relies on an earlier one, which compaction may have removed. */
-import { keptBytes } from '../../kept-bytes.js'
+import { keptBytes } from '../../record-codec.js'
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
 import { readAssignment } from '../heartbeats.js'

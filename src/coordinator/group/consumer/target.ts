@@ -1,6 +1,6 @@
 /** Raises the epoch of a consumer group and computes its target assignment. */
 
-import { NO_ASSIGNMENT } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import { assignRange } from '../assignors/range.js'
 import { assignUniform } from '../assignors/uniform.js'
 import type { ClusterView } from '../cluster-view.js'

@@ -5,7 +5,7 @@ import type {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from '#protocol/messages/share-group-heartbeat.js'
-import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignment.js'
+import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignor.js'
 import { assignSimple } from '../assignors/simple.js'
 import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'

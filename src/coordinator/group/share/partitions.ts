@@ -9,7 +9,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { hashMapOrder, uuidHash } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { Assignment } from '../assignors/types.js'
+import type { Assignment } from '../assignors/assignor.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import type { GroupTopic } from '../topic-view.js'

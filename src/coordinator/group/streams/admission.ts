@@ -2,7 +2,7 @@
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
-import type { TaskSet } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/assignor.js'
 import type { GroupTurn } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import { requireMember, requireVacancy, unreleasedInstance } from '../member-checks.js'

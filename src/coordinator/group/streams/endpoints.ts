@@ -1,7 +1,7 @@
 /** Tells members which instance has the state of each partition, for interactive queries. */
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import { ascending } from '../../../base/lists.js'
-import type { Assignment } from '../assignors/types.js'
+import type { Assignment } from '../assignors/assignor.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup, StreamsMember, UserEndpoint } from './group.js'

@@ -1,7 +1,7 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
-import type { TaskSet } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/assignor.js'
 import type { GroupBase } from '../group-rules.js'
 import type { GroupDue } from '../group-turn.js'
 import type { ConfiguredTopology } from './configured-topology.js'

@@ -9,7 +9,7 @@
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
-import type { TaskSet } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/assignor.js'
 import type { TaskHolders } from './task-holders.js'
 import {
   addTask,

@@ -1,7 +1,7 @@
 /** Decides when a streams group gets a new target assignment, and writes it. */
 
+import type { GroupMembers } from '../assignors/assignor.js'
 import { assignStickyTasks } from '../assignors/sticky-tasks.js'
-import type { GroupMembers } from '../assignors/types.js'
 import type { GroupValues } from '../cluster-view.js'
 import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'

@@ -1,5 +1,5 @@
 import { entryOf } from '../../../base/lists.js'
-import type { TaskSet } from '../assignors/types.js'
+import type { TaskSet } from '../assignors/assignor.js'
 import { forEachTask, type TaskRole } from './tasks.js'
 
 const NOBODY: readonly string[] = []

@@ -1,7 +1,7 @@
 /** A task is a partition number of a subtopology. A member runs it in one of three roles. */
 
 import { ascending, entryOf } from '../../../base/lists.js'
-import type { Assignment, TaskSet } from '../assignors/types.js'
+import type { Assignment, TaskSet } from '../assignors/assignor.js'
 
 export const ROLES = ['active', 'standby', 'warmup'] as const
 export type TaskRole = (typeof ROLES)[number]

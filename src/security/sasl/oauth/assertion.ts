@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, randomUUID } from 'node:crypto'
 import { SignJWT } from 'jose'
-import type { SaslPorts } from '../ports.js'
+import type { SaslPorts } from '../mechanism.js'
 import type { SaslSettings } from '../settings.js'
 import { readSmallFile } from '../small-file.js'
 import { isObject, type JoseObject, parseObject } from './claims.js'

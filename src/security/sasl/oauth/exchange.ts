@@ -7,9 +7,8 @@
  */
 import type { Millis } from '../../../runtime/ports.js'
 import { userPrincipal } from '../../principal.js'
-import { failure, malformedFirstMessage, NO_BYTES, quoted } from '../login-steps.js'
+import { decodeSaslName, failure, malformedFirstMessage, NO_BYTES, quoted } from '../login-steps.js'
 import type { ClientMechanism, LoginStep, ServerLogin } from '../mechanism.js'
-import { decodeSaslName } from '../sasl-name.js'
 
 const SEPARATOR = '\x01'
 const PAIR = /^[A-Za-z]+=[ -~\t\r\n]+$/

@@ -1,5 +1,5 @@
 import { OAuthClass } from '../classes.js'
-import type { SaslPorts } from '../ports.js'
+import type { SaslPorts } from '../mechanism.js'
 import type { SaslSettings } from '../settings.js'
 import { hasAssertion, makeAssertion } from './assertion.js'
 import { parseObject } from './claims.js'

@@ -1,7 +1,7 @@
 import type { Millis } from '../../../runtime/ports.js'
 import { OAuthClass } from '../classes.js'
 import { quoted } from '../login-steps.js'
-import type { SaslPorts } from '../ports.js'
+import type { SaslPorts } from '../mechanism.js'
 import type { SaslSettings } from '../settings.js'
 import {
   type DecodedToken,

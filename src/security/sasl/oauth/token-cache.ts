@@ -1,6 +1,6 @@
 import { pauseUntil } from '../../../runtime/pause.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { SaslPorts } from '../ports.js'
+import type { SaslPorts } from '../mechanism.js'
 import type { SaslSettings } from '../settings.js'
 import { decodeToken, readTimeClaim } from './claims.js'
 import type { TokenSupply } from './exchange.js'

@@ -4,8 +4,8 @@ import {
   type ScramKeys,
   type ScramMechanism,
 } from '../../../metadata/scram-keys.js'
+import { encodeSaslName } from '../login-steps.js'
 import type { ClientLogin, ClientMechanism } from '../mechanism.js'
-import { encodeSaslName } from '../sasl-name.js'
 import { parseServerFinal, parseServerFirst } from './messages.js'
 import { deriveKeys, isSameSecret, mask, newNonce, signature } from './proof.js'
 

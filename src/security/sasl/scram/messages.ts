@@ -8,7 +8,7 @@
  *
  * The parsers return null for a malformed message.
  */
-import { decodeSaslName } from '../sasl-name.js'
+import { decodeSaslName } from '../login-steps.js'
 
 /** The largest SCRAM message. It bounds the memory of an unfinished login. */
 const MESSAGE_BYTES_MAX = 8192

@@ -7,9 +7,9 @@ import type {
   TransactionDecision,
   TransactionResponse,
 } from '#src/coordinator/transaction/transaction-commands.js'
-import type { TransactionConfig } from '#src/coordinator/transaction/transaction-config.js'
 import type { ProducerIdentity } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
+import type { TransactionConfig } from '#src/coordinator/transaction/transaction-turn.js'
 import { SeededRandom } from '../../../support/random.js'
 import type { Step } from '../step.js'
 import { add, end, init, of, topicsOf, untilState } from './producer.js'

@@ -3,8 +3,8 @@ import { StateBudget } from '#src/coordinator/state-budget.js'
 import { unknownMetadata } from '#src/coordinator/transaction/next-metadata.js'
 import { partitionSet } from '#src/coordinator/transaction/partition-set.js'
 import { decodeTransactionRecord, transactionRecord } from '#src/coordinator/transaction/records.js'
-import type { TransactionConfig } from '#src/coordinator/transaction/transaction-config.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
+import type { TransactionConfig } from '#src/coordinator/transaction/transaction-turn.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 
 function heapBytes(): number {

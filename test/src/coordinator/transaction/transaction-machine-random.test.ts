@@ -14,10 +14,9 @@ import type {
   TransactionDecision,
   TransactionResponse,
 } from '#src/coordinator/transaction/transaction-commands.js'
-import { NO_TIMEOUT_MS } from '#src/coordinator/transaction/transaction-config.js'
 import type { ProducerIdentity } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
-import { transactionBytes } from '#src/coordinator/transaction/transaction-turn.js'
+import { NO_TIMEOUT_MS, transactionBytes } from '#src/coordinator/transaction/transaction-turn.js'
 import { isPrepared } from '#src/coordinator/transaction/transitions.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 

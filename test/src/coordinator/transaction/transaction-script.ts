@@ -17,14 +17,17 @@ import type {
   TransactionResponse,
   VerifiedTopic,
 } from '#src/coordinator/transaction/transaction-commands.js'
-import { NO_TIMEOUT_MS, type TransactionConfig } from '#src/coordinator/transaction/transaction-config.js'
 import type {
   ListedTransaction,
   ProducerIdentity,
   TransactionSummary,
 } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
-import type { TransactionEffect } from '#src/coordinator/transaction/transaction-turn.js'
+import {
+  NO_TIMEOUT_MS,
+  type TransactionConfig,
+  type TransactionEffect,
+} from '#src/coordinator/transaction/transaction-turn.js'
 import type { TransactionState } from '#src/coordinator/transaction/transitions.js'
 import type { Run } from '../../../support/transcript.js'
 

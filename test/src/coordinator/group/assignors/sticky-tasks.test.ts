@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignment.js'
+import { completed, NO_ASSIGNMENT, type TaskMember } from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
-import type { TaskMember } from '#src/coordinator/group/assignors/types.js'
-import { completed } from '#src/coordinator/group/assignors/work.js'
 import { casesOf, taskHistory } from '../../../../compat/assignors/random-cases.js'
 import { CASES, randomOf } from './support.js'
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { sameAssignment } from '#src/coordinator/group/assignors/assignment.js'
+import { type AssignorMember, sameAssignment } from '#src/coordinator/group/assignors/assignor.js'
 import { subscribes } from '#src/coordinator/group/assignors/subscriptions.js'
-import type { AssignorMember } from '#src/coordinator/group/assignors/types.js'
 import {
   assignedMembers,
   type NamedTopic,

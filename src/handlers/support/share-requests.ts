@@ -1,7 +1,10 @@
+import { ApiError, type ErrorCode } from '#protocol/errors.js'
 import { hashMapOrder, uuidHash } from '../../base/java-order.js'
+import { standardMessage } from '../../coordinator/coordinator-error.js'
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.js'
+import type { ShareGroups } from '../../coordinator/group/share/share-groups.js'
 import type { ShareCoordinator } from '../../coordinator/share/share-coordinator.js'
-import type { ShareKey } from '../../coordinator/share/share-state.js'
-import { failure, type StateOperation, type StateOutcome } from '../../coordinator/share/state-operation.js'
+import { failure, type ShareKey, type StateOperation, type StateOutcome } from '../../coordinator/share/share-state.js'
 import { DENIALS, type Permissions } from '../../security/acl/authorizer.js'
 
 export interface ShareStateServices {
@@ -50,4 +53,17 @@ export async function runStateRequest<Partition extends { readonly partition: nu
     results.push({ topicId, partitions: hashMapOrder(partitions, ({ partition }) => partition) })
   }
   return { results: hashMapOrder(results.reverse(), ({ topicId }) => uuidHash(topicId)) }
+}
+
+export interface ShareGroupServices {
+  readonly groups: GroupCoordinator
+  readonly shareGroups: ShareGroups
+}
+
+export function outcomeOf(errorCode: ErrorCode) {
+  return { errorCode, errorMessage: standardMessage(errorCode) }
+}
+
+export function standardError(errorCode: ErrorCode): ApiError {
+  return new ApiError(errorCode, standardMessage(errorCode)!)
 }

@@ -75,3 +75,38 @@ export interface TaskGroup extends GroupMembers<TaskMember> {
   readonly subtopologies: readonly AssignorSubtopology[]
   readonly standbyReplicas: number
 }
+
+export const NO_ASSIGNMENT: Assignment = new Map()
+
+/** Estimates the work of copying or comparing an assignment: one step for each topic and partition. */
+export function countSteps(assignment: Assignment): number {
+  let steps = 1
+  for (const { size } of assignment.values()) steps += 1 + size
+  return steps
+}
+
+/** Compares two assignments, ignoring order. As in Kafka, a topic without partitions differs from a missing topic. */
+export function sameAssignment(a: Assignment, b: Assignment): boolean {
+  if (a === b) return true
+  if (a.size !== b.size) return false
+  for (const [id, partitions] of a) {
+    const others = b.get(id)
+    if (others?.size !== partitions.size) return false
+    for (const partition of partitions) if (!others.has(partition)) return false
+  }
+  return true
+}
+
+/**
+ * A computation that can pause. It yields the number of steps that it has made since its last pause. A step is about as
+ * much work as adding one partition to a target.
+ */
+export type Work<T> = Generator<number, T, void>
+
+/** Runs a computation to its end without pausing, and returns its result. */
+export function completed<T>(work: Work<T>): T {
+  for (;;) {
+    const step = work.next()
+    if (step.done === true) return step.value
+  }
+}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { coordinatorKeyOf, parseCoordinatorKey } from '#src/coordinator/share/coordinator-key.js'
+import { coordinatorKeyOf, parseCoordinatorKey } from '#src/coordinator/share/share-state.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { keyOf, TOPIC_ID } from './support.js'
 
