@@ -49,3 +49,10 @@ export function bisect(low: number, high: number, isBefore: (index: number) => b
   }
   return low
 }
+
+/** Adds `change` to the count of a key, and removes the key when its count reaches 0. */
+export function addCount<K>(counts: Map<K, number>, key: K, change: number): void {
+  const count = (counts.get(key) ?? 0) + change
+  if (count === 0) counts.delete(key)
+  else counts.set(key, count)
+}

@@ -15,7 +15,7 @@ import { legacyLastOffset } from '#protocol/records/legacy.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Clock } from '../runtime/ports.js'
 import type { ShardLog } from './shard-log.js'
-import type { RecordOrigin, ShardRecord } from './shard-machine.js'
+import type { ShardMachine, ShardRecord } from './shard-machine.js'
 
 /** The log cannot be replayed, and retrying does not help. */
 export class ShardLoadError extends Error {
@@ -25,10 +25,7 @@ export class ShardLoadError extends Error {
 export interface ShardLoad<Rec extends ShardRecord> {
   readonly log: ShardLog
   /** The state machine that receives the records. */
-  readonly target: {
-    replay(record: Rec, origin: RecordOrigin): void
-    replayMarker(producerId: number, isCommitted: boolean): void
-  }
+  readonly target: Pick<ShardMachine<unknown, unknown, Rec>, 'replay' | 'replayMarker'>
   /** Decodes a record. Returns null for an unknown type; throws for invalid bytes. */
   readonly decode: (key: Uint8Array | null, value: Uint8Array | null) => Rec | null
   readonly bytesMax: number

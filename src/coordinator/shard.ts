@@ -277,14 +277,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#drop(code)
     this.#state = 'loading'
     const { clock } = this.#ports
-    const pauseMs = this.#backOff.next()
-    this.#timer = {
-      at: clock.now() + pauseMs,
-      timer: clock.at(clock.now() + pauseMs, () => {
-        this.#timer = null
-        this.#load()
-      }),
-    }
+    this.#startTimer(clock.now() + this.#backOff.next(), () => this.#load())
   }
 
   #drop(code: ErrorCode): void {
@@ -375,10 +368,13 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       this.#timer.timer.cancel()
       this.#timer = null
     }
-    if (at === Infinity) return
+    if (at !== Infinity) this.#startTimer(at, () => this.#turn([]))
+  }
+
+  #startTimer(at: Millis, onDue: () => void): void {
     const timer = this.#ports.clock.at(at, () => {
       this.#timer = null
-      this.#turn([])
+      onDue()
     })
     this.#timer = { at, timer }
   }

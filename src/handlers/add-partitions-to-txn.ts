@@ -5,6 +5,7 @@ import {
   type AddPartitionsToTxnResponse,
 } from '#protocol/messages/add-partitions-to-txn.js'
 import { hashMapOrder, javaHash } from '../base/java-order.js'
+import { entryOf } from '../base/lists.js'
 import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { TopicPartitions } from '../coordinator/transaction/marker-order.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
@@ -96,8 +97,7 @@ async function addOrVerify(
 function distinct(topics: readonly TopicPartitions[]): TopicPartitions[] {
   const byName = new Map<string, Set<number>>()
   for (const { name, partitions } of topics) {
-    const known = byName.get(name) ?? new Set<number>()
-    byName.set(name, known)
+    const known = entryOf(byName, name, () => new Set<number>())
     for (const partition of partitions) known.add(partition)
   }
   return [...byName].map(([name, partitions]) => ({ name, partitions: [...partitions] }))

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs, type AlterReplicaLogDirsRequest } from '#protocol/messages/alter-replica-log-dirs.js'
+import { entryOf } from '../base/lists.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { clusterHandler } from '../request/handler.js'
@@ -39,8 +40,7 @@ function pathsByTopic(dirs: AlterReplicaLogDirsRequest['dirs']): ReadonlyMap<str
   for (const { path, topics } of dirs) {
     for (const { name, partitions } of topics) {
       if (partitions.length === 0) continue
-      const paths = byTopic.get(name) ?? new Map<number, string>()
-      byTopic.set(name, paths)
+      const paths = entryOf(byTopic, name, () => new Map<number, string>())
       for (const partition of partitions) paths.set(partition, path)
     }
   }

@@ -1,12 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
 import { hasConsumerProtocol } from '../coordinator/group/consumer/consumer-groups.js'
-import {
-  type DescribedConsumerGroup,
-  describeConsumerGroup,
-  describeError,
-} from '../coordinator/group/consumer/describe.js'
+import { type DescribedConsumerGroup, describeConsumerGroup } from '../coordinator/group/consumer/describe.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
+import { describeError } from '../coordinator/group/heartbeats.js'
 import { handler } from '../request/handler.js'
 import { type GroupDescriber, visibleGroups } from './support/visible-groups.js'
 

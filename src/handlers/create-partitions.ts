@@ -1,8 +1,7 @@
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
-import type { ControllerRequests } from '../controller/controller-driver.js'
 import { createPartitions as createPartitionsCommand } from '../controller/topics/create-partitions.js'
 import { handler } from '../request/handler.js'
-import type { QuotaServices } from '../security/quota/client-quotas.js'
+import type { MutationServices } from './create-topics.js'
 
 /**
  * CreatePartitions 0-3.
@@ -13,17 +12,8 @@ import type { QuotaServices } from '../security/quota/client-quotas.js'
  */
 export const createPartitions = handler(
   CreatePartitions,
-  (
-    { controller, quotas }: QuotaServices & { readonly controller: ControllerRequests },
-    request,
-    context,
-    permissions,
-  ) =>
-    controller.run(
-      createPartitionsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 3)),
-      {
-        timeoutMs: request.timeoutMs,
-        untilPublished: true,
-      },
-    ),
+  ({ controller, quotas }: MutationServices, request, context, permissions) => {
+    const command = createPartitionsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 3))
+    return controller.run(command, { timeoutMs: request.timeoutMs, untilPublished: true })
+  },
 )

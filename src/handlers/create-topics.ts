@@ -4,6 +4,10 @@ import { createTopics as createTopicsCommand } from '../controller/topics/create
 import { handler } from '../request/handler.js'
 import type { QuotaServices } from '../security/quota/client-quotas.js'
 
+export interface MutationServices extends QuotaServices {
+  readonly controller: ControllerRequests
+}
+
 /**
  * CreateTopics 2-7.
  * Behaviour: the controller creates topics, each of which succeeds or fails alone. This broker serves the new topics
@@ -14,14 +18,8 @@ import type { QuotaServices } from '../security/quota/client-quotas.js'
  */
 export const createTopics = handler(
   CreateTopics,
-  (
-    { controller, quotas }: QuotaServices & { readonly controller: ControllerRequests },
-    request,
-    context,
-    permissions,
-  ) =>
-    controller.run(createTopicsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 6)), {
-      timeoutMs: request.timeoutMs,
-      untilPublished: true,
-    }),
+  ({ controller, quotas }: MutationServices, request, context, permissions) => {
+    const command = createTopicsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 6))
+    return controller.run(command, { timeoutMs: request.timeoutMs, untilPublished: true })
+  },
 )

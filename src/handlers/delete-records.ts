@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords, type DeleteRecordsRequest } from '#protocol/messages/delete-records.js'
+import { entryOf } from '../base/lists.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findRegistryBroker } from '../metadata/registration/registry-topics.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -29,8 +30,7 @@ export const deleteRecords = handler(
     const byTopic = new Map<string, Map<number, PartitionRequest>>()
     for (const { name, partitions } of topics) {
       if (partitions.length === 0) continue
-      const known = byTopic.get(name) ?? new Map<number, PartitionRequest>()
-      byTopic.set(name, known)
+      const known = entryOf(byTopic, name, () => new Map<number, PartitionRequest>())
       for (const partition of partitions) known.set(partition.partitionIndex, partition)
     }
     const responses = [...byTopic].map(async ([name, partitions]) => ({

@@ -2,13 +2,11 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics, type DeleteTopicsRequest, type DeleteTopicsResponse } from '#protocol/messages/delete-topics.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import type { ControllerRequests } from '../controller/controller-driver.js'
 import { deleteTopics as deleteTopicsCommand } from '../controller/topics/delete-topics.js'
 import { handler } from '../request/handler.js'
-import type { QuotaServices } from '../security/quota/client-quotas.js'
+import type { MutationServices } from './create-topics.js'
 
-export interface DeleteTopicsServices extends QuotaServices {
-  readonly controller: ControllerRequests
+export interface DeleteTopicsServices extends MutationServices {
   readonly config: () => BrokerConfig
 }
 

@@ -1,8 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DescribeAcls } from '#protocol/messages/describe-acls.js'
+import { groupBy } from '../base/lists.js'
 import { matchingAcls } from '../metadata/acl/acl-filter.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
-import type { AclEntry } from '../metadata/image.js'
 import { clusterHandler } from '../request/handler.js'
 import type { AuthorizerServices } from '../security/acl/authorizer.js'
 
@@ -20,13 +20,8 @@ export const describeAcls = clusterHandler(
     if (authorizer === null) {
       throw new ApiError(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured on the broker')
     }
-    const byPattern = new Map<string, AclEntry[]>()
-    for (const acl of matchingAcls(metadata.image.acls, filter)) {
-      const key = `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`
-      const known = byPattern.get(key)
-      if (known === undefined) byPattern.set(key, [acl])
-      else known.push(acl)
-    }
+    const matching = matchingAcls(metadata.image.acls, filter)
+    const byPattern = groupBy(matching, acl => `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`)
     const resources = [...byPattern.values()].map(acls => {
       const { resourceType, resourceName, patternType } = acls[0]!
       return { resourceType, resourceName, patternType, acls }

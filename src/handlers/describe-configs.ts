@@ -4,6 +4,7 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from '#protocol/messages/describe-configs.js'
+import { entryOf } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import {
   CONFIG_SOURCES,
@@ -71,26 +72,18 @@ export const describeConfigs = handler(
     const allowed: Resource[] = []
     const denied: Result[] = []
     for (const resource of resources) {
-      const { resourceType, resourceName } = resource
       const denial = configDenial(permissions, 'DESCRIBE_CONFIGS', resource)
       if (denial === null) allowed.push(resource)
-      else denied.push({ ...denial, resourceType, resourceName, configs: [] })
+      else denied.push(failure(resource, denial.errorCode, denial.errorMessage))
     }
     const results = allowed.map(resource => {
       const { resourceType, resourceName } = resource
       const needNotExist = resourceType === ResourceType.GROUP || resourceType === ResourceType.CLIENT_METRICS
       if (needNotExist && configs.of(resourceType, resourceName).size === 0 && ++unset > UNSET_RESOURCES_MAX) {
-        return {
-          errorCode: ErrorCode.POLICY_VIOLATION,
-          errorMessage: TOO_MANY,
-          resourceType,
-          resourceName,
-          configs: [],
-        }
+        return failure(resource, ErrorCode.POLICY_VIOLATION, TOO_MANY)
       }
       const name = `${resourceType}:${resourceName}`
-      const known = described.get(name) ?? new Map<string, Result>()
-      described.set(name, known)
+      const known = entryOf(described, name, () => new Map<string, Result>())
       const { configurationKeys: keys } = resource
       const keyList = JSON.stringify(keys ?? [])
       const result = known.get(keyList) ?? describe(services, resource, { keys, includeSynonyms, includeDocumentation })
@@ -105,22 +98,19 @@ export const describeConfigs = handler(
 function describe(services: DescribeConfigsServices, resource: Resource, question: DescribeQuestion): Result {
   const { metadata, config, brokerId, loggers } = services
   const { resourceType, resourceName } = resource
-  const failure = (errorCode: ErrorCode, errorMessage: string): Result => {
-    return { errorCode, errorMessage, resourceType, resourceName, configs: [] }
-  }
   // As in Kafka, a successful result has an empty error message instead of null.
   const success = (configs: readonly DescribedConfig[]): Result => {
     return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType, resourceName, configs }
   }
   const problem = undescribable(resourceType, resourceName, brokerId)
-  if (problem !== null) return failure(ErrorCode.INVALID_REQUEST, problem)
+  if (problem !== null) return failure(resource, ErrorCode.INVALID_REQUEST, problem)
   const { configs, topics } = metadata.image
   const overrides = configs.of(resourceType, resourceName)
   switch (resourceType) {
     case ResourceType.TOPIC: {
       const illegal = topicNameProblem(resourceName)
-      if (illegal !== null) return failure(ErrorCode.INVALID_TOPIC_EXCEPTION, illegal)
-      if (topics.byName(resourceName) === undefined) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, '')
+      if (illegal !== null) return failure(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, illegal)
+      if (topics.byName(resourceName) === undefined) return failure(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, '')
       return success(describeTopic(config(), overrides, question))
     }
     case ResourceType.BROKER:
@@ -148,4 +138,8 @@ function describeLoggers(loggers: BrokerLoggers, { keys }: DescribeQuestion): re
       configType: 0,
       documentation: '',
     }))
+}
+
+function failure({ resourceType, resourceName }: Resource, errorCode: ErrorCode, errorMessage: string): Result {
+  return { errorCode, errorMessage, resourceType, resourceName, configs: [] }
 }

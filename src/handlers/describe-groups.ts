@@ -1,18 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
+import { type GroupCoordinator, NOT_DESCRIBED } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
 import { NOT_ASKED, splitAllowed } from '../security/acl/authorizer.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
-const DENIED = {
-  errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED,
-  missing: null,
-  groupState: '',
-  protocolType: '',
-  protocolData: '',
-  members: [],
-}
+const DENIED = { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, ...NOT_DESCRIBED }
 
 /**
  * DescribeGroups 0-6.
@@ -28,11 +21,9 @@ export const describeGroups = handler(
     const { allowed, denied } = splitAllowed(request.groups, id => permissions.allows('DESCRIBE', 'GROUP', id))
     const described = [...denied.map(groupId => ({ groupId, ...DENIED })), ...(await groups.describe(allowed))]
     const repeated = new RepeatedItems()
-    const known = new Set<string>()
     return {
       groups: described.map(group => {
-        if (known.has(group.groupId)) repeated.add(group)
-        known.add(group.groupId)
+        repeated.addIfRepeated(group.groupId, group)
         const { missing, errorCode: failure, ...rest } = group
         const isNotFound = apiVersion >= 6 && missing !== null
         const errorCode = isNotFound ? ErrorCode.GROUP_ID_NOT_FOUND : failure

@@ -3,6 +3,7 @@ import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
+import { entryOf } from '../base/lists.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { HEALTH_TAG, summarizeSetAside, TIER_TAG } from '../replication/private-tags.js'
@@ -73,8 +74,7 @@ function createFilter(topics: DescribeLogDirsRequest['topics']): Filter {
   if (topics === null) return () => true
   const wanted = new Map<string, Set<number>>()
   for (const { topic, partitions } of topics) {
-    const known = wanted.get(topic) ?? new Set()
-    wanted.set(topic, known)
+    const known = entryOf(wanted, topic, () => new Set())
     for (const partition of partitions) known.add(partition)
   }
   return (topic, partition) => wanted.get(topic)?.has(partition) === true

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeProducers, type DescribeProducersResponse } from '#protocol/messages/describe-producers.js'
+import { entryOf } from '../base/lists.js'
 import { topicNameProblem } from '../controller/topic-name.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
@@ -61,8 +62,7 @@ function buildResponse(replicas: ReplicaManager, topics: readonly AskedTopic[], 
         const { errorCode, errorMessage } = DENIALS.TOPIC
         return { name, partitions: partitionIndexes.map(index => failed(index, errorCode, errorMessage)) }
       }
-      const known = described.get(name) ?? new Map<number, PartitionResponse>()
-      described.set(name, known)
+      const known = entryOf(described, name, () => new Map<number, PartitionResponse>())
       const partitions = partitionIndexes.map(partitionIndex => {
         const before = known.get(partitionIndex)
         if (before !== undefined) repeated.add(before)

@@ -5,6 +5,7 @@ import {
 } from '#protocol/messages/describe-share-group-offsets.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { codeOf } from '../coordinator/coordinator-error.js'
+import { withTopicNames } from '../coordinator/group/heartbeats.js'
 import { NO_SHARE_OFFSET } from '../coordinator/group/share/share-groups.js'
 import { handler } from '../request/handler.js'
 import { type Permissions, splitAllowed } from '../security/acl/authorizer.js'
@@ -28,13 +29,11 @@ export const describeShareGroupOffsets = handler(
   DescribeShareGroupOffsets,
   async (services: ShareGroupServices, request, _context, permissions) => {
     const repeated = new RepeatedItems()
-    const known = new Set<string>()
     const groups = []
     for (let index = 0; index < request.groups.length; index += GROUPS_AT_ONCE) {
       const asked = request.groups.slice(index, index + GROUPS_AT_ONCE)
       for (const group of await Promise.all(asked.map(each => describeGroup(services, each, permissions)))) {
-        if (known.has(group.groupId)) repeated.add(group)
-        known.add(group.groupId)
+        repeated.addIfRepeated(group.groupId, group)
         groups.push(group)
       }
     }
@@ -65,10 +64,7 @@ async function describeGroup(services: ShareGroupServices, { groupId, topics }: 
 }
 
 async function topicsWithState({ groups, shareGroups }: ShareGroupServices, groupId: string): Promise<AskedTopic[]> {
-  return [...(await shareGroups.initializedPartitions(groupId))].flatMap(([topicId, partitions]) => {
-    const topic = groups.cluster.topics.byId(topicId)
-    return topic === undefined ? [] : [{ topicName: topic.name, partitions: [...partitions] }]
-  })
+  return withTopicNames(await shareGroups.initializedPartitions(groupId), groups.cluster.topics)
 }
 
 async function describeTopics(

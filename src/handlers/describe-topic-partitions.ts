@@ -5,6 +5,7 @@ import {
   type DescribeTopicPartitionsResponse,
 } from '#protocol/messages/describe-topic-partitions.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { bisect } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
@@ -88,18 +89,7 @@ function listNames(image: TopicsImage, { topics, cursor }: DescribeTopicPartitio
       throw new ApiError(ErrorCode.INVALID_REQUEST, message)
     }
   }
-  return start === '' ? names : names.slice(firstNotBefore(names, start))
-}
-
-function firstNotBefore(sorted: readonly string[], name: string): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (sorted[middle]! < name) low = middle + 1
-    else high = middle
-  }
-  return low
+  return start === '' ? names : names.slice(bisect(0, names.length, index => names[index]! < start))
 }
 
 function missing(name: string): ResponseTopic {

@@ -1,18 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
-import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
+import { notDescribed } from '../coordinator/transaction/transaction-admin.js'
+import type { TransactionServices } from '../coordinator/transaction/transaction-coordinator.js'
 import { handler } from '../request/handler.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
-const DENIED = {
-  errorCode: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-  transactionState: '',
-  transactionTimeoutMs: 0,
-  transactionStartTimeMs: 0,
-  producerId: 0,
-  producerEpoch: 0,
-  topics: [],
-}
+const DENIED = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 
 /**
  * DescribeTransactions 0.
@@ -23,12 +16,7 @@ const DENIED = {
  */
 export const describeTransactions = handler(
   DescribeTransactions,
-  async (
-    { transactions }: { readonly transactions: Pick<TransactionCoordinator, 'describe'> },
-    request,
-    _context,
-    permissions,
-  ) => {
+  async ({ transactions }: TransactionServices<'describe'>, request, _context, permissions) => {
     const ids = [...new Set(request.transactionalIds)].filter(id =>
       permissions.allows('DESCRIBE', 'TRANSACTIONAL_ID', id),
     )
@@ -45,12 +33,10 @@ export const describeTransactions = handler(
       ]),
     )
     const repeated = new RepeatedItems()
-    const named = new Set<string>()
     return {
       transactionStates: request.transactionalIds.map(id => {
-        const state = states.get(id) ?? { transactionalId: id, ...DENIED }
-        if (named.has(id)) repeated.add(state)
-        named.add(id)
+        const state = states.get(id) ?? { ...notDescribed(id, DENIED), topics: [] }
+        repeated.addIfRepeated(id, state)
         return state
       }),
     }

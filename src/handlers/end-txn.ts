@@ -1,6 +1,6 @@
 import { EndTxn } from '#protocol/messages/end-txn.js'
 import { fencedErrorFor } from '../coordinator/coordinator-error.js'
-import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
+import type { TransactionServices } from '../coordinator/transaction/transaction-coordinator.js'
 import { handler } from '../request/handler.js'
 
 /**
@@ -12,12 +12,7 @@ import { handler } from '../request/handler.js'
  */
 export const endTxn = handler(
   EndTxn,
-  async (
-    { transactions }: { readonly transactions: Pick<TransactionCoordinator, 'end'> },
-    request,
-    { apiVersion },
-    permissions,
-  ) => {
+  async ({ transactions }: TransactionServices<'end'>, request, { apiVersion }, permissions) => {
     permissions.require('WRITE', 'TRANSACTIONAL_ID', request.transactionalId)
     const { transactionalId, producerId, producerEpoch, committed: isCommit } = request
     const transactionVersion = apiVersion >= 5 ? 2 : 0

@@ -1,5 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
+import { entryOf } from '../base/lists.js'
 import { type FoundOffset, findOffset } from '../replication/partition/offset-lookup.js'
 import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -90,8 +91,7 @@ function byTopic(
   const all = new Map<string, Map<number, PartitionRequest | typeof REPEATED>>()
   for (const { name, partitions } of topics) {
     if (partitions.length === 0) continue
-    const known = all.get(name) ?? new Map<number, PartitionRequest | typeof REPEATED>()
-    all.set(name, known)
+    const known = entryOf(all, name, () => new Map<number, PartitionRequest | typeof REPEATED>())
     for (const partition of partitions) {
       const { partitionIndex } = partition
       known.set(partitionIndex, known.has(partitionIndex) ? REPEATED : partition)

@@ -1,5 +1,5 @@
 import { ListTransactions } from '#protocol/messages/list-transactions.js'
-import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
+import type { TransactionServices } from '../coordinator/transaction/transaction-coordinator.js'
 import { handler } from '../request/handler.js'
 
 /**
@@ -11,12 +11,7 @@ import { handler } from '../request/handler.js'
  */
 export const listTransactions = handler(
   ListTransactions,
-  async (
-    { transactions }: { readonly transactions: Pick<TransactionCoordinator, 'list'> },
-    request,
-    _context,
-    permissions,
-  ) => {
+  async ({ transactions }: TransactionServices<'list'>, request, _context, permissions) => {
     const { transactions: all, ...rest } = await transactions.list({
       states: request.stateFilters,
       producerIds: request.producerIdFilters,

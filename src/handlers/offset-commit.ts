@@ -1,7 +1,6 @@
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
-import { committedPartitions, type TopicLookup } from './support/committed-partitions.js'
+import { committedPartitions, type OffsetServices } from './support/committed-partitions.js'
 
 /**
  * OffsetCommit 2-10.
@@ -13,12 +12,7 @@ import { committedPartitions, type TopicLookup } from './support/committed-parti
  */
 export const offsetCommit = handler(
   OffsetCommit,
-  async (
-    { groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup },
-    request,
-    context,
-    permissions,
-  ) => {
+  async ({ groups, topics }: OffsetServices, request, context, permissions) => {
     permissions.require('READ', 'GROUP', request.groupId)
     const { apiVersion } = context
     groups.connections?.onRequest(request.groupId, request.memberId, context)

@@ -2,9 +2,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import { OffsetDelete } from '#protocol/messages/offset-delete.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { DeleteOffsetsCommand } from '../coordinator/group/group-commands.js'
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import { handler } from '../request/handler.js'
-import type { TopicLookup } from './support/committed-partitions.js'
+import type { OffsetServices } from './support/committed-partitions.js'
 import { PartitionResults } from './support/partition-results.js'
 
 /**
@@ -14,12 +13,7 @@ import { PartitionResults } from './support/partition-results.js'
  */
 export const offsetDelete = handler(
   OffsetDelete,
-  async (
-    { groups, topics }: { readonly groups: GroupCoordinator; readonly topics: TopicLookup },
-    request,
-    _context,
-    permissions,
-  ) => {
+  async ({ groups, topics }: OffsetServices, request, _context, permissions) => {
     permissions.require('DELETE', 'GROUP', request.groupId)
     const results = new PartitionResults(false)
     const accepted: DeleteOffsetsCommand['topics'][number][] = []

@@ -1,26 +1,16 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import type { FetchedOffsets } from '../coordinator/group/group-commands.js'
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
+import { entryOf } from '../base/lists.js'
+import type { FetchCommand, FetchedOffsets } from '../coordinator/group/group-commands.js'
 import { handler } from '../request/handler.js'
 import type { Permissions } from '../security/acl/authorizer.js'
-import type { TopicLookup } from './support/committed-partitions.js'
+import type { OffsetServices } from './support/committed-partitions.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
-interface AskedTopic {
-  readonly name: string
-  readonly topicId: string
-  readonly partitionIndexes: readonly number[]
-}
-
+type AskedTopic = NonNullable<FetchCommand['topics']>[number]
 type FetchedTopic = FetchedOffsets['topics'][number]
 type FetchedGroup = FetchedOffsets & { readonly errorCode: ErrorCode }
-
-export interface OffsetFetchServices {
-  readonly groups: GroupCoordinator
-  readonly topics: TopicLookup
-}
 
 /**
  * OffsetFetch 1-10.
@@ -33,7 +23,7 @@ export interface OffsetFetchServices {
  */
 export const offsetFetch = handler(
   OffsetFetch,
-  async (services: OffsetFetchServices, request, { apiVersion }, permissions) => {
+  async (services: OffsetServices, request, { apiVersion }, permissions) => {
     const { requireStable } = request
     if (apiVersion >= 8) {
       const usesIds = apiVersion >= 10
@@ -43,7 +33,7 @@ export const offsetFetch = handler(
     const asked = [{ groupId: request.groupId, topics }]
     const [fetched] = await fetchGroups(services, asked, { requireStable, usesIds: false, permissions })
     if (apiVersion >= 2 || fetched!.errorCode === ErrorCode.NONE) return fetched!
-    return { topics: (topics ?? []).map(topic => refusedTopic(topic, fetched!.errorCode, '')) }
+    return { topics: (topics ?? []).map(topic => refusedTopic(topic, fetched!.errorCode)) }
   },
 )
 
@@ -63,7 +53,7 @@ interface FetchOptions {
 
 /** Fetches each group in the order of the request. Requests for all offsets of the same group share one result. */
 async function fetchGroups(
-  services: OffsetFetchServices,
+  services: OffsetServices,
   asked: readonly AskedGroup[],
   options: FetchOptions,
 ): Promise<readonly (FetchedGroup & { readonly groupId: string })[]> {
@@ -73,8 +63,7 @@ async function fetchGroups(
   const fetched = asked.map(async request => {
     const { groupId, topics } = request
     if (topics !== null) {
-      const known = mentioned.get(groupId) ?? new Map<string, Set<number>>()
-      mentioned.set(groupId, known)
+      const known = entryOf(mentioned, groupId, () => new Map<string, Set<number>>())
       const group = await fetchGroup(services, request, options)
       for (const topic of group.topics) countRepeated(topic, known, repeated)
       return { ...group, groupId }
@@ -101,25 +90,20 @@ function countRepeated(
   repeated: RepeatedItems,
 ): void {
   const key = `${topicId}${name}`
-  const indexes = known.get(key) ?? new Set<number>()
-  known.set(key, indexes)
+  const indexes = entryOf(known, key, () => new Set<number>())
   for (const partition of partitions) {
     if (indexes.has(partition.partitionIndex)) repeated.add(partition)
     indexes.add(partition.partitionIndex)
   }
 }
 
-function refusedTopic(
-  { name, topicId, partitionIndexes }: AskedTopic,
-  errorCode: ErrorCode,
-  metadata: string,
-): FetchedTopic {
-  const refused = { committedOffset: -1, committedLeaderEpoch: -1, metadata, errorCode }
+function refusedTopic({ name, topicId, partitionIndexes }: AskedTopic, errorCode: ErrorCode): FetchedTopic {
+  const refused = { committedOffset: -1, committedLeaderEpoch: -1, metadata: '', errorCode }
   return { name, topicId, partitions: partitionIndexes.map(partitionIndex => ({ partitionIndex, ...refused })) }
 }
 
 async function fetchGroup(
-  { groups, topics: lookup }: OffsetFetchServices,
+  { groups, topics: lookup }: OffsetServices,
   { groupId, memberId, memberEpoch, topics: asked }: AskedGroup,
   { requireStable, usesIds, permissions }: FetchOptions,
 ): Promise<FetchedGroup> {
@@ -130,9 +114,9 @@ async function fetchGroup(
   const known: AskedTopic[] = []
   for (const topic of asked ?? []) {
     const name = usesIds ? lookup.topicNameOf(topic.topicId) : topic.name
-    if (name === undefined) refused.push(refusedTopic(topic, ErrorCode.UNKNOWN_TOPIC_ID, ''))
+    if (name === undefined) refused.push(refusedTopic(topic, ErrorCode.UNKNOWN_TOPIC_ID))
     else if (permissions.allows('DESCRIBE', 'TOPIC', name)) known.push({ ...topic, name })
-    else refused.push(refusedTopic(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, ''))
+    else refused.push(refusedTopic(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
   }
   const fetched = await groups.fetch({
     groupId,

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
-import { describeShareGroup, undescribedShareGroup } from '../coordinator/group/share/describe.js'
+import { describeError } from '../coordinator/group/heartbeats.js'
+import { describeShareGroup } from '../coordinator/group/share/describe.js'
 import { handler } from '../request/handler.js'
 import type { ShareGroupServices } from './support/share-requests.js'
 import { visibleGroups } from './support/visible-groups.js'
@@ -17,12 +18,12 @@ export const shareGroupDescribe = handler(
   ShareGroupDescribe,
   async ({ groups }: ShareGroupServices, request, _context, permissions) => {
     if (groups.cluster.levelOf('share') === 0) {
-      return { groups: request.groupIds.map(id => undescribedShareGroup(id, ErrorCode.UNSUPPORTED_VERSION)) }
+      return { groups: request.groupIds.map(id => describeError(id, ErrorCode.UNSUPPORTED_VERSION)) }
     }
     return {
       groups: await visibleGroups(groups, request, permissions, {
         describe: describeShareGroup,
-        failed: undescribedShareGroup,
+        failed: describeError,
         topicsOf: ({ members }) =>
           members.flatMap(({ assignment }) => assignment.topicPartitions.map(topic => topic.topicName)),
         topicDeniedMessage: HIDDEN_TOPICS,

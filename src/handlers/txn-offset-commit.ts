@@ -3,22 +3,21 @@ import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { coordinatorError } from '../coordinator/coordinator-error.js'
 import type { PartitionErrors } from '../coordinator/group/group-commands.js'
-import { commitFailed, type GroupCoordinator, OFFSETS_TOPIC } from '../coordinator/group/group-coordinator.js'
+import { commitFailed, OFFSETS_TOPIC } from '../coordinator/group/group-coordinator.js'
 import { errorForOldClients, type PartitionVerifier } from '../coordinator/transaction/partition-verifier.js'
+import type { TransactionRequest } from '../coordinator/transaction/transaction-coordinator.js'
 import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
-import { committedPartitions, type TopicLookup } from './support/committed-partitions.js'
+import { committedPartitions, type OffsetServices } from './support/committed-partitions.js'
 
 const LOADING_FROM = 2
 const ABORTABLE_FROM = 4
 const ADDS_PARTITION_FROM = 5
 const TOPIC_IDS_FROM = 6
 
-export interface TxnOffsetCommitServices {
-  readonly groups: GroupCoordinator
-  readonly topics: TopicLookup
+export interface TxnOffsetCommitServices extends OffsetServices {
   readonly replicas: ReplicaManager
   readonly partitionVerifier: PartitionVerifier
 }
@@ -68,12 +67,7 @@ interface Verdict {
 /** Verifies that the group's partition of `__consumer_offsets` is in the producer's open transaction (KIP-890). */
 async function verify(
   { groups, replicas, partitionVerifier }: TxnOffsetCommitServices,
-  request: {
-    readonly groupId: string
-    readonly transactionalId: string
-    readonly producerId: number
-    readonly producerEpoch: number
-  },
+  request: TransactionRequest & { readonly groupId: string },
   apiVersion: number,
 ): Promise<Verdict> {
   const { groupId, transactionalId, producerId, producerEpoch } = request

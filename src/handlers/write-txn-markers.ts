@@ -5,6 +5,7 @@ import {
   type WriteTxnMarkersResponse,
 } from '#protocol/messages/write-txn-markers.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { groupBy } from '../base/lists.js'
 import { inSlices } from '../base/slices.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { type GroupCoordinator, OFFSETS_TOPIC } from '../coordinator/group/group-coordinator.js'
@@ -198,11 +199,6 @@ class MarkerAppends implements Parkable {
 }
 
 function topicsOf(appends: readonly MarkerAppend[]) {
-  const topics = new Map<string, MarkerAppend[]>()
-  for (const append of appends) {
-    const known = topics.get(append.topic)
-    if (known === undefined) topics.set(append.topic, [append])
-    else known.push(append)
-  }
+  const topics = groupBy(appends, append => append.topic)
   return [...topics].map(([name, partitions]) => ({ name, partitions }))
 }

@@ -9,7 +9,7 @@ import { anonymousSession } from '../security/session.js'
 import type { ServerConnection } from './connection.js'
 import { PendingLogins, pendingBytesMax } from './pending-logins.js'
 
-export interface ListenerTls {
+export interface GateTls {
   accept(transport: Connection): Connection
   /** Maps a client certificate to a principal. Throws if no rule of `ssl.principal.mapping.rules` applies. */
   principalOf(certificate: Buffer | null): Principal
@@ -18,7 +18,7 @@ export interface ListenerTls {
 /** How the clients of a listener identify themselves. */
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol
-  readonly tls: ListenerTls | null
+  readonly tls: GateTls | null
   readonly mechanisms: (() => ListenerMechanisms) | null
   /** `sasl.server.max.receive.size`. */
   readonly messageBytesMax: number

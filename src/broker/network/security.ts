@@ -10,7 +10,7 @@ import type { Logger } from '../../runtime/ports.js'
 import type { ListenerMechanisms } from '../../security/sasl/mechanism.js'
 import type { NodeSasl, NodeSaslParts } from '../../security/sasl/node-sasl.js'
 import type { NodeTls } from '../../security/tls/node-tls.js'
-import type { ListenerSecurity, ListenerTls } from '../../server/gate.js'
+import type { GateTls, ListenerSecurity } from '../../server/gate.js'
 import { withStoredOptions } from '../dynamic-config.js'
 import type { BrokerPorts } from '../ports.js'
 import { listenersProblem, prefixProblem } from './listener-changes.js'
@@ -153,7 +153,7 @@ export class NodeSecurity {
   }
 }
 
-function listenerTls(tls: NodeTls, name: string): ListenerTls {
+function listenerTls(tls: NodeTls, name: string): GateTls {
   return {
     accept: transport => tls.server(name).accept(transport),
     principalOf: certificate => tls.principalOf(name, certificate),

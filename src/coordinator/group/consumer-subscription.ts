@@ -1,7 +1,6 @@
 import { messageCodec } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from '#protocol/consumer-protocol.js'
 import { ProtocolError } from '#protocol/errors.js'
-import { Reader } from '#protocol/reader.js'
 import { readerOf } from '../record-codec.js'
 
 /**
@@ -13,7 +12,7 @@ export function readSubscribedTopics(subscriptions: readonly Uint8Array[]): Read
   const topics = new Set<string>()
   try {
     for (const bytes of subscriptions) {
-      const reader = new Reader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
+      const reader = readerOf(bytes)
       reader.int16()
       for (const topic of messageCodec(ConsumerProtocolSubscription, 0).read(reader).topics) topics.add(topic)
     }

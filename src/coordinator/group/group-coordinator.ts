@@ -1,12 +1,13 @@
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../../base/java-order.js'
+import { groupBy } from '../../base/lists.js'
 import { named } from '../../runtime/text.js'
 import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { keptBytes } from '../record-codec.js'
 import type { ShardLog } from '../shard-log.js'
 import type { ShardLimits, TransactionMarker } from '../shard-machine.js'
 import { ShardRuntime } from '../shard-runtime.js'
-import type { GroupProtocol } from './classic/group.js'
+import { copyProtocols } from './classic/group.js'
 import { joinError, syncError } from './classic/members.js'
 import type { ClusterView } from './cluster-view.js'
 import type {
@@ -159,12 +160,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     }
     const newMemberId = makeMemberId(request.groupInstanceId ?? request.clientId, random)
     if (newMemberId === null) return joinError('', ErrorCode.UNKNOWN_SERVER_ERROR)
-    // If a protocol is listed twice, the first one counts.
-    const byName = new Map<string, GroupProtocol>()
-    for (const { name, metadata } of request.protocols) {
-      if (!byName.has(name)) byName.set(name, { name, metadata: keptBytes(metadata) })
-    }
-    const protocols = [...byName.values()]
+    const protocols = copyProtocols(request.protocols)
     const reason = shownReason(request.reason)
     const command = { ...request, type: 'join', newMemberId, protocols, reason } as const
     const asksForId = memberId === '' && request.mustKnowMemberId && request.groupInstanceId === null
@@ -304,13 +300,8 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   /** Removes a member from its group. Returns whether the removal was committed. */
   async #removeMember(groupId: string, memberId: string, reason: string): Promise<boolean> {
-    return (
-      (await this.run(
-        groupId,
-        turn => removeMember(turn, groupId, memberId, reason),
-        () => false,
-      )) !== false
-    )
+    const remove = (turn: GroupTurn) => removeMember(turn, groupId, memberId, reason)
+    return (await this.run(groupId, remove, () => false)) !== false
   }
 
   async expireOffsets(): Promise<void> {
@@ -357,13 +348,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   /** Groups the ids by partition, in the order in which Kafka processes partitions. */
   #inPartitions(groupIds: readonly string[]): [number, string[]][] {
-    const byPartition = new Map<number, string[]>()
-    for (const groupId of groupIds) {
-      const partition = this.partitionOf(groupId)
-      const ids = byPartition.get(partition)
-      if (ids === undefined) byPartition.set(partition, [groupId])
-      else ids.push(groupId)
-    }
+    const byPartition = groupBy(groupIds, groupId => this.partitionOf(groupId))
     return hashMapOrder([...byPartition], ([partition]) => topicPartitionHash(OFFSETS_TOPIC, partition))
   }
 }
@@ -393,4 +378,4 @@ function shownReason(reason: string): string {
   return reason.slice(0, REASON_LENGTH_MAX)
 }
 
-const NOT_DESCRIBED = { missing: null, groupState: '', protocolType: '', protocolData: '', members: [] } as const
+export const NOT_DESCRIBED = { missing: null, groupState: '', protocolType: '', protocolData: '', members: [] } as const

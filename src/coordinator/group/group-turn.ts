@@ -1,8 +1,7 @@
 import type { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { LogLevel, Millis } from '../../runtime/ports.js'
-import type { Deadlines } from '../deadlines.js'
-import { type Alarm, alarm } from '../deadlines.js'
+import { type Alarm, alarm, type Deadlines } from '../deadlines.js'
 import type { ShardEffect, ShardLimits, VerifiedProducer } from '../shard-machine.js'
 import type { StateAccount } from '../state-budget.js'
 import type { ClassicDue } from './classic/group.js'
@@ -126,4 +125,9 @@ export function reportRebalance(
   if (onRebalance === null) return
   const rebalance = { groupId: group.groupId, groupType: group.type, epoch, reason }
   turn.effects.push({ type: 'notify', notify: () => onRebalance(rebalance) })
+}
+
+export function logRemoval(turn: GroupTurn, groupId: string, memberId: string, reason: string): void {
+  const text = `removing member ${memberId} from group ${groupId}: ${reason}`
+  log(turn, 'info', { group: groupId, member: memberId }, text)
 }

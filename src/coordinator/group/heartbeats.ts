@@ -42,26 +42,34 @@ export function requireRoom(turn: GroupTurn, groupId: string, records: readonly 
   }
 }
 
-/** An assignment by topic name, without deleted topics. */
-export function partitionsByName(assignment: Assignment, topics: TopicView): Map<string, number[]> {
-  const byName = new Map<string, number[]>()
-  for (const [topicId, partitions] of assignment) {
-    const topic = topics.byId(topicId)
-    if (topic !== undefined) byName.set(topic.name, [...partitions])
-  }
-  return byName
-}
+/** An assignment in the form that requests, responses and records have. */
+export type PartitionList = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
 
-/** One topic of an assignment in records and responses. */
-export interface TopicPartitions {
-  readonly topicId: string
-  readonly partitions: number[]
-}
+/** Partitions by topic id, with or without epochs. */
+export type AnyPartitions = ReadonlyMap<string, { readonly size: number; keys(): Iterable<number> }>
 
-export function readAssignment(topics: readonly TopicPartitions[]): Assignment {
+export function readAssignment(topics: PartitionList): Assignment {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
 }
 
-export function topicPartitionsOf(assignment: Assignment): TopicPartitions[] {
-  return Array.from(assignment, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }))
+export function listPartitions(topics: AnyPartitions): { topicId: string; partitions: number[] }[] {
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions: [...partitions.keys()] }))
+}
+
+/** Lists an assignment with the name of each topic, and leaves out topics that do not exist. */
+export function withTopicNames(assignment: AnyPartitions, topics: TopicView) {
+  return listPartitions(assignment).flatMap(({ topicId, partitions }) => {
+    const topicName = topics.byId(topicId)?.name
+    return topicName === undefined ? [] : { topicId, topicName, partitions }
+  })
+}
+
+export function partitionsByName(assignment: AnyPartitions, topics: TopicView): Map<string, number[]> {
+  return new Map(withTopicNames(assignment, topics).map(topic => [topic.topicName, topic.partitions]))
+}
+
+/** The entry of a describe response for a group that cannot be described. */
+export function describeError(groupId: string, errorCode: ErrorCode, errorMessage: string | null = null) {
+  const empty = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] }
+  return { errorCode, errorMessage, groupId, ...empty }
 }

@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { type Group, rulesOf } from './group-types.js'
@@ -200,10 +201,7 @@ export class MemberConnections {
   #fetchersByPartition(): ReadonlyMap<string, readonly Fetching[]> {
     const fetchers = new Map<string, Fetching[]>()
     for (const fetching of this.#fetching.values()) {
-      for (const key of fetching.partitions) {
-        if (!fetchers.has(key)) fetchers.set(key, [])
-        fetchers.get(key)!.push(fetching)
-      }
+      for (const key of fetching.partitions) entryOf(fetchers, key, (): Fetching[] => []).push(fetching)
     }
     return fetchers
   }

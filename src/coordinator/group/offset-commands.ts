@@ -2,6 +2,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { javaHash, timelineMapOrder } from '../../base/java-order.js'
+import { entryOf } from '../../base/lists.js'
 import type { Ticket } from '../../runtime/machine.js'
 import { named } from '../../runtime/text.js'
 import { batchBytes, recordBytes } from '../shard-machine.js'
@@ -231,8 +232,7 @@ export function deleteOffsets(turn: GroupTurn, ticket: Ticket, command: DeleteOf
   const deleted = new Map<string, Set<number>>()
   const topics = command.topics.map(({ name, partitions }) => {
     const errorCode = isSubscribed(name) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE
-    const before = deleted.get(name) ?? new Set()
-    deleted.set(name, before)
+    const before = entryOf(deleted, name, () => new Set())
     for (const partition of errorCode === ErrorCode.NONE ? partitions : []) {
       const isThere = committed.get(name)?.has(partition) === true || open.get(name)?.has(partition) === true
       if (!isThere || before.has(partition)) continue

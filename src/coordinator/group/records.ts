@@ -120,19 +120,12 @@ function readContent(recordType: number, key: Reader, value: Uint8Array | null):
       const { group } = messageCodec(GroupMetadataKey, 0).read(key)
       return { type: 'group', groupId: group, value: value === null ? null : readGroup(value) }
     }
-    case LegacyOffsetCommitKey.key: {
-      const { group, topic, partition } = messageCodec(LegacyOffsetCommitKey, 0).read(key)
-      return {
-        type: 'offset',
-        groupId: group,
-        topic,
-        partition,
-        value: value === null ? null : readLegacyOffset(value),
-      }
-    }
+    case LegacyOffsetCommitKey.key:
     case OffsetCommitKey.key: {
+      // Both types of keys have the same fields.
       const { group, topic, partition } = messageCodec(OffsetCommitKey, 0).read(key)
-      return { type: 'offset', groupId: group, topic, partition, value: value === null ? null : readOffset(value) }
+      const read = recordType === OffsetCommitKey.key ? readOffset : readLegacyOffset
+      return { type: 'offset', groupId: group, topic, partition, value: value === null ? null : read(value) }
     }
     default:
       return (

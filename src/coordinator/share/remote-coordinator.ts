@@ -4,6 +4,7 @@ import { InitializeShareGroupState } from '#protocol/messages/initialize-share-g
 import { ReadShareGroupState } from '#protocol/messages/read-share-group-state.js'
 import { ReadShareGroupStateSummary } from '#protocol/messages/read-share-group-state-summary.js'
 import { WriteShareGroupState } from '#protocol/messages/write-share-group-state.js'
+import { entryOf, groupBy } from '../../base/lists.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock } from '../../runtime/ports.js'
 import { DONE, failure, type StateOperation, type StateOutcome } from './share-state.js'
@@ -45,7 +46,8 @@ export class RemoteCoordinator {
   run(operation: StateOperation): Promise<StateOutcome> {
     return new Promise(resolve => {
       if (this.#waiting.size === 0) this.#clock.soon(() => this.#sendWaiting())
-      addTo(this.#waiting, `${operation.type} ${operation.key.groupId}`, { operation, resolve })
+      const kind = `${operation.type} ${operation.key.groupId}`
+      entryOf(this.#waiting, kind, (): Waiting[] => []).push({ operation, resolve })
     })
   }
 
@@ -84,13 +86,15 @@ export class RemoteCoordinator {
 
   /** Sends operations in one request, and returns their outcomes by topic id and partition. */
   async #call(operations: readonly StateOperation[]): Promise<Map<string, StateOutcome>> {
-    const byTopic = new Map<string, { partition: number }[]>()
-    for (const operation of operations) {
-      const { topicId, partition } = operation.key
-      addTo(byTopic, topicId, { ...(operation.type === 'write' ? operation.change : operation), partition })
-    }
+    const byTopic = groupBy(operations, ({ key }) => key.topicId)
     const { type, key } = operations[0]!
-    const topics = [...byTopic].map(([topicId, partitions]) => ({ topicId, partitions }))
+    const topics = [...byTopic].map(([topicId, ofTopic]) => ({
+      topicId,
+      partitions: ofTopic.map(each => ({
+        ...(each.type === 'write' ? each.change : each),
+        partition: each.key.partition,
+      })),
+    }))
     // The cast is safe: all five APIs have the fields of DeleteShareGroupState, and each operation already has the
     // extra fields of its own API.
     const api = APIS[type] as typeof DeleteShareGroupState
@@ -103,10 +107,4 @@ export class RemoteCoordinator {
     }
     return outcomes
   }
-}
-
-function addTo<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [item])
-  else list.push(item)
 }

@@ -1,5 +1,6 @@
 /** The stored state of share partitions, as group coordinators and partition leaders see it. */
 import { ErrorCode } from '#protocol/errors.js'
+import { standardMessage } from '../coordinator-error.js'
 
 /** A share partition: one partition of a topic, as one share group consumes it. */
 export interface ShareKey {
@@ -105,6 +106,6 @@ export const DONE: StateOutcome = {
   stateBatches: [],
 }
 
-export function failure(errorCode: ErrorCode, errorMessage: string): StateOutcome {
+export function failure(errorCode: ErrorCode, errorMessage = standardMessage(errorCode)): StateOutcome {
   return { ...DONE, errorCode, errorMessage }
 }

@@ -26,12 +26,9 @@ export function checkOperation(
     const message = 'The leader epoch in the request is older than the epoch on the broker.'
     return failure(ErrorCode.FENCED_LEADER_EPOCH, message)
   } else if (stateEpoch < stored.state.stateEpoch) {
-    const message = 'The coordinator rejected the request because the state epoch did not match.'
-    return failure(ErrorCode.FENCED_STATE_EPOCH, message)
+    return failure(ErrorCode.FENCED_STATE_EPOCH)
   }
-  if (!partitionExists) {
-    return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
-  }
+  if (!partitionExists) return failure(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   if (type === 'write' && operation.change.stateBatches.some(batch => batch.lastOffset < batch.firstOffset)) {
     return invalid('The last offset of a state batch cannot be less than its first offset.')
   }

@@ -1,5 +1,6 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { WriteTxnMarkers, type WriteTxnMarkersResponse } from '#protocol/messages/write-txn-markers.js'
+import { entryOf } from '../../base/lists.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import { type MetadataImage, NO_LEADER } from '../../metadata/image.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
@@ -136,12 +137,7 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
   }
 
   #queueOf(nodeId: number): LeaderQueue {
-    let queue = this.#queues.get(nodeId)
-    if (queue === undefined) {
-      queue = new LeaderQueue(nodeId, this.#parking, () => this.#schedule())
-      this.#queues.set(nodeId, queue)
-    }
-    return queue
+    return entryOf(this.#queues, nodeId, () => new LeaderQueue(nodeId, this.#parking, () => this.#schedule()))
   }
 
   /** Sends the queued markers in a microtask, so that transactions that end together share requests. */

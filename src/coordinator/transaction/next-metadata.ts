@@ -48,15 +48,12 @@ export function initialized(
   const idle = { state: 'Empty', partitions: NO_PARTITIONS, startMs: -1, lastUpdateMs: wallTimeMs } as const
   const next = { ...before, ...idle, previousProducerId: producerId, timeoutMs }
   const isCurrent = expected === null || expected.producerEpoch === producerEpoch || producerEpoch === -1
+  const last = expected === null ? -1 : producerEpoch
   if (isCurrent && producerEpoch >= CLIENT_EPOCH_MAX) {
     if (newProducerId === null) return null
-    const last = expected === null ? -1 : producerEpoch
     return { ...next, producerId: newProducerId, producerEpoch: 0, lastProducerEpoch: last }
   }
-  if (isCurrent) {
-    const last = expected === null ? -1 : producerEpoch
-    return { ...next, producerEpoch: producerEpoch + 1, lastProducerEpoch: last }
-  }
+  if (isCurrent) return { ...next, producerEpoch: producerEpoch + 1, lastProducerEpoch: last }
   // A request with the previous epoch is a retry after a lost response, so accept it. Any other epoch is fenced.
   return expected.producerEpoch === lastProducerEpoch ? next : ErrorCode.PRODUCER_FENCED
 }

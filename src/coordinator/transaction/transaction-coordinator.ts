@@ -114,6 +114,11 @@ export interface TransactionCoordinator {
   list(filters: ListFilters): Promise<ListResult>
 }
 
+/** The services of a handler that calls only these methods of the coordinator. */
+export interface TransactionServices<Method extends keyof TransactionCoordinator> {
+  readonly transactions: Pick<TransactionCoordinator, Method>
+}
+
 /** How the broker controls the coordinator. */
 export interface TransactionCoordinatorControl {
   /** Loads and serves a partition of `__transaction_state` after this broker has become its leader. */

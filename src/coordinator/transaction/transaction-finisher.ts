@@ -1,5 +1,6 @@
 import { ApiError } from '#protocol/errors.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
+import { entryOf } from '../../base/lists.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { MarkerSender } from './marker-order.js'
@@ -61,8 +62,7 @@ export class TransactionFinisher {
   async waitFor(transactionalId: string, msMax: Millis): Promise<boolean> {
     if (!this.#underway.has(transactionalId)) return true
     const { clock } = this.#parts
-    const waiting = this.#waiting.get(transactionalId) ?? new Set()
-    this.#waiting.set(transactionalId, waiting)
+    const waiting = entryOf(this.#waiting, transactionalId, () => new Set())
     let wake = (): void => {}
     const finished = new Promise<void>(resolve => {
       wake = resolve

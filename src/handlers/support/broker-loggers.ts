@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { entriesProblem } from '../../config/alter.js'
 import { isInt } from '../../config/java-text.js'
+import type { ItemError } from '../../controller/command.js'
 
 /** The loggers of this process, whose levels clients can read and set (BROKER_LOGGER resources). */
 export interface BrokerLoggers {
@@ -19,18 +20,13 @@ export interface LoggerOperation {
   readonly value: string | null
 }
 
-export interface LoggerRefusal {
-  readonly errorCode: ErrorCode
-  readonly errorMessage: string
-}
-
 /** Validates changes of logger levels. Returns Kafka's error, or null if the changes are valid. */
 export function loggerProblem(
   loggers: BrokerLoggers,
   nodeId: number,
   resourceName: string,
   operations: readonly LoggerOperation[],
-): LoggerRefusal | null {
+): ItemError | null {
   const malformed = entriesProblem(operations)
   if (malformed !== null) return invalidRequest(malformed.message ?? '')
   if (!isInt(resourceName)) {
@@ -50,7 +46,7 @@ export function loggerProblem(
 function operationProblem(
   known: ReadonlyMap<string, string>,
   { name, configOperation, value }: LoggerOperation,
-): LoggerRefusal | null {
+): ItemError | null {
   switch (configOperation) {
     case 0:
       if (!known.has(name)) return invalidConfig(`Logger ${name} does not exist!`)
@@ -78,10 +74,10 @@ export function applyLoggerOperations(loggers: BrokerLoggers, operations: readon
     loggers.setLevel(name, configOperation === 0 ? value : null)
 }
 
-function invalidRequest(errorMessage: string): LoggerRefusal {
+function invalidRequest(errorMessage: string): ItemError {
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }
 }
 
-function invalidConfig(errorMessage: string): LoggerRefusal {
+function invalidConfig(errorMessage: string): ItemError {
   return { errorCode: ErrorCode.INVALID_CONFIG, errorMessage }
 }

@@ -8,7 +8,7 @@ import { itemError } from '../../controller/command.js'
 import type { AlterResult } from '../../controller/configs/alter-configs.js'
 import { ResourceType } from '../../metadata/image.js'
 import { type Handler, permissionsOf } from '../../request/handler.js'
-import type { OwnOptionsServices } from './own-options.js'
+import type { AlteredResource, OwnOptionsServices } from './own-options.js'
 
 /** Why options cannot take effect, or null. */
 export type OptionsProblem = string | null | Promise<string | null>
@@ -20,12 +20,6 @@ export interface CheckedOptionsServices extends OwnOptionsServices {
    * `next`: the resulting configuration of this node; null if the options belong to another node.
    */
   readonly checkOptions?: (changes: readonly NamedValue[], next: BrokerConfig | null) => OptionsProblem
-}
-
-interface Resource<Entry> {
-  readonly resourceType: number
-  readonly resourceName: string
-  readonly configs: readonly Entry[]
 }
 
 type Apply<Entry> = (target: AlterTarget, entries: readonly Entry[]) => Altered
@@ -40,7 +34,7 @@ export function withCheckedOptions<Services, Entry>(
 ): Handler<Services & CheckedOptionsServices> {
   return {
     api: inner.api,
-    handle: async (services, request: { readonly resources: readonly Resource<Entry>[] }, context) => {
+    handle: async (services, request: { readonly resources: readonly AlteredResource<Entry>[] }, context) => {
       // Skip a forwarded request, because the broker that forwarded it has made the check.
       const candidates = context.isForwarded || services.checkOptions === undefined ? [] : ofBrokers(request.resources)
       // Skip the check for a client without permission, because its errors reveal files. `inner` refuses that client.
@@ -66,7 +60,7 @@ export function withCheckedOptions<Services, Entry>(
 }
 
 /** Selects the BROKER resources. Skips any that the request names twice, because the controller refuses those. */
-function ofBrokers<Entry>(resources: readonly Resource<Entry>[]): readonly Resource<Entry>[] {
+function ofBrokers<Entry>(resources: readonly AlteredResource<Entry>[]): readonly AlteredResource<Entry>[] {
   const brokers = resources.filter(({ resourceType }) => resourceType === ResourceType.BROKER)
   const counts = new Map<string, number>()
   for (const { resourceName } of brokers) counts.set(resourceName, (counts.get(resourceName) ?? 0) + 1)
@@ -75,7 +69,7 @@ function ofBrokers<Entry>(resources: readonly Resource<Entry>[]): readonly Resou
 
 function checkResource<Entry>(
   { metadata: { image }, config, checkOptions }: CheckedOptionsServices,
-  { resourceType, resourceName, configs }: Resource<Entry>,
+  { resourceType, resourceName, configs }: AlteredResource<Entry>,
   listenerKind: ListenerKind,
   apply: Apply<Entry>,
 ): OptionsProblem {

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
 import { PartitionResults } from './partition-results.js'
 
@@ -53,4 +54,9 @@ export interface TopicLookup {
   /** The name of a topic, or undefined if there is no topic with this id. */
   topicNameOf(topicId: string): string | undefined
   hasPartition(name: string, partition: number): boolean
+}
+
+export interface OffsetServices {
+  readonly groups: GroupCoordinator
+  readonly topics: TopicLookup
 }

@@ -3,7 +3,7 @@ import { type Altered, type AlterTarget, DUPLICATE_RESOURCE } from '../../config
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { type ItemError, itemError } from '../../controller/command.js'
-import { type AlterResponse, clearsLeavingBroker } from '../../controller/configs/alter-configs.js'
+import { type AlterResponse, type AlterResult, clearsLeavingBroker } from '../../controller/configs/alter-configs.js'
 import type { PublishedMetadata } from '../../metadata/delta.js'
 import { ResourceType } from '../../metadata/image.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
@@ -15,18 +15,14 @@ export interface OwnOptionsServices {
   readonly config: () => BrokerConfig
 }
 
-interface Resource<Entry> {
+export interface AlteredResource<Entry> {
   readonly resourceType: number
   readonly resourceName: string
   readonly configs: readonly Entry[]
 }
 
 interface AlterRequest<Entry> {
-  readonly resources: readonly Resource<Entry>[]
-}
-
-interface AlterResult {
-  readonly responses: readonly AlterResponse[]
+  readonly resources: readonly AlteredResource<Entry>[]
 }
 
 /**
@@ -41,12 +37,12 @@ export function splitOptions<Entry>(
   services: OwnOptionsServices,
   permissions: Permissions,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
-  isForThisNode: (resource: Resource<Entry>) => boolean,
+  isForThisNode: (resource: AlteredResource<Entry>) => boolean,
 ): SplitRequest {
   const { resources } = request
   const counts = new Map<string, number>()
   for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
-  const refused = new Map<Resource<Entry>, ItemError>()
+  const refused = new Map<AlteredResource<Entry>, ItemError>()
   for (const resource of resources) {
     const problem =
       counts.get(resourceKey(resource)) === 1
@@ -80,7 +76,7 @@ function responsesOf(result: object | null): readonly AlterResponse[] {
   return (result as AlterResult | null)?.responses ?? []
 }
 
-function resourceKey({ resourceType, resourceName }: Omit<Resource<unknown>, 'configs'>): string {
+function resourceKey({ resourceType, resourceName }: Omit<AlteredResource<unknown>, 'configs'>): string {
   return `${resourceType}:${resourceName}`
 }
 
@@ -88,7 +84,7 @@ function resourceKey({ resourceType, resourceName }: Omit<Resource<unknown>, 'co
 function ownOptionsProblem<Entry>(
   { metadata, config }: OwnOptionsServices,
   permissions: Permissions,
-  { resourceType, resourceName, configs }: Resource<Entry>,
+  { resourceType, resourceName, configs }: AlteredResource<Entry>,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
 ): ItemError | null {
   if (resourceType !== ResourceType.BROKER) return null

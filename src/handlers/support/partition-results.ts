@@ -1,4 +1,5 @@
 import type { ErrorCode } from '#protocol/errors.js'
+import type { PartitionErrors } from '../../coordinator/group/group-commands.js'
 
 interface PartitionResult {
   readonly partitionIndex: number
@@ -33,13 +34,7 @@ export class PartitionResults {
   }
 
   /** Adds the coordinator's results to the errors collected so far, and returns all results. */
-  merge(
-    others: readonly {
-      readonly name: string
-      readonly topicId: string
-      readonly partitions: readonly PartitionResult[]
-    }[],
-  ): readonly { readonly name: string; readonly topicId: string; readonly partitions: readonly PartitionResult[] }[] {
+  merge(others: PartitionErrors['topics']): PartitionErrors['topics'] {
     if (this.topics.length === 0) return others
     for (const { name, topicId, partitions } of others) this.add(name, topicId, partitions)
     return this.topics

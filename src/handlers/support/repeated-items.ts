@@ -12,7 +12,14 @@ const ITEM_BYTES_MIN = 1024
  */
 export class RepeatedItems {
   readonly #sizes = new Map<object, number>()
+  readonly #ids = new Set<string>()
   #bytes = 0
+
+  /** Counts an item if an earlier item had the same id. Throws ApiError if the limit is exceeded. */
+  addIfRepeated(id: string, item: object): void {
+    if (this.#ids.has(id)) this.add(item)
+    else this.#ids.add(id)
+  }
 
   /** Counts an item that the response contains already. Throws ApiError if the limit is exceeded. */
   add(item: object): void {

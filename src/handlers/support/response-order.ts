@@ -3,6 +3,7 @@
  * but it lets tests compare responses with Kafka's.
  */
 import { hashMapOrder, javaHash } from '../../base/java-order.js'
+import { groupBy } from '../../base/lists.js'
 import type { MetadataImage, TopicImage } from '../../metadata/image.js'
 
 /** Sorts names by their Java hash code, which is the iteration order of Kafka's persistent hash maps. */
@@ -45,13 +46,7 @@ export function inOrderOfScalaSet(names: readonly string[]): readonly string[] {
 
 function walk(entries: readonly Hashed[], depth: number): string[] {
   if (depth > 30) return entries.map(({ name }) => name)
-  const slots = new Map<number, Hashed[]>()
-  for (const entry of entries) {
-    const slot = (entry.hash >>> depth) & (2 ** BITS_PER_LEVEL - 1)
-    const others = slots.get(slot)
-    if (others === undefined) slots.set(slot, [entry])
-    else others.push(entry)
-  }
+  const slots = groupBy(entries, ({ hash }) => (hash >>> depth) & (2 ** BITS_PER_LEVEL - 1))
   const ordered = [...slots].sort(([a], [b]) => a - b).map(([, group]) => group)
   const leaves = ordered.filter(group => group.length === 1).map(([only]) => only!.name)
   const branches = ordered.filter(group => group.length > 1).flatMap(group => walk(group, depth + BITS_PER_LEVEL))

@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
@@ -89,9 +90,7 @@ export class ConnectionRates implements MetadataSubscriber {
   }
 
   #rateOf(name: string): Rate {
-    const rate = this.#ofListeners.get(name) ?? new Rate(this.#windows)
-    this.#ofListeners.set(name, rate)
-    return rate
+    return entryOf(this.#ofListeners, name, () => new Rate(this.#windows))
   }
 
   #take(limits: readonly (readonly [Rate, number])[], now: Millis): Millis {

@@ -1,4 +1,6 @@
 /** The target assignment of one member while an assignor edits it. The first edit copies the previous target. */
+
+import { entryOf } from '../../../base/lists.js'
 import {
   type Assignment,
   type AssignorMember,
@@ -27,12 +29,7 @@ export class TargetDraft {
   add(topicId: string, partition: number, capacity?: number): boolean {
     const copy = this.#edit()
     copy.topicIds.addFirst(topicId)
-    let partitions = copy.partitions.get(topicId)
-    if (partitions === undefined) {
-      partitions = new HashTable(INTEGERS, capacity)
-      copy.partitions.set(topicId, partitions)
-    }
-    return partitions.add(partition)
+    return entryOf(copy.partitions, topicId, () => new HashTable(INTEGERS, capacity)).add(partition)
   }
 
   /** Removes a partition. Also removes its topic if no other partition of the topic is left. */

@@ -1,5 +1,6 @@
 /** Spreads a set of partitions evenly over members of a share group. Members are identified by their index. */
 
+import { entryOf } from '../../../base/lists.js'
 import type { Work } from './assignor.js'
 import type { TargetDraft } from './draft.js'
 import { storedPartitions } from './input-order.js'
@@ -52,8 +53,7 @@ export class SharedPool {
   /** Registers the partitions of `topic` that the member has in its previous target. */
   *keep(member: number, topic: PoolTopic): Work<void> {
     const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
-    const held = this.#held.get(member) ?? []
-    this.#held.set(member, held)
+    const held = entryOf(this.#held, member, (): Partition[] => [])
     this.#addMissing(member, -earlier.size)
     for (const index of storedPartitions(earlier)) {
       const partition = this.#include(topic, index)
@@ -117,12 +117,7 @@ export class SharedPool {
   }
 
   #include(topic: PoolTopic, index: number): Partition {
-    const known = this.#topics.get(topic)!
-    let partition = known.get(index)
-    if (partition === undefined) {
-      partition = { topic, index, holders: undefined }
-      known.set(index, partition)
-    }
+    const partition = entryOf(this.#topics.get(topic)!, index, () => ({ topic, index, holders: undefined }))
     this.#partitions.addFirst(partition)
     return partition
   }

@@ -1,4 +1,6 @@
 /** Finds the subscribers of each topic. Members are identified by their index. */
+
+import { entryOf } from '../../../base/lists.js'
 import type { AssignorGroup, AssignorMember, AssignorTopic, Work } from './assignor.js'
 
 export interface SubscribedTopic extends AssignorTopic {
@@ -17,11 +19,7 @@ export function* subscribedTopics(
   members: readonly AssignorMember[],
 ): Work<Map<string, SubscribedTopic>> {
   const subscribersByName = new Map<string, number[]>()
-  const add = (name: string, index: number) => {
-    const subscribers = subscribersByName.get(name)
-    if (subscribers === undefined) subscribersByName.set(name, [index])
-    else subscribers.push(index)
-  }
+  const add = (name: string, index: number) => entryOf(subscribersByName, name, (): number[] => []).push(index)
   for (const [index, { topicNames, regexTopicNames }] of members.entries()) {
     for (const name of topicNames) add(name, index)
     for (const name of regexTopicNames ?? []) if (!topicNames.has(name)) add(name, index)

@@ -3,6 +3,7 @@
  * load. Then partitions move from the most to the least loaded subscribers, topic by topic, until nothing moves.
  */
 import { compareUuids } from '../../../base/java-order.js'
+import { groupBy } from '../../../base/lists.js'
 import type { Work } from './assignor.js'
 import { capacityFor } from './java/hash-table.js'
 import { NO_OWNER, type OwnedTopic, type Ownership } from './ownership.js'
@@ -36,19 +37,12 @@ export function* balanceByTopic(ownership: Ownership): Work<void> {
 
 /** Sorts members by ascending load. It is a stable bucket sort, because many members have the same load. */
 function sortedByLoad(members: readonly number[], loads: Int32Array): number[] {
-  const buckets = new Map<number, number[]>()
-  for (const member of members) append(buckets, loads[member]!, member)
+  const buckets = groupBy(members, member => loads[member]!)
   const sorted: number[] = []
   for (const load of [...buckets.keys()].sort((a, b) => a - b)) {
     for (const member of buckets.get(load)!) sorted.push(member)
   }
   return sorted
-}
-
-function append(lists: Map<number, number[]>, key: number, value: number): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [value])
-  else list.push(value)
 }
 
 function move({ drafts, loads }: Ownership, topic: OwnedTopic, partition: number, receiver: number): void {
@@ -68,8 +62,7 @@ function* balance(ownership: Ownership, topic: OwnedTopic): Work<boolean> {
   const { loads } = ownership
   const most = topic.owners.reduce((load, owner) => Math.max(load, loads[owner]!), 0)
   if (topic.subscribers.every(member => most - loads[member]! <= 1)) return false
-  const owned = new Map<number, number[]>()
-  for (const [partition, owner] of topic.owners.entries()) append(owned, owner, partition)
+  const owned = groupBy(topic.owners.keys(), partition => topic.owners[partition]!)
   const sorted = sortedByLoad(topic.subscribers, loads)
   const receivers = new Receivers(sorted, loads)
   const donors = new Donors(sorted, loads)

@@ -1,8 +1,10 @@
 import { strict as assert } from 'node:assert'
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
+import { addCount, groupBy } from '../../../base/lists.js'
 import type { Ticket } from '../../../runtime/machine.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { type Alarm, alarm } from '../../deadlines.js'
+import { keptBytes } from '../../record-codec.js'
 import { readSubscribedTopics } from '../consumer-subscription.js'
 import type { GroupMetadata } from '../records.js'
 
@@ -30,6 +32,17 @@ export type ClassicDue =
 export interface GroupProtocol {
   readonly name: string
   readonly metadata: Uint8Array
+}
+
+/** Copies protocols so that they can be kept. If a client lists a protocol twice, the first one counts. */
+export function copyProtocols(protocols: readonly GroupProtocol[]): GroupProtocol[] {
+  const byName = groupBy(protocols, ({ name }) => name)
+  return Array.from(byName, ([name, [first]]) => ({ name, metadata: keptBytes(first!.metadata) }))
+}
+
+export function sameProtocols(a: readonly GroupProtocol[], b: readonly GroupProtocol[]): boolean {
+  if (a.length !== b.length) return false
+  return a.every(({ name, metadata }, at) => name === b[at]!.name && Buffer.compare(metadata, b[at]!.metadata) === 0)
 }
 
 export interface ClassicMember {
@@ -295,7 +308,7 @@ export class ClassicGroup {
     for (const member of this.members.values()) {
       const choice = member.protocols.find(({ name }) => this.#supporters.get(name) === this.members.size)
       assert(choice !== undefined, `group ${this.groupId}: the members have no common protocol`)
-      votes.set(choice.name, (votes.get(choice.name) ?? 0) + 1)
+      addCount(votes, choice.name, 1)
     }
     let most = 0
     for (const count of votes.values()) most = Math.max(most, count)
@@ -325,26 +338,12 @@ export class ClassicGroup {
   }
 
   #count(member: ClassicMember, change: 1 | -1): void {
-    for (const { name } of member.protocols) {
-      const count = (this.#supporters.get(name) ?? 0) + change
-      if (count === 0) this.#supporters.delete(name)
-      else this.#supporters.set(name, count)
-    }
+    for (const { name } of member.protocols) addCount(this.#supporters, name, change)
   }
 }
 
 /** The properties of a new member. */
-export type MemberFields = Pick<
-  ClassicMember,
-  | 'memberId'
-  | 'groupInstanceId'
-  | 'clientId'
-  | 'clientHost'
-  | 'rebalanceTimeoutMs'
-  | 'sessionTimeoutMs'
-  | 'protocols'
-  | 'assignment'
->
+export type MemberFields = Omit<ClassicMember, 'joinTicket' | 'syncTicket' | 'isNew' | 'session'>
 
 /** Creates a member without parked requests. */
 export function newMember(groupId: string, facts: MemberFields): ClassicMember {

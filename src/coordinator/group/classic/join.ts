@@ -8,7 +8,7 @@ import { NEW_MEMBER_JOIN_TIMEOUT_MS, PENDING_MEMBERS_MAX } from '../group-config
 import { classicGroupOf, memberBytes, pendingBytes, protocolsBytes, putGroup } from '../group-table.js'
 import { append, type GroupTurn, log, refuse, response } from '../group-turn.js'
 import { groupRecord } from '../records.js'
-import { ClassicGroup, type ClassicMember, type GroupProtocol, NO_BYTES, newMember } from './group.js'
+import { ClassicGroup, type ClassicMember, NO_BYTES, newMember, sameProtocols } from './group.js'
 import {
   joinError,
   joinResponse,
@@ -178,15 +178,6 @@ function joinAgain(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command
   const who = group.isLeader(memberId) ? `leader ${memberId}` : `member ${memberId}`
   const what = isSame ? 'rejoins' : 'rejoins with changed metadata'
   rebalance(turn, group, `${who} ${what}; client reason: ${command.reason}`)
-}
-
-function sameProtocols(a: readonly GroupProtocol[], b: readonly GroupProtocol[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every(
-      ({ name, metadata }, index) => name === b[index]!.name && Buffer.compare(metadata, b[index]!.metadata) === 0,
-    )
-  )
 }
 
 /** A static member rejoins without its member id: it gets a new id, and the old one is fenced (KIP-345). */

@@ -8,7 +8,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { named } from '../../../runtime/text.js'
-import { append, type GroupTurn, log, reportRebalance } from '../group-turn.js'
+import { append, type GroupTurn, log, logRemoval, reportRebalance } from '../group-turn.js'
 import { groupRecord } from '../records.js'
 import { type ClassicGroup, NO_BYTES } from './group.js'
 import {
@@ -145,10 +145,8 @@ export function resetAssignment(turn: GroupTurn, group: ClassicGroup, errorCode:
 
 /** Removes a member or a pending member id before its session expires, and rebalances the group. */
 export function evictMember(turn: GroupTurn, group: ClassicGroup, memberId: string, reason: string): void {
-  const { groupId } = group
   const wasMember = group.members.has(memberId)
-  const text = `removing member ${memberId} from group ${groupId}: ${reason}`
-  log(turn, 'info', { group: groupId, member: memberId }, text)
+  logRemoval(turn, group.groupId, memberId, reason)
   removeMember(turn, group, memberId)
   if (wasMember) rebalance(turn, group, `member ${memberId} is removed: ${reason}`)
   else maybeCompleteJoin(turn, group)
@@ -156,22 +154,16 @@ export function evictMember(turn: GroupTurn, group: ClassicGroup, memberId: stri
 
 /** Removes a member or a pending member id whose session has expired. */
 export function onSessionDue(turn: GroupTurn, group: ClassicGroup, memberId: string): void {
-  const fields = { group: group.groupId, member: memberId }
   const member = group.members.get(memberId)
   if (member === undefined) {
     if (!group.pendingJoin.has(memberId)) return
-    log(
-      turn,
-      'info',
-      fields,
-      `removing member ${memberId} from group ${group.groupId}: it got its id and did not join in time`,
-    )
+    logRemoval(turn, group.groupId, memberId, 'it got its id and did not join in time')
     removeMember(turn, group, memberId)
   } else {
     // A member that waits for a response cannot send heartbeats, so keep it. But remove a new member: its client may
     // have given up before it learned its member id.
     if (!member.isNew && (member.joinTicket !== null || member.syncTicket !== null)) return
-    log(turn, 'info', fields, `removing member ${memberId} from group ${group.groupId}: its session has expired`)
+    logRemoval(turn, group.groupId, memberId, 'its session has expired')
     removeMember(turn, group, memberId)
     if (group.isIn('Stable', 'CompletingRebalance')) {
       prepareRebalance(turn, group, `the session of member ${memberId} has expired`)

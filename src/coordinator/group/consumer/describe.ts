@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { hashSetOrder, javaHash } from '../../../base/java-order.js'
 import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import type { GroupTurn } from '../group-turn.js'
-import { withTopicNames } from './embedded-protocol.js'
+import { withTopicNames } from '../heartbeats.js'
 import { requireGroup } from './heartbeat.js'
 import { mergePartitions } from './member.js'
 import { chooseAssignor } from './target.js'
@@ -38,20 +38,3 @@ export function describeConsumerGroup(turn: GroupTurn, groupId: string) {
 }
 
 export type DescribedConsumerGroup = ReturnType<typeof describeConsumerGroup>
-
-export function describeError(
-  groupId: string,
-  errorCode: ErrorCode,
-  errorMessage: string | null = null,
-): DescribedConsumerGroup {
-  return {
-    errorCode,
-    errorMessage,
-    groupId,
-    groupState: '',
-    groupEpoch: 0,
-    assignmentEpoch: 0,
-    assignorName: '',
-    members: [],
-  }
-}

@@ -4,8 +4,8 @@ import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { ProtocolError } from '#protocol/errors.js'
 import type { Decoded, Fields, Message } from '#protocol/schema.js'
 import { keptBytes, prefixedBytes, readerOf } from '../../record-codec.js'
+import { type AnyPartitions, type PartitionList, withTopicNames } from '../heartbeats.js'
 import type { TopicView } from '../topic-view.js'
-import { type AnyPartitions, listPartitions, type PartitionList } from './member.js'
 
 /** Decodes a subscription or assignment, or returns null if it is malformed. Fields of newer versions are ignored. */
 export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> | null {
@@ -27,14 +27,6 @@ export function withTopicIds(
   return named.flatMap(({ topic, partitions }) => {
     const topicId = topics.byName(topic)?.id
     return topicId === undefined ? [] : { topicId, partitions }
-  })
-}
-
-/** Lists an assignment with the name of each topic, and leaves out topics that do not exist. */
-export function withTopicNames(assignment: AnyPartitions, topics: TopicView) {
-  return listPartitions(assignment).flatMap(({ topicId, partitions }) => {
-    const topicName = topics.byId(topicId)?.name
-    return topicName === undefined ? [] : { topicId, topicName, partitions }
   })
 }
 

@@ -1,6 +1,6 @@
 /** Removes members that leave or miss a deadline. */
 import type { Millis } from '../../../runtime/ports.js'
-import { type GroupTurn, groupAlarm, log, write } from '../group-turn.js'
+import { type GroupTurn, groupAlarm, logRemoval, write } from '../group-turn.js'
 import type { ConsumerGroup } from './group.js'
 import type { ConsumerMember, Timeout } from './member.js'
 import { downgrade, mayDowngrade } from './migration.js'
@@ -47,14 +47,7 @@ export function removeMembers(
 ): void {
   if (members.length === 0) return
   const { groupId } = group
-  for (const { memberId } of members) {
-    log(
-      turn,
-      'info',
-      { group: groupId, member: memberId },
-      `removing member ${memberId} from group ${groupId}: ${cause}`,
-    )
-  }
+  for (const { memberId } of members) logRemoval(turn, groupId, memberId, cause)
   const reason = `member ${members[0]!.memberId} was removed: ${cause}`
   if (mayDowngrade(turn, group, members)) {
     downgrade(turn, group, members, reason)

@@ -1,4 +1,5 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
+import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Assignment } from '../assignors/assignor.js'
 import type { GroupBase } from '../group-rules.js'
@@ -147,11 +148,11 @@ export class ConsumerGroup implements GroupBase {
     const { instanceId, topicNames, regex, serverAssignor, classic } = member.metadata
     this.bytes += change * metadataBytes(member.memberId, member.metadata)
     this.#countTopics(topicNames, change)
-    if (regex !== '') count(this.regexCounts, regex, change)
-    if (serverAssignor !== null) count(this.assignorCounts, serverAssignor, change)
+    if (regex !== '') addCount(this.regexCounts, regex, change)
+    if (serverAssignor !== null) addCount(this.assignorCounts, serverAssignor, change)
     if (classic !== null) {
       this.classicMemberCount += change
-      for (const { name } of classic.protocols) count(this.protocolCounts, name, change)
+      for (const { name } of classic.protocols) addCount(this.protocolCounts, name, change)
     }
     if (instanceId === null) return
     if (change === 1) this.#instances.set(instanceId, member)
@@ -160,26 +161,20 @@ export class ConsumerGroup implements GroupBase {
 
   #countTopics(names: Iterable<string>, change: 1 | -1): void {
     const { size } = this.topicCounts
-    for (const name of names) count(this.topicCounts, name, change)
+    for (const name of names) addCount(this.topicCounts, name, change)
     if (this.topicCounts.size !== size) this.topicsVersion = -1
   }
 
   #countCurrent({ state, epoch, assigned, revoking }: CurrentAssignment, change: 1 | -1): void {
-    if (state === MemberState.STABLE) count(this.#stableCounts, epoch, change)
+    if (state === MemberState.STABLE) addCount(this.#stableCounts, epoch, change)
     for (const topics of [assigned, revoking]) {
       this.bytes += change * partitionsBytes(topics)
       for (const [topicId, partitions] of topics) {
         const owners = this.#ownerCounts.get(topicId) ?? new Map<number, number>()
-        for (const index of partitions.keys()) count(owners, index, change)
+        for (const index of partitions.keys()) addCount(owners, index, change)
         if (owners.size === 0) this.#ownerCounts.delete(topicId)
         else this.#ownerCounts.set(topicId, owners)
       }
     }
   }
-}
-
-function count<Key>(counts: Map<Key, number>, key: Key, change: number): void {
-  const sum = (counts.get(key) ?? 0) + change
-  if (sum === 0) counts.delete(key)
-  else counts.set(key, sum)
 }

@@ -5,14 +5,13 @@ import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-
 import type { Millis } from '../../../runtime/ports.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
-import { rejoinIfVanished } from '../heartbeats.js'
+import { listPartitions, rejoinIfVanished } from '../heartbeats.js'
 import { requireMember, unreleasedInstance } from '../member-checks.js'
 import { removeMembers, startTimeout, stopTimeout } from './fencing.js'
 import { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
   JOIN_EPOCH,
-  listPartitions,
   type MemberMetadata,
   MemberState,
   NO_METADATA,

@@ -1,8 +1,9 @@
 /** A member of a consumer group. Its metadata and its current assignment are immutable, and each has a log record. */
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
-import type { GroupProtocol } from '../classic/group.js'
+import { type GroupProtocol, sameProtocols } from '../classic/group.js'
 import type { GroupDue } from '../group-turn.js'
+import type { PartitionList } from '../heartbeats.js'
 
 /** Member epochs with a special meaning in a heartbeat. */
 export const JOIN_EPOCH = 0
@@ -15,9 +16,6 @@ export const MemberState = { STABLE: 0, UNREVOKED: 1, UNRELEASED: 2 } as const
 
 /** The epoch in which a member got each of its partitions, by topic id and partition. */
 export type PartitionEpochs = ReadonlyMap<string, ReadonlyMap<number, number>>
-
-/** Partitions as requests and responses list them. */
-export type PartitionList = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
 
 /** The identity, subscription and settings that a member has sent. */
 export interface MemberMetadata {
@@ -77,13 +75,6 @@ export const UNASSIGNED: CurrentAssignment = {
   revoking: NO_PARTITIONS,
 }
 
-/** Partitions by topic id, with or without epochs. */
-export type AnyPartitions = ReadonlyMap<string, { readonly size: number; keys(): Iterable<number> }>
-
-export function listPartitions(topics: AnyPartitions): { topicId: string; partitions: number[] }[] {
-  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions: [...partitions.keys()] }))
-}
-
 export function withEpoch(topics: PartitionList, epoch: number): PartitionEpochs {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Map(partitions.map(index => [index, epoch]))]))
 }
@@ -133,9 +124,5 @@ export function sameMetadata(a: MemberMetadata, b: MemberMetadata): boolean {
 
 function sameClassic(a: MemberMetadata['classic'], b: MemberMetadata['classic']): boolean {
   if (a === null || b === null) return a === b
-  if (a.sessionTimeoutMs !== b.sessionTimeoutMs || a.protocols.length !== b.protocols.length) return false
-  return a.protocols.every(({ name, metadata }, index) => {
-    const other = b.protocols[index]!
-    return name === other.name && Buffer.compare(metadata, other.metadata) === 0
-  })
+  return a.sessionTimeoutMs === b.sessionTimeoutMs && sameProtocols(a.protocols, b.protocols)
 }

@@ -2,7 +2,7 @@
 
 import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import { type GroupTurn, write } from '../group-turn.js'
-import { requireRoom } from '../heartbeats.js'
+import { listPartitions, type PartitionList, requireRoom } from '../heartbeats.js'
 import { expectFreePartitions } from '../invariants.js'
 import { requireVacancy } from '../member-checks.js'
 import { startTimeout, stopTimeout } from './fencing.js'
@@ -10,11 +10,9 @@ import type { ConsumerGroup } from './group.js'
 import {
   type ConsumerMember,
   JOIN_EPOCH,
-  listPartitions,
   type MemberMetadata,
   MemberState,
   NO_METADATA,
-  type PartitionList,
   sameCurrent,
   sameMetadata,
   sameNames,

@@ -8,11 +8,12 @@ import { joinError, respondToJoin, respondToSync, syncError, watchSession } from
 import { prepareRebalance } from '../classic/rebalance.js'
 import { putGroup } from '../group-table.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
+import { listPartitions } from '../heartbeats.js'
 import { capacityOf } from '../member-checks.js'
 import { groupRecord } from '../records.js'
 import { assignmentBytes, readEmbedded, withTopicIds } from './embedded-protocol.js'
 import { ConsumerGroup } from './group.js'
-import { type ConsumerMember, listPartitions, NO_METADATA, UNASSIGNED, withEpoch } from './member.js'
+import { type ConsumerMember, NO_METADATA, UNASSIGNED, withEpoch } from './member.js'
 import {
   currentRecord,
   epochRecord,

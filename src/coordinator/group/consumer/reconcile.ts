@@ -7,6 +7,7 @@
  * A member skips the states in which it has nothing to wait for.
  */
 import { NO_ASSIGNMENT } from '../assignors/assignor.js'
+import type { PartitionList } from '../heartbeats.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConsumerGroup } from './group.js'
 import {
@@ -16,7 +17,6 @@ import {
   mergePartitions,
   NO_PARTITIONS,
   type PartitionEpochs,
-  type PartitionList,
 } from './member.js'
 
 type Partitions = Map<string, Map<number, number>>

@@ -1,5 +1,5 @@
 /** Applies log records to a consumer group. No record relies on an earlier one, which compaction may have removed. */
-import { keptBytes } from '../../record-codec.js'
+import { copyProtocols } from '../classic/group.js'
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
 import { readAssignment } from '../heartbeats.js'
@@ -82,11 +82,7 @@ function readMetadata(value: ValueOf<'member'>): MemberMetadata {
 
 function readClassic(value: ValueOf<'member'>['classicMemberMetadata']): MemberMetadata['classic'] {
   if (value === null || value.supportedProtocols.length === 0) return null
-  // Remove duplicates, because Kafka stores a protocol twice if the client has named it twice.
-  const byName = new Map<string, Uint8Array>()
-  for (const { name, metadata } of value.supportedProtocols) if (!byName.has(name)) byName.set(name, metadata)
-  const protocols = Array.from(byName, ([name, metadata]) => ({ name, metadata: keptBytes(metadata) }))
-  return { sessionTimeoutMs: value.sessionTimeoutMs, protocols }
+  return { sessionTimeoutMs: value.sessionTimeoutMs, protocols: copyProtocols(value.supportedProtocols) }
 }
 
 function readCurrent(value: ValueOf<'current'>): CurrentAssignment {

@@ -2,9 +2,9 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import type { ModernGroupRules } from '../group-rules.js'
+import { partitionsByName } from '../heartbeats.js'
 import { mayCommitWithoutMember } from '../member-checks.js'
 import { serveClassic } from './classic-members.js'
-import { withTopicNames } from './embedded-protocol.js'
 import { removeMembers } from './fencing.js'
 import { ConsumerGroup } from './group.js'
 import { startSessions } from './heartbeat.js'
@@ -27,10 +27,8 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
 
   member(group, memberId, topics) {
     const { metadata, current } = group.members.get(memberId)!
-    const { instanceId } = metadata
-    const owned = withTopicNames(mergePartitions(current.assigned, current.revoking), topics)
-    const partitions = new Map(owned.map(topic => [topic.topicName, topic.partitions]))
-    return { instanceId, partitions }
+    const partitions = partitionsByName(mergePartitions(current.assigned, current.revoking), topics)
+    return { instanceId: metadata.instanceId, partitions }
   },
 
   admitCommit(_turn, group, command) {

@@ -1,7 +1,9 @@
 /** Estimates of the memory of consumer groups, in bytes. */
+
+import type { AnyPartitions } from '../heartbeats.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConsumerGroup } from './group.js'
-import type { AnyPartitions, MemberMetadata } from './member.js'
+import type { MemberMetadata } from './member.js'
 
 export const GROUP_BYTES = 2600
 /** Half of the memory of an assigned partition. It is charged twice: for the target and for the current assignment. */

@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import { type Assignment, NO_ASSIGNMENT } from '../assignors/assignor.js'
@@ -93,7 +94,7 @@ export class ShareGroup implements GroupBase {
 
   #replayMember(memberId: string, value: ValueOf<'member'>): void {
     const before = this.members.get(memberId) ?? newMember(memberId)
-    this.#countSubscribers(before.topicNames, -1)
+    for (const name of before.topicNames) addCount(this.subscribers, name, -1)
     this.checkedVersion = -1
     if (value === null) {
       this.#setMember(memberId, undefined)
@@ -101,7 +102,7 @@ export class ShareGroup implements GroupBase {
     }
     const { rackId, clientId, clientHost } = value
     const topicNames = new Set(value.subscribedTopicNames)
-    this.#countSubscribers(topicNames, 1)
+    for (const name of topicNames) addCount(this.subscribers, name, 1)
     this.#setMember(memberId, { ...before, rackId, clientId, clientHost, topicNames })
   }
 
@@ -145,14 +146,6 @@ export class ShareGroup implements GroupBase {
     if (member === undefined) this.members.delete(memberId)
     else this.members.set(memberId, member)
     this.memberCountMax = Math.max(this.memberCountMax, this.members.size)
-  }
-
-  #countSubscribers(names: Iterable<string>, change: 1 | -1): void {
-    for (const name of names) {
-      const count = (this.subscribers.get(name) ?? 0) + change
-      if (count === 0) this.subscribers.delete(name)
-      else this.subscribers.set(name, count)
-    }
   }
 }
 

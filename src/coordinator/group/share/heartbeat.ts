@@ -7,9 +7,10 @@ import type {
 } from '#protocol/messages/share-group-heartbeat.js'
 import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignor.js'
 import { assignSimple } from '../assignors/simple.js'
+import { sameNames } from '../consumer/member.js'
 import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
-import { mayAssign, rejoinIfVanished, requireRoom, topicPartitionsOf } from '../heartbeats.js'
+import { listPartitions, mayAssign, rejoinIfVanished, requireRoom } from '../heartbeats.js'
 import { requireVacancy, unknownMember } from '../member-checks.js'
 import { assignTargets, stableLookup } from '../target-assignment.js'
 import {
@@ -55,16 +56,10 @@ export function shareHeartbeat(
       : null
   if (reason !== null) rebalance(turn, group, reason)
   const options = turn.cluster.optionsOf(groupId)
-  if (
-    group.assignmentEpoch < group.epoch &&
-    !group.isAssigning &&
-    mayAssign(
-      turn,
-      group.assignmentTimestampMs,
-      pacedAssignmentMs(turn, group, options['share.assignment.interval.ms']),
-    )
-  ) {
-    assign(turn, group, before === undefined ? memberId : undefined)
+  if (group.assignmentEpoch < group.epoch && !group.isAssigning) {
+    const intervalMs = pacedAssignmentMs(turn, group, options['share.assignment.interval.ms'])
+    const joiningMemberId = before === undefined ? memberId : undefined
+    if (mayAssign(turn, group.assignmentTimestampMs, intervalMs)) assign(turn, group, joiningMemberId)
   }
   const member = reconcile(turn, group, memberId, reason !== null)
   watchSession(turn, group, memberId)
@@ -77,7 +72,7 @@ export function shareHeartbeat(
     memberId,
     memberEpoch: member.epoch,
     heartbeatIntervalMs: pacedHeartbeatMs(turn, group, options['share.heartbeat.interval.ms'], isWaiting),
-    assignment: isNews ? { topicPartitions: topicPartitionsOf(member.assigned) } : null,
+    assignment: isNews ? { topicPartitions: listPartitions(member.assigned) } : null,
   }
   return { response, needsState: group.initializeAt <= turn.now }
 }
@@ -118,9 +113,7 @@ function updateMember(
   const before = known ?? newMember(memberId)
   const rackId = request.rackId ?? before.rackId
   const topicNames = request.subscribedTopicNames === null ? before.topicNames : new Set(request.subscribedTopicNames)
-  const hasOtherTopics =
-    topicNames !== before.topicNames &&
-    (topicNames.size !== before.topicNames.size || [...topicNames].some(name => !before.topicNames.has(name)))
+  const hasOtherTopics = !sameNames(before.topicNames, topicNames)
   if (!hasOtherTopics && rackId === before.rackId && clientId === before.clientId && clientHost === before.clientHost)
     return false
   const value = { rackId, clientId, clientHost, subscribedTopicNames: [...topicNames].sort() }
@@ -176,7 +169,7 @@ function assign(turn: GroupTurn, group: ShareGroup, joiningMemberId: string | un
     mayPause: cluster.optionsOf(groupId)['share.assignor.offload.enable'],
     assignor,
     recordOf: (memberId, target) =>
-      shareRecords.record('target', { groupId, memberId }, { topicPartitions: topicPartitionsOf(target) }),
+      shareRecords.record('target', { groupId, memberId }, { topicPartitions: listPartitions(target) }),
     finish: later => writeTargetEpoch(later, { groupId, epoch }, Math.floor(later.wallTimeMs)),
   })
 }
@@ -204,7 +197,7 @@ function reconcile(turn: GroupTurn, group: ShareGroup, memberId: string, hasReba
     memberEpoch: group.assignmentEpoch,
     previousMemberEpoch: isCurrent ? member.previousEpoch : member.epoch,
     state: STABLE,
-    assignedPartitions: topicPartitionsOf(assigned),
+    assignedPartitions: listPartitions(assigned),
   }
   write(turn, [shareRecords.record('current', { groupId: group.groupId, memberId }, value)])
   return group.members.get(memberId)!

@@ -120,11 +120,10 @@ export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly
   if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
   if (group.partitions === null) return null
   const { initialized, deleting } = group.partitions
-  return markDeleting(
-    turn,
-    group,
-    topics.filter(({ id }) => initialized.has(id) || deleting.has(id)),
-  )
+  const toDelete = allPartitionsOf(topics.filter(({ id }) => initialized.has(id) || deleting.has(id)))
+  const rest = withoutTopics(group.partitions, new Set(toDelete.keys()))
+  writePartitions(turn, group, { ...rest, deleting: new Set([...rest.deleting, ...toDelete.keys()]) })
+  return toDelete
 }
 
 /** Marks all topics of a share group as deleting, and returns them. Null if there is no such group or state. */
@@ -136,13 +135,6 @@ export function beginGroupDeletion(turn: GroupTurn, groupId: string): Assignment
   // Share coordinators remove the state of deleted topics themselves.
   const toDelete = allPartitionsOf([...group.partitions.names.keys()].flatMap(id => turn.cluster.topics.byId(id) ?? []))
   writePartitions(turn, group, { initializing: new Map(), initialized: new Map(), deleting: new Set(toDelete.keys()) })
-  return toDelete
-}
-
-function markDeleting(turn: GroupTurn, group: ShareGroup, topics: readonly GroupTopic[]): Assignment {
-  const toDelete = allPartitionsOf(topics)
-  const rest = withoutTopics(partitionsOf(group), new Set(toDelete.keys()))
-  writePartitions(turn, group, { ...rest, deleting: new Set([...rest.deleting, ...toDelete.keys()]) })
   return toDelete
 }
 

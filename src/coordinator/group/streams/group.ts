@@ -1,4 +1,5 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
+import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import type { TaskSet } from '../assignors/assignor.js'
@@ -174,9 +175,6 @@ export class StreamsGroup implements GroupBase {
   }
 
   #countStable({ state, epoch }: CurrentTasks, change: number): void {
-    if (state !== MemberState.STABLE) return
-    const count = (this.#stableByEpoch.get(epoch) ?? 0) + change
-    if (count === 0) this.#stableByEpoch.delete(epoch)
-    else this.#stableByEpoch.set(epoch, count)
+    if (state === MemberState.STABLE) addCount(this.#stableByEpoch, epoch, change)
   }
 }
