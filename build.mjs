@@ -53,9 +53,13 @@ mkdirSync('dist', { recursive: true })
 const source = fingerprint(...SETTINGS, 'protocol', 'storage', 'src')
 
 if (target !== 'package') {
-  const input = source + fingerprint('test')
-  if (target === 'all') for (const project of ['.', 'web']) tsc('-p', project)
-  await step('tests', input, 'dist/test', () => target === 'tests' && tsc('-p', '.', '--noCheck'))
+  const input = source + fingerprint('test', 'web')
+  // The tests of the page are a project of their own, because only they may use the types of the DOM.
+  const projects = ['.', 'test/web']
+  if (target === 'all') for (const project of [...projects, 'web']) tsc('-p', project)
+  await step('tests', input, 'dist/test', () => {
+    if (target === 'tests') for (const project of projects) tsc('-p', project, '--noCheck')
+  })
 }
 await step('bundle', source + fingerprint('web', 'rolldown.config.mjs'), 'dist/bundle', async () => {
   if (target === 'package') tsc('-p', 'tsconfig.package.json', '--noCheck')

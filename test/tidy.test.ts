@@ -405,7 +405,7 @@ test('no test sleeps', () => {
 })
 
 test('every test stands where its subject stands', () => {
-  const subjects = new Set(layers.map(source => source.path.replace(/\.ts$/, '')))
+  const subjects = new Set([...layers, ...page].map(source => source.path.replace(/\.tsx?$/, '')))
   const free =
     /^test\/(tidy|docs|readme|package|quick-start|crash|chaos|fuzz|e2e|sim|compat|bench|vectors|releases|support|broker)/
   const problems = tests

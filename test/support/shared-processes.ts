@@ -8,7 +8,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 const SHARED_PROCESSES = 16
 const NEEDS_OWN_PROCESS = [
   // The file uses the process, fakes its globals or measures its memory.
-  /\bprocess\.\w|import\.meta|globalThis|\bmock\b|support\/heap/,
+  /\bprocess\.\w|import\.meta|globalThis|\bmock\b|support\/heap|fake-browser/,
   // Codecs are loaded once per process.
   /isCompressionLoaded/,
   // A hook or an await outside of a test would affect the tests of other files.

@@ -1,6 +1,6 @@
 /** Writes paths and conditions in the filter language, for a field of an open message. */
 import type { Content } from '#src/services/console/api/messages/types.js'
-import { visible } from '../../ui/index.js'
+import { visible } from '../../ui/invisible.js'
 import { isJsonFormat } from './code.js'
 import type { JsonPath } from './json-text.js'
 
