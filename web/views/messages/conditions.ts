@@ -57,7 +57,9 @@ function toFilterLiteral(json: string): string | undefined {
 export function narrowed(filter: string, condition: string): string {
   if (filter === '' || filter === condition) return condition
   if (/\|\||\?|\bor\b/i.test(outermost(filter))) return `(${filter}) && ${condition}`
-  return ` && ${filter} && `.includes(` && ${condition} && `) ? filter : `${filter} && ${condition}`
+  // Mark each occurrence of the condition. Only one outside of brackets and strings makes it redundant.
+  const marked = ` && ${filter} && `.replaceAll(` && ${condition} && `, '\0')
+  return outermost(marked).includes('\0') ? filter : `${filter} && ${condition}`
 }
 
 /** Removes string literals and bracketed parts from a filter, which leaves its top-level operators. */

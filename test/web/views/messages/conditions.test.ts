@@ -55,3 +55,9 @@ test('narrowing a filter adds parentheses only where needed, and repeats no cond
   for (const filter of ['x', 'x && a', '(a || b) && x && c']) assert.equal(narrowed(filter, 'x'), filter)
   assert.equal(narrowed('', 'x'), 'x')
 })
+
+test('a condition that occurs only inside brackets or a string is still added', () => {
+  for (const filter of ['!(a && x && b)', '(a && x && b || c) && d', 'a == " && x && "']) {
+    assert.equal(narrowed(filter, 'x'), `${filter} && x`)
+  }
+})
