@@ -28,8 +28,8 @@ const VERSIONS: Readonly<Record<string, readonly [number, number]>> = {
 }
 
 /**
- * The responses on a connection come in order. So requests that may wait for another node get their own connection,
- * where they delay no others.
+ * Matches the APIs that may wait for another node. They get a separate connection, because responses arrive in order
+ * and a slow one would delay all others.
  */
 const CHANGES =
   /^(Create|Delete|Alter|Incremental|Elect|Update|Unregister|AddRaft|RemoveRaft|Produce|InitProducerId|OffsetCommit)/

@@ -67,7 +67,7 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   // Drop ssl.protocol. Listeners ignore it, so the node's value may be unusable for a client.
   options.delete('ssl.protocol')
   const settings = await loadTlsSettings(options)
-  // A single node needs no trust store, so also trust the CA in its key store.
+  // Also trust the node's own certificate chain, because a single node may have no trust store.
   const others = settings.trusted ?? (await import('node:tls')).rootCertificates
   const trusted = [...others, ...settings.identities.map(({ chain }) => chain)]
   return createTlsContext({ ...settings, trusted })

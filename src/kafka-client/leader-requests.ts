@@ -1,9 +1,9 @@
-/*
- * The Fetch, ListOffsets and Produce requests of all clients. Each function makes one attempt with partitions that have
- * the same leader, and returns one result for each of them, in their order. It rejects only if there is no response:
- * what the error code of a partition means is for the caller to decide.
+/**
+ * The Fetch, ListOffsets and Produce requests shared by all clients. Each function sends one request to one leader,
+ * without retries, and returns one result per partition in input order. It rejects only if there is no response. The
+ * caller handles per-partition errors.
  *
- * Fetch and Produce requests name a topic by both name and id, because the version decides which of them is sent.
+ * Fetch and Produce requests set both the topic name and the topic id, because the API version decides which is sent.
  */
 
 import { ErrorCode } from '#protocol/errors.js'

@@ -116,7 +116,7 @@ export class NodeTransport implements Transport {
   }
 }
 
-/** A partition of the node's metadata, with its leader. */
+/** Looks up a partition's leader in the node's metadata image. */
 export function ledIn(topic: TopicImage | undefined, name: string, partition: number): PartitionWithLeader {
   const leader = topic?.partitions[partition]?.leader ?? NO_LEADER
   return { topic: name, partition, leader: leader === NO_LEADER ? null : leader }

@@ -17,7 +17,7 @@ export interface LogRange extends TopicPartition {
 }
 
 interface Lookup {
-  /** If set, a partition ends where its oldest open transaction begins. */
+  /** Whether to use the last stable offset as a partition's end. */
   readonly isCommitted?: boolean
   /** Leave out partitions without a leader, instead of waiting for one. */
   readonly skipsOffline?: boolean

@@ -105,7 +105,7 @@ export class Producer {
     this.#queuedBytes += bytesOf(record)
   }
 
-  /** Starts to send what was added. Resolves when there is room for more. */
+  /** Starts sending the queued records. Resolves when the queue has room for more. */
   async send(): Promise<void> {
     this.failure.throwIfAborted()
     if (this.#queues.size > 0) this.#sending ??= this.#sendAll()
@@ -118,7 +118,7 @@ export class Producer {
     this.failure.throwIfAborted()
   }
 
-  /** Hashes the key. Records without a key stick to one partition until they fill a batch. */
+  /** Chooses a partition by key hash. Keyless records stick to one partition until they fill a batch. */
   #choosePartition(record: NewRecord): number {
     const { length } = this.#topic.partitions
     if (record.key !== null) return partitionOfKey(Buffer.from(record.key), length)

@@ -32,8 +32,8 @@ export interface ObjectStore {
   /** The location of the store for messages, without secrets. */
   readonly url: string
   /**
-   * Resolves when the object is durable. Readers see the old object or the whole new one. A `put` that has failed may
-   * still take effect, even much later.
+   * Writes an object atomically, and resolves once it is durable. Readers see either the old object or the complete new
+   * one. A failed `put` may still take effect, even much later.
    */
   put(key: string, content: Buffer | ObjectContent, signal?: AbortSignal): Promise<void>
   /** Reads a whole object. Rejects with a 'damaged' failure if it is larger than `bytesMax`. */
@@ -41,8 +41,8 @@ export interface ObjectStore {
   /** Reads into `target` from `position`. Returns the byte count, which is short only at the object's end. */
   read(key: string, position: number, target: Buffer, signal?: AbortSignal): Promise<number>
   /**
-   * The objects whose keys begin with `prefix`, page by page. Those of one folder come in the order of the UTF-8 bytes
-   * of their keys. The order of the folders differs between servers.
+   * Yields pages of the objects whose keys begin with `prefix`. Within a folder, keys are sorted by their UTF-8 bytes.
+   * The order of folders depends on the server.
    */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<readonly StoredObject[]>
   /** Deletes objects. Keys that do not exist are ignored. */

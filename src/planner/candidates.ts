@@ -16,7 +16,7 @@ export function keepsRacks(partition: PlannedPartition, from: PlannedNode, to: P
 
 export type SpaceLimit = 'fillBytesMax' | 'fullBytes'
 
-/** Chooses the node's open directory with the fewest replicas for its size, among those with room. */
+/** Chooses the node's directory with the fewest replicas per capacity. It must be open and have room. */
 export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDir | null {
   let best: PlannedDir | null = null
   for (const directory of node.directories) {

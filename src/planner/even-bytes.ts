@@ -138,7 +138,7 @@ class ByteBalancer {
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
         for (const part of byOriginalDirectory(candidates, giver)) yield* this.#swapUntilEven(part, ratio)
-        // A swap across directories makes them uneven, so allow it only if the nodes are still far apart.
+        // A swap across directories unbalances the node's disks, so allow it only if the node loads are still uneven.
         const mayMix = giver === null || !hasSeveralDirectories(giver) || isUneven(heavy, light, TARGET_RATIO)
         if (!hasSwapped() && mayMix) yield* this.#swapUntilEven(candidates, ratio)
         if (hasSwapped()) return

@@ -117,7 +117,7 @@ function* findChain(
   return null
 }
 
-/** Tries this many replicas or leaderships for each shift, and takes the one that spreads its topic best. */
+/** The number of candidates to sample for each shift. The one that best spreads its topic wins. */
 export const SAMPLES = 4
 
 /** Scores how well a shift spreads a topic, given the topic's counts on the source and target nodes. */

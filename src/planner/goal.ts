@@ -8,7 +8,7 @@ export interface Goal {
   readonly evens?: 'all' | 'leaders' | undefined
   /** Only these nodes may receive replicas from other nodes. Use it with `evens: 'all'` to fill new nodes. */
   readonly onto?: readonly number[] | undefined
-  /** Only the partitions of these topics count and move. */
+  /** Restricts planning to these topics. Other partitions are neither counted nor moved. */
   readonly topics?: readonly string[] | undefined
   /** Nodes, or single directories of nodes, that must lose all replicas. They may be down. */
   readonly leaving?: readonly Location[] | undefined

@@ -52,7 +52,7 @@ export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMa
   return new Placement([...nodes.values()], partitions)
 }
 
-/** Sorts partitions by size, stably and with pauses. Only the fast sort of the plain sizes runs in one piece. */
+/** Stable-sorts partitions by size, yielding regularly. Only a fast typed-array sort runs without yielding. */
 function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[]> {
   const sizes = new Float64Array(partitions.length)
   for (let at = 0; at < sizes.length; at++) sizes[at] = partitions[at]!.bytes

@@ -1,6 +1,6 @@
 /**
- * Preconditions of moves, for the planner, the commands and the controller. They use none of the rules that choose the
- * moves. A violation is a bug.
+ * Safety assertions for moves, used by the planner, the commands and the controller. They are independent of the logic
+ * that chooses the moves. A violation is a bug.
  */
 import { strict as assert } from 'node:assert'
 import type { Move } from './goal.js'

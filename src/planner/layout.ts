@@ -42,8 +42,9 @@ export interface PartitionLayout {
 }
 
 /**
- * Whether a reassignment to `replicas` would leave too few in sync. It must keep min.insync.replicas, or the current
- * ISR size if that is lower, and at least one. New replicas count, because the reassignment waits for them.
+ * Whether a reassignment to `replicas` would leave too few replicas in sync. The minimum is min.insync.replicas or the
+ * current ISR size, whichever is lower, but at least 1. New replicas count as in sync, because the reassignment waits
+ * for them.
  */
 export function endsBelowMinIsr(
   partition: Pick<PartitionLayout, 'replicas' | 'isr' | 'minIsr'>,

@@ -13,7 +13,7 @@ export interface PlannedDir {
   /** The limit of `usedBytes` for balancing moves. Required moves may fill the directory up to `fullBytes`. */
   readonly fillBytesMax: number
   readonly fullBytes: number
-  /** The limit of `usedBytes` when the plan puts a replica back that it had moved away. */
+  /** The limit of `usedBytes` for returning a replica to this directory after the plan moved it away. */
   returnBytesMax: number
   /** The used bytes of the whole file system, including the planned changes. */
   usedBytes: number
@@ -21,7 +21,7 @@ export interface PlannedDir {
   bytes: number
 }
 
-/** Three bit sets, indexed by partition rank: whether the rack has at least one, two and three replicas. */
+/** Three bit sets over all partitions. Set N marks those with more than N replicas in this rack. */
 export type Rack = readonly [Int32Array, Int32Array, Int32Array]
 
 /** The state of a node during planning. `evenDirectories` also uses this type for directories. */
@@ -71,7 +71,7 @@ export function hasBit(bits: Int32Array, rank: number): boolean {
   return (bits[rank >> 5]! & (1 << rank)) !== 0
 }
 
-/** Where all replicas are, while a plan is made. It keeps the sums up to date, and can undo changes. */
+/** The mutable replica assignment during planning. It maintains per-node totals and can undo changes. */
 export class Placement {
   readonly nodes: readonly PlannedNode[]
   /** All partitions, the smallest first. The index of each is its `rank`. */

@@ -139,8 +139,9 @@ export function* relieve(placement: Placement): Steps {
         const place = bestPlace(placement, partition, ['fillBytesMax'], other => keepsRacks(partition, node, other))
         if (place !== null) placement.move(partition, node, place.node, place.directory)
       }
-      // To need few moves, first move the largest replicas that fit into the excess, then the smallest of the rest. If
-      // the small replicas cannot cover the excess together, begin with a large one instead.
+      // Minimize the number of moves. A replica is "small" if it is no larger than the excess. If the small ones add up
+      // to the excess, move them largest first, and finish with the smallest remaining. Otherwise start with a large
+      // one.
       const small = partitions.filter(partition => partition.bytes <= excess() && directoryOf(partition, node) === full)
       const areEnough = sum(small.map(({ bytes }) => bytes)) >= excess()
       const large = partitions.filter(({ bytes }) => bytes > excess())

@@ -14,7 +14,7 @@ export interface Schedule {
 export const EMPTY_MOVES_MAX = 200
 /** The most reorder-only or remove-only moves at a time. The controller writes at most 10,000 records at once. */
 export const INSTANT_MOVES_MAX = 5000
-/** A move must leave this much of a file system free, or RESERVE_BYTES_MAX if that is less. */
+/** The fraction of a file system that moves must leave free, capped at RESERVE_BYTES_MAX. */
 const RESERVE_SHARE = 0.02
 const RESERVE_BYTES_MAX = 1024 * 1024 * 1024
 
@@ -113,7 +113,7 @@ class MovesInProgress {
     const copies = copiesOf(move)
     if (copies.length === 0 && to.length === from.length) return null
     if (partition.leader === null) return 'offline'
-    // A reassignment to fewer replicas ends only when all of them are in sync.
+    // Find the nodes that the move waits for. If the replica set shrinks, it waits for all remaining replicas.
     const awaited = to.length < from.length ? to : copies.map(({ node }) => node)
     if (awaited.some(id => !this.#nodes.get(id)?.isUp)) return 'down'
     if (endsBelowMinIsr(partition, to)) return 'min-isr'

@@ -1,7 +1,7 @@
 import type { PlannedNode, PlannedPartition } from './placement.js'
 import { hasSeveralDirectories } from './placement.js'
 
-/** The replicas that a heavy node could give to a light one and take from it, each sorted by size. */
+/** The replicas that a heavy and a light node could exchange. Both lists are sorted by size. */
 export interface SwapCandidates {
   readonly heavy: PlannedNode
   readonly light: PlannedNode

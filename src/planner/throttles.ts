@@ -92,7 +92,7 @@ export function listChanges(owner: Owner, topic: ConfigMap, moves: readonly Thro
   const copying = moves.filter(move => added(move).length > 0)
   const entries = (nodesOf: (move: ThrottledMove) => readonly number[]) =>
     new Set(copying.flatMap(move => nodesOf(move).map(id => `${move.partition}:${id}`)))
-  // Throttle all old replicas as leaders, because any of them may become the leader during the move.
+  // Put all old replicas on the leader throttle list, because any of them may become leader during the move.
   const wanted = { [LEADERS]: entries(({ from }) => from), [FOLLOWERS]: entries(added) }
   return LIST_OPTIONS.flatMap(name => listChange(owner, name, entriesOf(topic, name), wanted[name]) ?? [])
 }
@@ -135,7 +135,7 @@ function markerFor(owner: Owner, entry: string): string {
   return `${Number(partition) + MARKER_OFFSETS[owner]}:${node}`
 }
 
-/** The entries of a throttle list that this owner has added, as their marker entries show. */
+/** Finds the entries that `owner` added to a throttled-replicas list, by looking for its marker entries. */
 function ownedEntries(owner: Owner, listed: ReadonlySet<string>): string[] {
   return [...listed].flatMap(marker => {
     const [number, node] = marker.split(':')

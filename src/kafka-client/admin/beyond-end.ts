@@ -8,9 +8,9 @@ import { Failure } from '../failure.js'
 import type { LogPosition, LogRange } from '../offsets.js'
 import { nameOf } from '../partitions.js'
 
-/** Offsets from this size on may be dates such as 20261225, which have eight digits. */
+/** The smallest offset that could be an eight-digit date such as 20261225. */
 const LARGE_OFFSET_MIN = 10_000_000
-/** The smallest number that is taken for a time in milliseconds: September 2001. */
+/** The smallest number that is interpreted as a timestamp in milliseconds (September 2001). */
 const TIME_MS_MIN = 10 ** 12
 /** How far in the future a plausible timestamp may be, since producers' clocks may run ahead. */
 const FUTURE_MS_MAX = 86_400_000
@@ -28,8 +28,8 @@ export function offsetOrTime(ranges: readonly LogRange[], position: LogPosition,
 }
 
 /**
- * Checks the position at which reading continues. Refuses an offset beyond the end that is likely a time, and warns of
- * other offsets beyond the end.
+ * Validates a start position. An offset beyond the log end is an error if it looks like a time, and otherwise a
+ * warning.
  */
 export function checkStart(ranges: readonly LogRange[], position: LogPosition, warn: Warn): void {
   if (!('offset' in position)) return

@@ -64,7 +64,7 @@ export const SECRET_NAME = /password|secret|jaas|\.key$/i
 export function configResource(client: Client, source: ConfigTargetType, resourceName: string): DocumentedResource {
   const subject = source === 'cluster' ? 'the cluster' : `${source} ${resourceName}`
   const resource = { resourceType: RESOURCE_TYPES[source], resourceName }
-  // Requests about a broker go to that broker, because only it can read its file and validate its options.
+  // Send requests about a broker to that broker, because only it knows its static config and can validate changes.
   const send: Client['toAny'] = (api, request) =>
     source === 'broker' ? client.toBroker(Number(resourceName), api, request) : client.toAny(api, request)
   const describe = async (inFull: boolean) => {
@@ -125,7 +125,7 @@ export async function topicConfigs(client: Client, topics: readonly Topic[], nam
   return new Map(all.map(([topic, entries]) => [topic, entries.filter(({ source }) => source !== 'default')]))
 }
 
-/** Like `topicConfigs`, but with the default values. */
+/** Like `topicConfigs`, but also includes options that have their default value. */
 export async function topicValues(client: Client, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
   const all = await topicEntries(client, topics, names)
   return new Map(all.map(([topic, entries]) => [topic, new Map(entries.map(({ name, value }) => [name, value]))]))

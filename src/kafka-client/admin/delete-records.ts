@@ -45,7 +45,7 @@ export async function planEmptying(client: Client, topic: Topic): Promise<Trunca
   })
 }
 
-/** Rejects if the topic is only compacted. If its options cannot be read, the check is left to the brokers. */
+/** Rejects if cleanup.policy is 'compact' without 'delete'. Skips the check if the policy is unreadable. */
 async function expectDeletable(client: Client, topic: Topic): Promise<void> {
   const [policy] = (await topicConfigs(client, [topic], ['cleanup.policy'])).get(topic.name) ?? []
   if (!policy?.value?.includes('compact') || policy.value.includes('delete')) return

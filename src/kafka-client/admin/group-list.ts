@@ -73,7 +73,7 @@ export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]):
   )
 }
 
-/** The number of members by group. Leaves out the groups that their coordinator does not describe. */
+/** Counts each group's members. Omits a group if its coordinator does not describe it. */
 export async function memberCounts(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, number>> {
   const describe = ({ type, coordinator }: ListedGroup, groupIds: readonly string[]) => {
     const request = { groupIds, includeAuthorizedOperations: false }
@@ -133,7 +133,7 @@ async function startOffsets(survey: Survey, broker: number, names: readonly stri
 function isComplete(survey: Survey, outcomes: readonly ApiOutcome[]): boolean {
   const code = outcomes.find(({ errorCode }) => errorCode !== ErrorCode.NONE)?.errorCode
   if (code === undefined) return true
-  // A group may have been deleted since it was listed.
+  // Ignore a group that was deleted after it was listed.
   if (code !== ErrorCode.GROUP_ID_NOT_FOUND) survey.addGap(`Some groups could not be read: ${errorName(code)}.`)
   return false
 }

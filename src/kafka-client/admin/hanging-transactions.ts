@@ -45,7 +45,7 @@ export interface JudgedTransaction extends PartitionTransaction {
 }
 
 const PARTITIONS_PER_REQUEST = 500
-/** A broker that has just become a coordinator may list nothing for a moment, so each verdict is checked again. */
+/** The pause before rechecking a hanging transaction, since a new coordinator may briefly list nothing. */
 const RECHECK_PAUSE_MS = 500
 /** A dummy transactional id, used to test whether the user has Describe permission on all ids. */
 const UNUSED_ID = '\u0001 any transactional id'

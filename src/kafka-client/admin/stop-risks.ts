@@ -23,7 +23,7 @@ export interface Risk {
 
 export interface StopPartition extends PartitionInfo {
   readonly minIsr: number
-  /** The running replicas that are outside the ISR, except those on failed disks or added by a reassignment. */
+  /** The running replicas outside the ISR. Excludes replicas on failed disks and those being added. */
   readonly catchingUp: readonly number[]
 }
 

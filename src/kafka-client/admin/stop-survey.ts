@@ -130,7 +130,7 @@ function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], runni
         leader: leaderId < 0 ? null : leaderId,
         replicas: replicaNodes,
         isr: isrNodes,
-        // An offline replica on an unfenced broker has a failed disk. On a fenced broker, it is only starting.
+        // Exclude offline replicas on unfenced brokers, whose disk has failed. A fenced broker may just be starting.
         catchingUp: replicaNodes.filter(
           id => running.has(id) && !isrNodes.includes(id) && !(unfenced.has(id) && offlineReplicas.includes(id)),
         ),

@@ -37,7 +37,7 @@ const NAMES = [
 ]
 const AS_TOTAL = '-2'
 
-/** The changes that turn tiering off. Brokers demand the consent to delete remote records with it. */
+/** The changes that disable tiering. Brokers require remote.log.delete.on.disable in the same request. */
 export const TURN_OFF: readonly ConfigChange[] = [
   { name: ENABLE, value: 'false' },
   { name: DELETE_ON_DISABLE, value: 'true' },

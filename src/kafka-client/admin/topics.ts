@@ -45,7 +45,7 @@ export async function createPartitions(client: Client, name: string, count: numb
   await client.toController(`topic '${name}'`, CreatePartitions, request, ({ results }) => results)
 }
 
-/** Deletes a topic, by id if the broker supports that, so that a new topic with the same name is safe. */
+/** Deletes a topic. Uses the topic id if supported, so that a re-created topic is not deleted by mistake. */
 export async function deleteTopic(client: Client, name: string, topicId: string): Promise<void> {
   const request = { topics: [{ topicId }], topicNames: [name], timeoutMs: client.brokerTimeoutMs }
   await client.toController(`topic '${name}'`, DeleteTopics, request, ({ responses }) => responses)

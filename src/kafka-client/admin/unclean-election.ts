@@ -1,6 +1,7 @@
-/*
- * An unclean election makes a replica that is out of sync the leader. A controller that cannot compare the logs, such
- * as Kafka's, takes the first running replica of the assignment. So the most complete one is moved to the front.
+/**
+ * Runs unclean elections, which make an out-of-sync replica the leader. Apache Kafka's controller does not compare
+ * logs, and simply picks the first running replica. So we first move the most complete replica to the front of the
+ * assignment.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -22,7 +23,7 @@ import type { Survey } from './survey.js'
 export interface Survivor {
   readonly node: number
   readonly end: number | null
-  /** The timestamp and the leader epoch of its newest record. Both are also null for an empty log. */
+  /** The timestamp and leader epoch of the replica's newest record. Null if unreported or the log is empty. */
   readonly newestTimestamp: number | null
   readonly newestEpoch: number | null
 }
@@ -56,7 +57,7 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
   )
   const [ends, newest] = [await lookUp(survey, replicas, LATEST), await lookUp(survey, replicas, MAX_TIMESTAMP)]
   const eligible = await eligibleReplicas(client, names)
-  // A replica that was created anew on another disk is listed as offline, but it answers and can be elected.
+  // Keep a replica that answers, even if it is listed as offline. It was re-created on another disk and is electable.
   const exists = (one: TopicPartition & { node: number }) =>
     ends.has(`${one.node} ${nameOf(one)}`) || !offline.get(nameOf(one))?.includes(one.node)
   const running = groupBy(replicas.filter(exists), nameOf)

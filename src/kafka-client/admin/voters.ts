@@ -26,7 +26,7 @@ import { electionRisks } from './stop-risks.js'
 
 const UPGRADE = 1
 
-/** Throws unless most of these future voters are caught up. */
+/** Throws unless a majority of the proposed voters are caught up. */
 export function expectMajority(voters: readonly Pick<WatchedMember, 'node' | 'isCaughtUp'>[]): void {
   if (voters.length === 0) throw new Failure('the quorum needs a voter; add another one first')
   const behind = voters.filter(({ isCaughtUp }) => !isCaughtUp).map(({ node }) => node)
@@ -68,8 +68,8 @@ export async function makeDynamic(client: Client, leaving: readonly number[]): P
 }
 
 /**
- * Reports a random directory id on behalf of a dead voter, which would otherwise block the upgrade forever. That is
- * safe, because the voter is removed next, and the other voters are a majority before and after that.
+ * Reports a random directory id on behalf of a dead voter, which would otherwise block the kraft.version upgrade
+ * forever. This is safe because the voter is removed next, and the live voters form a majority with or without it.
  */
 async function reportForLostVoter(client: Client, quorum: WatchedQuorum, voter: WatchedMember): Promise<void> {
   const response = await toActiveController(client, quorum, UpdateRaftVoter, {

@@ -51,7 +51,7 @@ const PAUSE_MS_MAX: Millis = 5000
 const SKEW_MS: Millis = 240_000
 const KEY_ERRORS = /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch)/
 
-/** Signs, sends and repeats the requests to one bucket. */
+/** Signs, sends and retries the requests to one bucket. */
 export class BucketClient {
   readonly #location: BucketLocation
   readonly #variables: Variables
@@ -158,7 +158,7 @@ export class BucketClient {
     return Object.fromEntries(headers)
   }
 
-  /** Adopts the server's region and time from a refusal. Returns whether the request had either one wrong. */
+  /** Corrects our region and clock offset from an error response. Returns whether either was wrong. */
   #correct({ status, headers, body }: HttpAnswer, used: Signing): boolean {
     if (![301, 307, 400, 403].includes(status)) return false
     const region = String(headers['x-amz-bucket-region'] ?? textAt(parseXml(body.toString()), 'Region'))
@@ -173,7 +173,7 @@ export class BucketClient {
 
 /** Whether the request has succeeded. Status 416, a range beyond the object's end, counts as an empty read. */
 function isSuccess({ method, headers }: S3Request<unknown>, { status, body }: HttpAnswer): boolean {
-  // A server may send status 200 and then an error document. `body` never holds an object's content.
+  // Detect an error document sent with status 200. This cannot misfire on object data, which is never in `body`.
   if (status === 200) return !(body.includes('<Error') && parseXml(body.toString())?.name === 'Error')
   const others = headers?.range !== undefined ? [206, 416] : method === 'DELETE' ? [204] : []
   return others.includes(status)
@@ -216,7 +216,7 @@ const SLICE_BYTES = 128 * 1024
 /** Large bodies are hashed one at a time, so that each turn of the event loop hashes only one slice. */
 const turns = new Limiter(1)
 
-/** The header Content-MD5, with which the server checks an upload. It is the one checksum that all servers know. */
+/** Computes the Content-MD5 header, the only upload checksum that all S3 servers support. */
 async function contentMd5(body: Buffer, signal: AbortSignal): Promise<string> {
   const hash = createHash('md5')
   if (body.length <= SLICE_BYTES) return hash.update(body).digest('base64')

@@ -37,7 +37,7 @@ export interface IamRole {
 
 const CONTAINER_SERVICE = 'http://169.254.170.2'
 const INSTANCE_SERVICE = 'http://169.254.169.254'
-/** Without TLS, the token of a container goes only to this machine, or to the agents of ECS and EKS. */
+/** The only hosts that may get a container's token without TLS: loopback, and the ECS and EKS agents. */
 const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23)|\[fd00:ec2::23\])$/
 const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
 const CHAINED_ROLES_MAX = 5

@@ -36,7 +36,7 @@ export async function readRange(
   const receive = (head: HttpHead): Receiver => {
     expectFramed(head)
     const range = /^bytes (\d+)-\d+\/(\d+)$/.exec(head.headers['content-range'] ?? '')
-    // The status 200 comes from a server that ignores the range, and has the whole object.
+    // A server that ignores the Range header answers 200 with the whole object, which starts at byte 0.
     const start = head.status === 200 && range === null ? 0 : Number(range?.[1])
     if (!(start <= position)) throw new S3Error('unavailable', 'the answer has another range than the request')
     let skip = position - start

@@ -6,7 +6,7 @@ type Headers = Readonly<Record<string, string>>
 
 const HEADER = 'x-amz-server-side-encryption'
 
-/** Asks the server to encrypt new objects, if the URL says so. Reads need no headers. */
+/** Requests server-side encryption of new objects, if the store URL enables it. Reads need no headers. */
 export class Encryption {
   /** The encryption headers to send with PutObject and CreateMultipartUpload. */
   readonly headers: Headers

@@ -21,7 +21,7 @@ export interface OutgoingRequest {
   readonly range?: RangeTarget | undefined
 }
 
-/** Gets the pieces of a body, and returns false if it needs no more. It may throw. */
+/** A callback for each piece of a response body. It returns false to stop receiving, and may throw. */
 export type Receiver = (piece: Buffer) => boolean
 
 export interface HttpHead {

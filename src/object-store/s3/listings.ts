@@ -54,7 +54,7 @@ function timeAt(entry: XmlElement, name: string): number | null {
   return timeMs > 0 ? timeMs : null
 }
 
-/** When this process first listed an upload. It stands in for the start time, which SeaweedFS omits. */
+/** Returns when this process first saw an upload. Used as the start time for SeaweedFS, which reports none. */
 function firstSeenMs(id: string): number {
   const timeMs = firstSeen.get(id) ?? wallTime()
   firstSeen.delete(id)

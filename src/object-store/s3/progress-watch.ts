@@ -1,7 +1,7 @@
 import { now, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** The slowest transfer rate that the total time limit of a request allows for. */
+/** The minimum transfer rate, used to derive a request's overall timeout from its size. */
 const BYTES_PER_MS_MIN = 32
 
 /** Fails a request whose transfer has stalled or is far too slow. */

@@ -1,8 +1,8 @@
-/*
+/**
  * Chooses the proxy for a request, from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
  *
- * Platforms often set these variables for all programs, while NO_PROXY lacks the store next door, which the proxy
- * cannot reach. So hosts of the local network are reached directly, unless the store's URL has `proxy=always`.
+ * Hosts on the local network bypass the proxy, unless the store's URL has `proxy=always`. Platforms often set these
+ * variables globally without listing a local object store in NO_PROXY, although the proxy cannot reach that store.
  */
 import { BlockList, isIP } from 'node:net'
 import { unescape as percentDecoded } from 'node:querystring'
@@ -28,7 +28,7 @@ interface KnownHost {
   firstLookup?: Promise<void>
 }
 
-/** Loopback and link-local hosts, in NO_PROXY syntax. A proxy would resolve them to its own machine or link. */
+/** Hosts that always bypass the proxy, in NO_PROXY syntax: loopback and link-local addresses. */
 const NEVER_PROXIED = 'localhost, 127.0.0.0/8, ::1, 0.0.0.0, ::, 169.254.0.0/16, fe80::/10'
 const LOCAL_NETWORK = `${NEVER_PROXIED}, .svc, .local, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, fc00::/7`
 /** The longest wait for DNS. Behind a proxy, the name server may never answer for outside names. */

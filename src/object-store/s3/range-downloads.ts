@@ -4,7 +4,7 @@
  * against 3.3 s with this client (docs/internals/performance.md). Requests through a proxy always use node:http.
  *
  * This client understands only the usual answer: the status 206, the range that was asked for, and a Content-Length.
- * After any other answer, it leaves that request and those of the next seconds to node:http.
+ * After any other answer, we fall back to node:http for that request and for the next few seconds.
  */
 import * as net from 'node:net'
 import * as tls from 'node:tls'

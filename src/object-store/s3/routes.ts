@@ -1,6 +1,6 @@
-/*
- * The three ways to a server: directly, through a tunnel that a proxy opens after CONNECT (for https), and by handing
- * the request to a proxy (for http, because most proxies allow tunnels only to port 443).
+/**
+ * Connects to a server directly or through a proxy. Proxied HTTPS uses a CONNECT tunnel. Proxied HTTP sends the request
+ * itself to the proxy, because most proxies allow tunnels only to port 443.
  */
 import * as http from 'node:http'
 import * as https from 'node:https'
@@ -78,7 +78,7 @@ export class Routes {
   }
 
   #askProxy(proxy: HttpProxy, method: string, path: string, headers: http.OutgoingHttpHeaders): http.ClientRequest {
-    // By default, Node.js would check the certificate of the proxy against the header Host.
+    // Verify the proxy's certificate against the proxy's name. By default, Node.js would use the Host header.
     const servername = serverName(proxy.url)
     return this.#request(proxy.url, { method, path, headers: { ...headers, ...proxy.headers }, servername })
   }

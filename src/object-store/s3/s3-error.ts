@@ -32,12 +32,12 @@ const MESSAGE_LENGTH_MAX = 300
 export function kindOfCode(code: string, status: number, message = ''): StoreFailureKind {
   if (code === 'NoSuchKey') return 'missing'
   if (status === 507 || FULL_CODES.test(code) || FULL_MESSAGES.test(message)) return 'full'
-  // 501 means that the server lacks the feature.
+  // Retry timeouts, throttling and server errors, except 501 (Not Implemented).
   const isPassing = status === 408 || status === 429 || (status >= 500 && status !== 501)
   return isPassing || PASSING.some(pattern => pattern.test(code)) ? 'unavailable' : 'refused'
 }
 
-/** Converts an error answer of S3 or STS. It hides `secrets`, because servers may echo parts of a request. */
+/** Converts an S3 or STS error response to an S3Error. Redacts `secrets`, which a server may echo back. */
 export function errorOfAnswer(
   { status, body, proxyNote = '' }: HttpAnswer,
   secrets: readonly (string | undefined)[],

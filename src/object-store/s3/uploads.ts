@@ -125,8 +125,9 @@ export class Uploads {
   }
 
   /**
-   * Whether the object of this upload is known to exist. If the answer to a completion is lost, many servers answer the
-   * repetition with NoSuchUpload, just as after an abort. The ETag cannot decide, because it is no MD5 with KMS.
+   * Checks whether this upload's object exists. If the CompleteMultipartUpload response is lost, many servers answer
+   * the retry with NoSuchUpload, just as for an aborted upload. We identify the object by its PUT_ID header, because
+   * with KMS encryption the ETag is not an MD5 hash.
    */
   #isStored(key: string, putId: string, size: number, signal: AbortSignal): Promise<boolean> {
     const result = ({ headers }: HttpAnswer) => headers[PUT_ID] === putId && Number(headers['content-length']) === size

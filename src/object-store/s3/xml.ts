@@ -1,4 +1,4 @@
-/** An element of an answer of S3 or STS. Attributes and namespaces are dropped. */
+/** An XML element in an S3 or STS response. Attributes and namespaces are dropped. */
 export interface XmlElement {
   readonly name: string
   readonly children: XmlElement[]

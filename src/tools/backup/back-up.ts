@@ -44,7 +44,8 @@ interface RunOptions extends BackupOptions {
 export async function backUp(client: Client, store: ObjectStore, options: BackupOptions): Promise<BackupManifest> {
   const clusterId = (await client.metadata([])).clusterId ?? ''
   for (let count = 1; count <= RUNS_MAX; count++) {
-    // Faster backups may keep replacing our base. After two such runs, take a lease that protects all backups.
+    // An attempt fails if a concurrent backup supersedes the backup that it builds on. After two such failures, take a
+    // lease that protects all existing backups from pruning.
     const guard = count < GUARDED_RUN ? null : await Lease.take(store, options.signal, options.wallTime, GUARD_TERMS)
     const running = runOnce(client, store, { ...options, clusterId, isGuarded: guard !== null })
     const { manifest, isBehind } = await running.finally(() => guard?.end())

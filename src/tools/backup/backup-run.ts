@@ -50,7 +50,7 @@ export interface RunParts {
 type Contents = Omit<BackupManifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
 
 export class BackupRun {
-  /** Whether this full backup was numbered after concurrent backups that may have newer records. */
+  /** Whether this full backup may have older data than concurrent backups with lower sequence numbers. */
   isBehind = false
   readonly #parts: RunParts
   readonly #writer: ObjectWriter

@@ -17,7 +17,7 @@ import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
 import { type BackupManifest, findBackup, listSequences, readManifest, type SavedSelection } from './format/manifest.js'
 
-/** A search for a backup with a wider selection reads at most this many manifests. */
+/** The maximum number of manifests to read when searching for a backup that covers more topics. */
 export const SEARCHED_BACKUPS_MAX = 1000
 
 /** Thrown if the destination holds the backups of another cluster. */
@@ -142,6 +142,6 @@ export class Chain {
 export interface ConcurrentBackup {
   readonly sequence: number
   readonly timeMs: number
-  /** The sequence of its latest full backup, or -1 if its manifest is unreadable or of another cluster. */
+  /** The manifest's `fullSequence`, or -1 if the manifest is unreadable or belongs to another cluster. */
   readonly fullSequence: number
 }

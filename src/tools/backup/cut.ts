@@ -63,7 +63,7 @@ export interface IdleCoordinatorSample {
 }
 
 export interface Cut {
-  /** The parts that were committed too late for the backup. A restore aborts them. */
+  /** The transaction parts that committed too late for the backup. A restore aborts them. */
   readonly late: ReadonlySet<TxnPart>
   /** The producers whose transaction boundary is only a guess, based on marker timestamps. */
   readonly guessed: readonly number[]
@@ -157,8 +157,9 @@ function byTimestamps(committed: readonly TxnPart[], lastSlot: number): Boundary
 }
 
 /**
- * Advances each producer's boundary until all transactions whose records a kept transaction has consumed are kept too.
- * `choices` has each producer's possible sets of kept parts, the current one first. Returns false on failure.
+ * Makes the cut causally consistent: if a kept transaction consumed another transaction's records, that one must be
+ * kept too. `choices` lists each producer's candidate sets of kept parts, with the current choice first. We advance
+ * through these lists as needed, and return false if no choice suffices.
  */
 function keepConsumed(committed: readonly TxnPart[], choices: ReadonlyMap<number, Set<TxnPart>[]>): boolean {
   for (;;) {

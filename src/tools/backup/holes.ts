@@ -48,7 +48,7 @@ export class Holes {
     return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
   }
 
-  /** Notes a value of `delete.retention.ms`. The lowest value applies to all holes, including earlier ones. */
+  /** Tracks the lowest `delete.retention.ms` seen. That minimum also applies to gaps found earlier. */
   limitTombstones(ms: number): void {
     this.#tombstoneMs = Math.min(this.#tombstoneMs, ms > 0 ? ms : 0)
   }
@@ -61,7 +61,7 @@ export class Holes {
     this.#responseAgeMs = NO_AGE
   }
 
-  /** Notes the time of a fetch response, which gives the age of any holes in it. */
+  /** Records when a fetch response arrived. `addHole` uses that time for compaction gaps in the response. */
   continueAt(nowMs: number): void {
     this.#responseAgeMs = Math.abs(nowMs - this.sinceMs)
   }

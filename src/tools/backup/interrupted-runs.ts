@@ -1,14 +1,14 @@
 /*
- * Finds what interrupted runs have uploaded. A run writes a receipt with each data object, so no upload is lost once
- * it has arrived. The objects of a run count up to the first that is missing, because later ones continue its logs. A
- * run that continues another one names it as its parent:
+ * Finds the reusable uploads of interrupted runs. A run writes a receipt that describes each data object. Its objects
+ * are usable only up to the first missing one, because later objects would leave a gap in the logs. A run that resumes
+ * another records that run as its parent:
  *
  *   run A   0 1 2 - 4            killed before object 3 had arrived
  *   run B         0 1 2 3        parent: 3 objects of A; killed
  *   run C                 0 1 2  parent: 4 objects of B; its manifest refers to the objects of all three
  *
- * Nothing tells a killed run from a slow one, and nothing has to: objects never change, and only `prune` deletes those
- * that have receipts. It keeps the objects of a run while that run has receipts, or a lease names it.
+ * Resuming a run that is merely slow is safe too: objects are immutable, and only `prune` deletes objects with
+ * receipts. `prune` keeps a run's objects as long as the run has receipts or is listed in a lease.
  */
 import { groupBy, sortedBy } from '../../base/lists.js'
 import type { ObjectStore, StoredObject } from '../../object-store/object-store.js'

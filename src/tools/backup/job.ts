@@ -1,4 +1,4 @@
-/** The work of `ottla backup` at its destination: it makes backups, prunes old ones, and makes room when it is full. */
+/** Runs `ottla backup` against one destination: makes backups, prunes old ones, and frees space if needed. */
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
@@ -59,7 +59,7 @@ export class BackupJob {
     return manifest
   }
 
-  /** Makes a backup. If the store is full, it prunes and retries, then drops an unfinished `--full` and retries. */
+  /** Makes a backup. If the store is full, prunes and retries. As a last resort, drops an unfinished `--full`. */
   async #backUpWithRoom(): Promise<BackupManifest> {
     const { isFull, signal } = this.#options
     const remedies = [

@@ -28,7 +28,7 @@ export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[], 
   }
 }
 
-/** Returns advice if the unit `m` may be meant as months, or else null. In '1h30m' it clearly means minutes. */
+/** Returns a hint if a value such as '6m' may be meant as months. Returns null otherwise, as for '1h30m'. */
 export function monthsAdvice({ ms, text }: Keep): string | null {
   const terms = parseTerms(text, TIME_UNITS) ?? []
   const doubtful = terms.find(({ unit }) => unit === 'm')

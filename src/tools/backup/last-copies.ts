@@ -9,7 +9,7 @@ import type { BackupManifest } from './format/manifest.js'
 export class LastCopies {
   readonly #found: { readonly name: BackupName; readonly manifest: BackupManifest }[] = []
 
-  /** Returns the newer backup that replaces this one, or the reason why none does. Call it newest first. */
+  /** Finds the newer backup that replaces this one, or explains why none does. Pass backups newest first. */
   judge(name: BackupName, manifest: BackupManifest): { readonly successor: BackupName } | { readonly reason: string } {
     const selection = selectionOf(manifest)
     const flags = selectionText(selection)

@@ -67,7 +67,7 @@ export class Lease {
     return lease
   }
 
-  /** The id for a manifest of this run. */
+  /** Builds the id of this run's manifest for the given sequence number. */
   idAt(sequence: number): string {
     return `${sequence}-${runTokenOf(this.id)}`
   }

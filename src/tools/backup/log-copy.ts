@@ -190,8 +190,9 @@ export class LogCopy implements TopicPartition {
   }
 
   /**
-   * Consumes the response to a fetch at `fetchOffset` that was sent at `sentMs`. Returns its batches before the target,
-   * null if there are none, or a reason if the source's log may have diverged from the copy.
+   * Processes a fetch response. The fetch must have been sent at `sentMs`, for `fetchOffset`. Returns the new batches
+   * before the target offset, or null if there are none. If the source's log may have diverged from the copy, returns
+   * the reason instead.
    */
   take(bytes: Uint8Array, sentMs: number, nowMs: number): CopiedBatches | null | OtherHistory {
     if (this.#isEmpty) this.holes.begin(sentMs)

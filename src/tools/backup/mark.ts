@@ -15,7 +15,7 @@ import { nullIfFailure } from '../../kafka-client/failure.js'
 import { byTopic } from '../../kafka-client/partitions.js'
 import type { BackupManifest } from './format/manifest.js'
 
-/** The offsets of a request must fit into one batch of the coordinator. */
+/** The most offsets to commit per request, so that they fit into one `__consumer_offsets` batch. */
 const PARTITIONS_PER_REQUEST = 500
 /** Commit errors to ignore: a topic was deleted since, or `_schemas` was saved through a registry's API. */
 const HARMLESS: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]

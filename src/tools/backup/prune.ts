@@ -1,13 +1,13 @@
 /*
- * Deletes old backups, and the objects that no other backup needs. It may run at any time, also during backups, because
- * of the order of its listings: first the objects and manifests that it may delete, then the receipts, then the leases,
- * then the manifests again. For any backup that runs meanwhile, one of these holds:
+ * Deletes old backups, and the objects that no remaining backup needs. Pruning is safe during a backup because it lists
+ * the store in this order: the objects and manifests that it may delete, the receipts, the leases, and the manifests
+ * again. Each concurrent run falls into one of three cases:
  *
- *   - Its lease was deleted before it was read. Then it has failed, or the last listing has its manifest.
- *   - Its lease is listed. Then its objects stay, and so do the backup and the interrupted runs that it continues.
- *   - Its lease was written later. Then the first listing has none of its objects. After writing the lease, it has seen
- *     that no backup replaces the one that it continues, so none of the listings here does, and that one stays. It has
- *     also read the receipts of the runs that it continues, so those were listed here, and their objects stay.
+ *   - The run deleted its lease before we read it. Then the run has failed, or our last listing has its manifest.
+ *   - We see the run's lease. Then we keep its objects, its base backup, and the interrupted runs that it resumes.
+ *   - The run wrote its lease after we listed the leases. Then our first listing has none of its objects. After writing
+ *     the lease, the run checks that no backup replaces its base. So we saw no replacement either, and keep the base.
+ *     The run also reads the receipts that it resumes from. So we saw those too, and keep their objects.
  *
  * Manifests are deleted before their objects, so an interruption leaves only complete backups.
  */
@@ -97,7 +97,7 @@ export async function planPrune(
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
   const keptKeys = keySet(kept)
-  // If a lease needs a manifest that is not kept, we cannot tell which objects it needs, so keep all.
+  // Keep all objects if a lease protects a manifest outside `kept`, because we do not know that manifest's objects.
   const isBlind = [...needs].some(key => key.startsWith(MANIFESTS) && !keptKeys.has(key))
   const garbage = [
     ...objects.filter(one => !isBlind && !needed.has(one.key) && !resumable.has(writerOf(one.key)!) && !isRecent(one)),

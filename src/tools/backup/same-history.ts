@@ -1,5 +1,5 @@
 /*
- * Decides whether a partition still has the history that was saved of it.
+ * Checks that a partition's log has not diverged from our saved copy.
  *
  * A partition loses its tail in an unclean election, or in a crash before a sync, and then gets other records at the
  * same offsets. Both raise its leader epoch. So two logs of one topic that have a batch of the same epoch at an offset
@@ -9,8 +9,8 @@
  *   - The batch is later, or there is none, because compaction has removed the offset. Then the leader epoch of the
  *     partition must be unchanged, or the batch must be from an epoch whose leader had the saved records.
  *
- * Epochs do repeat after the whole cluster has returned to a snapshot of its disks. The cluster then also lacks the
- * mark that the previous backup has committed. So without that mark, only the unchanged last batch is a proof.
+ * Epochs can repeat if the whole cluster is rolled back to a disk snapshot. That also removes the mark (the group
+ * offsets) that the previous backup committed. So if the mark is missing, we accept only an unchanged last batch.
  *
  * OffsetForLeaderEpoch would prove no more. A broker that recovers or copies a compacted log learns the epochs from the
  * remaining batches, so it may place the start of an epoch after the records that have replaced the saved ones.
@@ -23,7 +23,7 @@ export type OtherHistory = 'diverged' | 'unproven'
 
 export interface SourceBatch extends LastBatch {
   readonly baseOffset: number
-  /** Whether compaction may have changed its bytes. */
+  /** Whether compaction may have rewritten the batch. */
   readonly isRewritten: boolean
 }
 

@@ -58,7 +58,7 @@ function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedP
   return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
 
-/** Drops the chunks beyond each log's saved end, which were copied before a partition became unavailable. */
+/** Drops chunks past each log's saved end. They are left when a partition becomes unavailable mid-copy. */
 export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
   const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
   const isSaved = ({ log, endOffset }: SavedChunk) => endOffset <= (ends.get(log) ?? 0)

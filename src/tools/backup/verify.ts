@@ -12,7 +12,7 @@ export interface ObjectFault {
   readonly key: string
   readonly kind: 'missing' | 'damaged'
   readonly message: string
-  /** The newest of the verified backups that needs the object. */
+  /** The newest verified backup that needs the object. */
   readonly backup: string
   /** For a data object: the topics that have records in it. */
   readonly topics: readonly string[]

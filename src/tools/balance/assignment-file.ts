@@ -1,4 +1,4 @@
-/** The JSON file of kafka-reassign-partitions.sh. */
+/** Reads and writes the JSON file format of kafka-reassign-partitions.sh. */
 
 import { DocumentError, positionIn } from '../../base/document.js'
 import { parseJsonDocument } from '../../base/json-document.js'

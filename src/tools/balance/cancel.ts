@@ -29,7 +29,7 @@ export async function cancelAll(client: Client): Promise<Cancellation[]> {
   return cancellations
 }
 
-/** Whether cancelling the move would leave too few replicas in sync, by dropping the new ones. */
+/** Whether cancelling the move, which drops the new replicas, would leave too few replicas in sync. */
 export function needsItsMove(state: ClusterPartition): boolean {
   const { isr, adding } = state
   if (!adding.some(id => isr.includes(id))) return false

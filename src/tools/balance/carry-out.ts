@@ -73,7 +73,7 @@ const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
 /** The maximum number of plans per run. Plans with blocked moves count towards the separate `partial` limit. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
-/** All plans together may copy this much more than the user has agreed to. */
+/** A run may copy the user-confirmed number of bytes times `factor`, plus `bytes`. */
 const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
 
 export async function carryOut(client: Client, planOf: MakePlanAsync, options: CarryOptions = {}): Promise<MoveTotals> {

@@ -79,13 +79,13 @@ export class Claim {
     const listed = new Map([...wanted].map(([topic, some]) => [topic, some.map(nameOf).join()]))
     const all = unique([...listed.keys(), ...this.#listed.keys()])
     const changed = all.filter(topic => listed.get(topic) !== this.#listed.get(topic))
-    // Mark the topics as unknown first, so that the next call repeats them if this change fails.
+    // Invalidate the cached lists first, so that the next call retries these topics if this change fails.
     for (const topic of changed) this.#listed.set(topic, 'unknown')
     await this.#ifAllowed(() => settleLists(this.#client, changed, wanted))
     this.#listed = listed
   }
 
-  /** Sets the rate on those of the nodes that do not have it yet. */
+  /** Sets the throttle rate on any of the nodes that lack it. */
   async limit(nodes: readonly number[]): Promise<void> {
     const missing = nodes.filter(id => !this.#limited.has(id))
     if (missing.length === 0) return

@@ -78,7 +78,7 @@ export class Mover {
     return this.#runningMoves.size
   }
 
-  /** Waits until the moves that these partitions are already making have ended. */
+  /** Waits for the moves already in progress on these partitions to end. */
   async follow(partitions: readonly ClusterPartition[]): Promise<void> {
     for (const state of partitions) this.#track(moveInProgress(state), state, 'found')
     await this.run([])
@@ -169,7 +169,7 @@ export class Mover {
     const copiesRecords = (move: Move) => copiedBytes({ ...move, bytes: states.get(nameOf(move))!.bytes }) > 0
     const nodes = layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
     await this.#claim.throttle(nodes, [...ours, ...starting].filter(copiesRecords))
-    // Moves between directories have no list of throttled replicas. The node's rate alone limits them.
+    // For moves between directories, set only the nodes' rates. Throttled-replica lists do not apply to them.
     if (layout.partitions.some(({ stored }) => stored.some(({ isFuture }) => isFuture))) await this.#claim.limit(nodes)
   }
 

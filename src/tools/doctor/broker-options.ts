@@ -33,7 +33,7 @@ const SAME_EVERYWHERE = [
   'num.partitions',
 ]
 
-/** Checks the options of the brokers, which are given by node id. */
+/** Checks the brokers' options. `brokers` maps each node id to its options. */
 export function* brokerOptionFindings(
   brokers: ReadonlyMap<number, ConfigMap>,
   overview: ReplicaOverview,

@@ -1,4 +1,4 @@
-/** Options in the file of a client that conflict with each other or with a broker. */
+/** Finds client options that conflict with each other or with a broker's settings. */
 
 import type { ConfigMap } from '../../config/layers.js'
 import type { Finding } from './finding.js'

@@ -23,7 +23,7 @@ export interface ExaminedClient {
 
 /** The client's settings together with the time limits of one examination. */
 export interface Visit extends ExaminedClient {
-  /** The time for one lookup, handshake or request. */
+  /** The timeout for one DNS lookup, handshake or request. */
   readonly stepMs: Millis
   /** Aborts when the examination ends, which closes all connections. */
   readonly signal: AbortSignal

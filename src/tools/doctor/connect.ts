@@ -21,7 +21,7 @@ export interface BrokerLink extends Resolved {
   readonly metadata: MetadataResponse
 }
 
-/** From this version on, a Metadata request can forbid the creation of topics. */
+/** The first Metadata version that can disable automatic topic creation. */
 export const METADATA_VERSION_MIN = 4
 const IPS_MAX = 8
 

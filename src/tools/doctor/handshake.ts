@@ -139,7 +139,7 @@ function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }:
   })
 }
 
-/** The first code of an error or its causes, or ''. */
+/** Finds the first error code in an error's chain of causes, or returns ''. */
 export function codeOf(error: unknown): string {
   for (let at = error; at instanceof Error; at = at.cause) {
     const { code } = at as NodeJS.ErrnoException

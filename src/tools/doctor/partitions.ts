@@ -196,8 +196,9 @@ function stoppedUsesText(blocked: readonly PartitionState[]): string {
 }
 
 /**
- * Builds commands that lower min.insync.replicas for all blocked internal topics and a few others. They change each
- * topic, because topics may override the cluster's default, and changing that default clears all ELRs.
+ * Builds commands that lower min.insync.replicas for all blocked internal topics and the first few other topics. The
+ * commands set the option per topic, because a topic may override the cluster default, and changing that default would
+ * clear all eligible leader replicas.
  */
 function loweringCommands(blocked: readonly PartitionState[]): string[] {
   const topics = [...groupBy(blocked, ({ topic }) => topic)]

@@ -17,7 +17,7 @@ export interface TieredPartition extends PartitionInfo {
 
 const MIB = 1024 * 1024
 const MINUTE_MS: Millis = 60_000
-/** An upload is late after this time. The limit is one minute if the backlog exceeds the free disk space. */
+/** How long a segment may wait for upload. If the backlog exceeds the free disk space, one minute applies. */
 const WAITING_MS_MAX: Millis = 15 * MINUTE_MS
 /** If a broker reports no upload lag, uploads count as late once the backlog exceeds both of these limits. */
 const WAITING_SEGMENTS_MAX = 4

@@ -69,7 +69,7 @@ export class LiveLog {
     }
   }
 
-  /** Frees the buffered fetch response, except for its first `bytes` unread bytes. */
+  /** Shrinks the buffered fetch response to at most `bytes` of unread data. */
   keepAtMost(bytes: number): void {
     if (this.#fetched.buffer.byteLength > bytes) this.#fetched = new Uint8Array(this.#fetched.subarray(0, bytes))
   }
@@ -115,7 +115,7 @@ export class LiveLog {
     this.end = Math.max(this.end, highWatermark)
     this.#fetched = records
     for (const at of batchPositions(records)) if (lastOffsetAt(records, at) >= offset) return
-    // An empty response means the end of a compacted log. In other logs it means slow tiered storage, so retry.
+    // If a compacted log repeatedly returns nothing, skip to its end. Otherwise retry: tiered storage may be slow.
     if (this.#isCompacted && isRepeated && highWatermark > offset) this.offset = highWatermark
     else throw refusal({ errorCode: ErrorCode.REQUEST_TIMED_OUT }, `offset ${offset}`)
   }

@@ -48,7 +48,7 @@ export class LogComparison {
     this.#table = new TableDifference(parts.budget)
   }
 
-  /** Compares the next saved batches with the live log, of which at most `readAheadBytes` stay buffered. */
+  /** Compares the next saved batches with the live log. Afterwards, keeps at most `readAheadBytes` buffered. */
   async compare(batches: Buffer, readAheadBytes: number): Promise<void> {
     for (const at of batch.batchPositions(batches)) {
       if (this.#divergence !== null) break

@@ -13,7 +13,7 @@ export interface LogEntry {
   readonly hasBrokerTime: boolean
 }
 
-/** The entries of one batch, from offset `start` to before `end`. */
+/** Decodes a batch's entries with offsets from `start` (inclusive) to `end` (exclusive). */
 export async function readEntries(batch: Uint8Array, start: number, end: number): Promise<LogEntry[]> {
   const header = describeBatch(batch, 0)
   await loadCompression(header.compressionType)

@@ -46,7 +46,7 @@ export async function readLiveOptions(
   return found
 }
 
-/** Compares the values that apply, because a restore may turn a default into an option of the topic. */
+/** Lists the options that differ. Compares effective values, since a restore may pin a default on the topic. */
 export function optionDifferences(saved: Values, { own, all }: LiveOptions): string[] {
   return unique([...Object.keys(saved), ...Object.keys(own)])
     .filter(name => saved[name] !== all[name])

@@ -1,4 +1,4 @@
-/** The options of brokers that decide which records and offsets a cluster accepts, how safely, and for how long. */
+/** Lists the broker options worth backing up: those that govern validation, durability and retention. */
 import { brokerSynonyms, optionsOf } from '../../../config/options.js'
 
 const WITHOUT_OWN_OPTION = [

@@ -13,7 +13,7 @@ export interface IndexReference {
   readonly crc: number
   /** The page's level in the tree. New pages have level 0, and combining pages gives the next level. */
   readonly level: number
-  /** The number of chunks in the page and below it. */
+  /** The number of chunks in the page and its descendants. */
   readonly chunks: number
 }
 
@@ -34,7 +34,7 @@ export interface DataObject {
 /** Whole batches of one partition, as the source has sent them. */
 export interface SavedChunk {
   readonly log: string
-  /** The offset at which the previous chunk ended. After compaction, the first record may have a later one. */
+  /** The previous chunk's end offset. In a compacted log, this chunk's first record may come later. */
   readonly baseOffset: number
   /** The offset after the last batch. */
   readonly endOffset: number

@@ -90,7 +90,7 @@ export interface SavedPartition {
   readonly log: string
   /** The log start offset. The first chunk may have batches before it. */
   readonly startOffset: number
-  /** The offset of the next record. It may be after the end of the last batch. */
+  /** The log end offset. Compaction can leave a gap between the last batch and this offset. */
   readonly endOffset: number
   /** The partition's leader epoch in the source, or -1. */
   readonly leaderEpoch: number
@@ -98,7 +98,7 @@ export interface SavedPartition {
   readonly lastBatch: LastBatch | null
   /** The transactions without a marker before `endOffset`. A restore must abort them. */
   readonly openTransactions: readonly OpenTransaction[]
-  /** The offsets of COMMIT markers whose transactions ended after the cut. `readBatches` turns them into ABORT. */
+  /** The offsets of COMMIT markers that came too late for the snapshot. `readBatches` turns them into ABORT. */
   readonly lateCommits: readonly number[]
   /** The total bytes ever saved for this log, including chunks before `startOffset`. */
   readonly bytes: number
@@ -110,7 +110,7 @@ export interface SavedPartition {
   readonly isStale?: true
   /** Set while the first copy of this log has not yet reached the partition's end. */
   readonly isUnfinished?: true
-  /** The offsets of a stale partition in which the copy has skipped unreadable records. */
+  /** For a stale partition: the offset range in which unreadable records were skipped. */
   readonly unread?: UnreadRange
   /** For a stale partition: the state from which the next backup continues the copy. */
   readonly progress?: UnfinishedCopy

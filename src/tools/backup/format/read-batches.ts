@@ -9,7 +9,7 @@ import type { BackupManifest, SavedPartition, SavedTopic } from './manifest.js'
 
 /** How many objects are read ahead. With objects of 16 MiB, a reader holds 80 MiB in all. */
 const OBJECTS_AHEAD = 4
-/** Buffers of this size fit all usual objects. The system provides memory only for the part that is used. */
+/** The read buffer size, enough for any normal object. The OS allocates only the pages that are touched. */
 const BUFFER_BYTES = 16 * 1024 * 1024
 const SMALL_BYTES = 64 * 1024
 
@@ -102,7 +102,7 @@ export async function readChunks(
   })
 }
 
-/** Maps items in their order, and works on the next few while the caller uses a result. */
+/** Maps items asynchronously and yields the results in order, prefetching the next few. */
 export async function* ahead<T, R>(
   items: AsyncIterable<T> | Iterable<T>,
   work: (item: T) => Promise<R>,

@@ -68,7 +68,7 @@ export async function chooseBackup(
   return { next, ...(await lookBack({ name, manifest }, entries, { topics, exclude }, allowsAnyAge)) }
 }
 
-/** Searches earlier backups for wanted topics that the newest lacks, and chooses a wider backup if there is one. */
+/** Chooses an earlier backup instead of the newest if it covers more of the wanted topics. */
 async function lookBack(
   newest: Found,
   earlier: AsyncIterable<ChainEntry>,
@@ -105,7 +105,7 @@ async function lookBack(
   return { ...chosen, notes: [...notes, `${partial}. For that one, add --backup ${newest.name.id}`] }
 }
 
-/** The number of earlier backups that are compared with this one. */
+/** Decides how many earlier backups to search for data that this backup lacks. */
 function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelection): number {
   if (selection === undefined) return 1
   const isCovered = covers(selection, { ...wanted, without: [] })
@@ -113,7 +113,7 @@ function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelec
   return isCovered && problems.length === 0 ? 0 : COMPARED_BACKUPS_MAX
 }
 
-/** Whether `older` has topics that `newer` did not select, and also selects all wanted topics of `newer`. */
+/** Whether `older` covers all the wanted topics in `newer`, plus a topic that `newer` did not select. */
 function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
   const isNamed = (by: BackupManifest, name: string) =>
     isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)

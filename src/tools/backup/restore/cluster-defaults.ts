@@ -11,7 +11,7 @@ import type { BackupManifest } from '../format/manifest.js'
 
 const MIN_ISR = 'min.insync.replicas'
 
-/** Returns the options of a node with the dynamic defaults that the restore writes. */
+/** Applies the backup's cluster-wide dynamic defaults to a node's config. Also returns notes for the user. */
 export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [BrokerConfig, notes: string[]] {
   const { cluster = {}, node: ofFiles = {} } = manifest.brokerOptions ?? {}
   const inheritedMinIsr = manifest.topics.find(({ inherited }) => MIN_ISR in inherited)?.inherited[MIN_ISR]

@@ -8,8 +8,8 @@
  *   partition A   ..a1 C1....a2 C2..|.......      C2 is lost in B, so it becomes ABORT in A
  *   partition B   ....b1 C1....b2...|.C2....      C1 is kept if it is older than a2 and b2
  *
- * With transaction version 2, each transaction has its own epoch, which settles the question. Older clients keep their
- * epoch, so the order within a partition and the timestamps must show it.
+ * With transaction version 2, each transaction has its own producer epoch, which identifies its parts. Older clients
+ * reuse their epoch, so we rely on timestamps and on the order within each partition.
  */
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'

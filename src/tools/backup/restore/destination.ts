@@ -2,11 +2,11 @@
  * The directories that a restore writes. They are empty, or hold what an interrupted restore has left.
  *
  *   1. Each directory gets a meta.properties that no node accepts (`markRestoring`).
- *   2. The logs are written and synced. The real meta.properties wait in memory.
- *   3. They replace the marks, that of the metadata log last. Then the folder of a cluster loses its mark.
+ *   2. The logs are written and synced. The real meta.properties files are held in memory.
+ *   3. The real files replace those placeholders, in the metadata log directory last. Finally, the placeholder in the
+ *      cluster folder is removed.
  *
- * A node needs all of its directories, and `ottla cluster` needs its folder. So whenever the process ends, nothing
- * starts unless everything is there.
+ * A node needs all of its directories, and `ottla cluster` needs its folder. So an incomplete restore can never start.
  */
 import { join } from 'node:path'
 import {
@@ -55,7 +55,7 @@ function notEmpty(path: string, name: string): Failure {
 }
 
 export class RestoreDirectories {
-  /** A view of the disk for writing the nodes. It holds meta.properties back until `finish`, and takes no locks. */
+  /** A disk wrapper for writing the nodes' files. It defers meta.properties until `finish` and takes no locks. */
   readonly disk: Disk
   readonly #real: Disk
   readonly #directories: readonly string[]
@@ -99,7 +99,7 @@ export class RestoreDirectories {
       const completed = restoringClusterId(disk, path) === null ? readMetaProperties(disk, path) : null
       if (completed !== null) markRestoring(disk, path, completed.clusterId!)
     }
-    // Empty the directories before writing the new marks, because the disk may be full.
+    // Empty the directories first, because a full disk would have no room for the new marker files.
     for (const path of this.#outermost) this.#empty(path)
     for (const path of this.#outermost) markRestoring(disk, path, clusterId)
     for (const path of this.#folder === null ? [] : this.#directories) {

@@ -29,7 +29,7 @@ export function controllerAddresses(config: BrokerConfig): string[] {
   return unique(controllers.map(({ host, port }) => `${host.toLowerCase()}:${port}`)).sort()
 }
 
-/** Rejects if a cluster with the topic ids of the plan has used the tiered storage. Resolves with notes. */
+/** Rejects if tiered storage already has objects with the plan's topic ids. Returns notes for the user. */
 export async function checkLabelIsNew(plan: RestorePlan, config: BrokerConfig, signal?: AbortSignal) {
   const settings = tieringSettingsOf(config)
   if (settings === null) return []

@@ -9,15 +9,16 @@ import type { RestoredPartition, RestorePlan } from './plan-types.js'
 const APPEND_BYTES_MAX = 1024 * 1024
 /** The most offsets in one append, because a segment's index stores relative offsets in 31 bits. */
 const APPEND_OFFSETS_MAX = 2 ** 30
-/** After this many bytes, a sync begins in the background, so that the device works while the next bytes are read. */
+/** The bytes to write between background syncs, which let disk flushes overlap with downloads. */
 const SYNC_BYTES = 16 * 1024 * 1024
 /** Limits time-based segment rolling to this many segments per retention period. */
 const SEGMENTS_PER_RETENTION = 100
 const PRODUCER_EPOCH_MAX = 0x7fff
 
 /**
- * The options for writing old records. Retention deletes whole segments, so segments still end by the age of their
- * records. But a short `segment.ms` must not turn years of a quiet or compacted topic into a file for each batch.
+ * Adapts a log config for writing restored records. Segments still roll by record age if the topic has time-based
+ * retention, which deletes whole segments. But `segment.ms` is raised, so that years of sparse records do not produce
+ * one file per batch.
  */
 export function configForRestoring(config: LogConfig): LogConfig {
   const { cleanupPolicy, retentionMs, segmentMs } = config
@@ -34,11 +35,11 @@ function hasNoRecords(batches: Buffer, at: number): boolean {
 }
 
 /**
- * Writes the same batches into the new logs of all local replicas of one partition, as their followers would.
+ * Writes one partition's batches to the new logs of all its local replicas, as a follower would.
  *
- * It leaves out the batches that compaction has emptied. A fetch ends with its segment, and KafkaJS repeats a fetch
- * forever if the response has only such batches. Segments end at other offsets than in the source, so any of these
- * batches could become the last of its segment.
+ * Batches emptied by compaction are dropped, because KafkaJS refetches forever if a response has only empty batches.
+ * That happens when they end a segment, since a fetch never spans segments. Restored segments roll at different offsets
+ * than the originals, so any empty batch could end up there.
  */
 export class RestoredLogWriter {
   readonly #create: (startOffset: number) => readonly PartitionLog[]

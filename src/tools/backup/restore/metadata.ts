@@ -1,8 +1,8 @@
 /**
- * The metadata of a restored cluster. It looks like that of a cluster whose brokers have all shut down cleanly: they
- * are registered and fenced, no partition has a leader, and the replicas are eligible leaders (KIP-966). A restored
- * broker proves its clean shutdown with the epoch of its registration. One with an empty directory cannot, so it never
- * becomes the leader of a partition that it has yet to copy.
+ * Builds the metadata of a restored cluster, as if all brokers had shut down cleanly. The brokers are registered and
+ * fenced, no partition has a leader, and the replicas are eligible leaders (KIP-966). A restored broker proves its
+ * clean shutdown by presenting its previous broker epoch. A broker with an empty directory cannot, so it never leads a
+ * partition whose records it lacks.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'

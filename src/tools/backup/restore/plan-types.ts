@@ -37,7 +37,7 @@ export interface RestoredBroker {
  */
 export interface RestorePlan {
   readonly clusterId: string
-  /** The time of the records that the restore adds, ms since 1970. */
+  /** The Unix timestamp in ms for records that the restore generates. */
   readonly timeMs: number
   /** The producer id for restore-generated markers that belong to no transaction. */
   readonly producerId: number
@@ -48,7 +48,7 @@ export interface RestorePlan {
   readonly records: readonly MetadataRecord[]
 }
 
-/** Collects the adjustments that a restore makes. Equal ones are reported in one line with all their names. */
+/** Collects a restore's adjustments. Resources with the same adjustment share one line of the report. */
 export class Changes {
   readonly #names = new Map<string, Map<string, string[]>>()
 

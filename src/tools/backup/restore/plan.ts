@@ -39,7 +39,7 @@ export interface PlanChoices {
   readonly brokers: readonly RestoredBroker[]
   /** A name that is unique to this restore. It seeds the new ids and the placement of replicas. */
   readonly label: string
-  /** An extra seed for the topic ids only, so that the cluster id and the placement still match a dry run. */
+  /** An extra seed for topic ids. It leaves the cluster id and replica placement the same as in a dry run. */
   readonly salt?: string
   /** The new cluster id. The default is a hash of the plan, so nodes with different plans refuse each other. */
   readonly clusterId?: string | undefined

@@ -14,7 +14,7 @@ import { cutAt } from './cut.js'
 export interface Source {
   /** The backup's manifest, reduced to the topics and offsets that are restored. */
   readonly manifest: BackupManifest
-  /** The time that the restored cluster shows, ms since 1970. */
+  /** The point in time to which the cluster is restored, in Unix ms. */
   readonly timeMs: number
   /** The bytes to restore, by log id. */
   readonly bytes: ReadonlyMap<string, number>

@@ -55,7 +55,7 @@ async function listResources(client: Client, report: BackupReport): Promise<List
     )
     const named = (type: number) =>
       configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
-    // Version 0 lists only subscriptions, so trust the list of groups only if brokers are listed too.
+    // A version 0 response omits groups. We recognize it by its lack of brokers, and report the groups as unknown.
     return {
       groups: named(BROKER).length > 0 ? named(GROUP) : null,
       subscriptions: named(CLIENT_METRICS),
@@ -100,8 +100,8 @@ function reportUnread(subject: string, error: unknown, report: BackupReport): vo
 }
 
 /**
- * Adds their options to the groups, and adds the groups that have only options. Any group name may have options, even
- * if the group does not exist yet or has the type classic.
+ * Attaches each group's options, and adds an entry for any other group name that has options. Options can be set for
+ * any name, even for a classic group or one that does not exist yet.
  */
 async function addGroupOptions(
   client: Client,

@@ -21,7 +21,7 @@ const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
 const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
-/** The most restarts of a partition's copy because a second reading has differed from the first. */
+/** How many times a partition's copy may restart because rereading the source gave different batches. */
 const MISMATCHES_MAX = 3
 /** The most unreadable ranges to skip in a partition. Each one costs a timeout. */
 const SKIPS_MAX = 4
@@ -166,7 +166,7 @@ export class Copier {
     log.restart()
   }
 
-  /** Copies the partitions of one leader, fetching while it stores. Resolves with whether it copied anything. */
+  /** Copies one leader's partitions, overlapping fetches with uploads. Returns whether it copied anything. */
   async #drain(led: readonly LogCopy[], fail: Fail, store: Store): Promise<boolean> {
     const { partitions, onProgress } = this.#parts
     const queue = new Set(led)

@@ -22,7 +22,7 @@ interface Commit extends TopicPartition {
  * OffsetFetch, and then applies the later commits of the transactions that it keeps.
  */
 export class OffsetCommits {
-  /** False after a record that this version cannot read. */
+  /** Becomes false if this version of Ottla cannot decode a record. */
   isReadable = true
   readonly #commits: Commit[] = []
 

@@ -14,7 +14,7 @@ import type { BackupReport } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
-/** A compacted partition is copied from scratch when its copy exceeds twice its first size plus this. */
+/** A compacted partition is recopied once its saved bytes exceed `2 * firstBytes + GROWTH_BYTES_MIN`. */
 const GROWTH_BYTES_MIN = 256 * 1024
 
 export interface SourceTopic extends SavedOptions {

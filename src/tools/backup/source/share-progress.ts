@@ -7,8 +7,8 @@
  *   stored start offset                  saved offset                                 end
  *   | acknowledged by the last request   | in delivery | acknowledged | not delivered |
  *
- * `__share_group_state` has the ranges. If it cannot be read, the lag tells how many records are finished, but not
- * which, so it settles only the cases of all and none. Otherwise the stored start offset stays, and skips no record.
+ * We read the ranges from `__share_group_state`. If that fails, we use the lag, which helps only if all records or none
+ * are finished. In other cases we save the stored start offset, which may redeliver records but never skips any.
  */
 
 import { ErrorCode, ProtocolError } from '#protocol/errors.js'

@@ -100,7 +100,7 @@ export class SourceSnapshotter {
       }
       if (isLast) throw new Failure(`topics were created, deleted or truncated during each of ${count} attempts`)
       if (wantsMore) level++
-      // New holes after the first attempt show that compaction is fast, so copy those topics first from now on.
+      // If compaction still outruns us after the first attempt, copy the affected topics first from now on.
       if (count > 1) for (const log of partitions.logs) if (log.holes.areNew) this.#copier.markVolatile(log)
     }
   }
