@@ -279,7 +279,7 @@ function nullableStruct(struct: ValueCodec, nullMarker: 0 | -1): ValueCodec {
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Creates the value of a field that is not on the wire. Arrays and structs are new objects each time. */
+/** Returns a factory for a field's default value. It creates a new array or struct on each call. */
 function compileDefault(spec: FieldSpec, version: number): () => unknown {
   if (spec.defaultValue !== undefined) {
     const value = spec.defaultValue

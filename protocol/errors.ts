@@ -191,8 +191,8 @@ export function isRetriable(code: number): boolean {
 }
 
 /**
- * An error with a code of the protocol. `message` is for responses with an error message. It has no stack trace,
- * because creating one costs more than the rest of the work for a partition, and a request may name 100,000 partitions.
+ * An error with a Kafka error code. `message` goes into responses that have an error message field. There is no stack
+ * trace, because capturing one is slow and a request may fail for 100,000 partitions.
  */
 export class ApiError extends Error {
   override readonly name = 'ApiError'
@@ -207,7 +207,7 @@ export class ApiError extends Error {
   }
 }
 
-/** The bytes violate the protocol. Decoding throws no other error. */
+/** Thrown for bytes that violate the protocol. Decoding throws no other error. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }

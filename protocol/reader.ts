@@ -1,6 +1,6 @@
 import { ProtocolError } from './errors.js'
 
-/** The most array elements in one message. Without a limit, a small frame could decode to a very large object. */
+/** The maximum number of array elements per message, so that a small frame cannot decode to a huge object. */
 export const ELEMENTS_MAX = 2_000_000
 
 /** The longest string in a message, in bytes of UTF-8. */
@@ -17,7 +17,7 @@ export function isSoundText(buffer: Buffer, start: number, end: number): boolean
   return Buffer.byteLength(buffer.utf8Slice(start, end)) <= STRING_BYTES_MAX
 }
 
-/** Decodes a string. Throws ProtocolError if it could not be encoded again. */
+/** Decodes a string. Throws ProtocolError if invalid UTF-8 would make it too long to encode again. */
 export function textAt(buffer: Buffer, start: number, end: number): string {
   if (!isSoundText(buffer, start, end)) throw new ProtocolError(`a string of ${end - start} bytes is not UTF-8`)
   return buffer.utf8Slice(start, end)

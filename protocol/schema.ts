@@ -31,7 +31,7 @@ export interface VersionRange {
   readonly to: number
 }
 
-/** The properties of a field for the codec compiler. Ranges are versions of the message. */
+/** A field's definition, as the codec compiler reads it. All ranges refer to message versions. */
 export interface FieldSpec {
   readonly kind: FieldKind
   readonly versions: VersionRange
@@ -39,9 +39,9 @@ export interface FieldSpec {
   /** The versions in which the field is a tagged field with the number `tag`. */
   readonly taggedVersions: VersionRange
   readonly tag: number
-  /** Versions in which a string, byte field or array is compact if the message is flexible. */
+  /** The versions in which the field uses the compact encoding, provided that the message is flexible. */
   readonly compactVersions: VersionRange
-  /** `undefined` means the default of the type: 0, false, '', no bytes, [], the zero uuid, a default struct. */
+  /** The field's default. `undefined` selects the type's zero value: 0, false, '', [] and so on. */
   readonly defaultValue: unknown
   readonly element: FieldSpec | null
   readonly fields: Fields | null
@@ -54,10 +54,10 @@ export interface Field<Out, In = Out, Optional extends boolean = false> {
   versions(range: string): Field<Out, In, true>
   /** Allows null in these versions; by default, in all versions of the field. */
   nullable(range?: string): Field<Out | null, In | null, Optional>
-  /** Makes it a tagged field with this number, which is omitted if it has its default value. */
+  /** Makes this a tagged field. A tagged field is not encoded if it has its default value. */
   tagged(tag: number, range?: string): Field<Out, In, true>
   default(value: Out): Field<Out, In, true>
-  /** The field is never compact, even in a flexible message (client id of the request header). */
+  /** Disables the compact encoding, even in flexible versions. The request header's client id needs this. */
   neverCompact(): Field<Out, In, Optional>
   /** These properties only carry the type parameters. They have no values. */
   readonly _out?: Out
@@ -173,7 +173,7 @@ export const float64: Field<number> = field(plain('float64', null, null))
 export const string: Field<string> = field(plain('string', null, null))
 /** A byte field, decoded as a view into the frame. Copy the bytes if they must outlive the frame. */
 export const bytes: Field<Uint8Array> = field(plain('bytes', null, null))
-/** Record batches, decoded as a view of the frame. Copy them if they are needed longer. */
+/** Record batches, decoded as a view into the frame. Copy them if they must outlive the frame. */
 export const records: Field<Uint8Array> = field(plain('records', null, null))
 /** 16 bytes, represented like Kafka prints them: URL-safe base64 without padding, 22 characters. */
 export const uuid: Field<string> = field(plain('uuid', null, null))
@@ -210,7 +210,7 @@ export interface Api<Q extends Fields = Fields, R extends Fields = Fields> {
   readonly flexible: VersionRange
   /** The kinds of listener that serve this API. */
   readonly listeners: readonly ListenerKind[]
-  /** The highest version is not offered unless unstable versions are enabled. */
+  /** Whether the highest version is unstable, and so is offered only if unstable versions are enabled. */
   readonly latestVersionUnstable: boolean
   readonly request: Message<Q>
   readonly response: Message<R>

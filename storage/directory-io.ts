@@ -59,9 +59,9 @@ export interface DirectoryIo {
 
   /** Whether all operations on a folder, such as `PartitionLog.directoryPath`, have completed. */
   isWritten(folder: string): boolean
-  /** Resolves when the operations on a folder that were added so far have completed. Rejects with a disk error. */
+  /** Resolves when the folder's currently queued operations have completed. Rejects with a disk error. */
   whenWritten(folder: string): Promise<void>
-  /** Resolves when the operations that were added so far have completed, in all folders. */
+  /** Resolves when the currently queued operations of all folders have completed. */
   whenAllWritten(): Promise<void>
   /** Resolves when the queue is not full, or when the directory has failed. */
   whenRoom(): Promise<void>
@@ -80,7 +80,7 @@ export interface DirectoryIo {
   withoutWaiting<T>(read: () => T): T
   /** True inside `withoutWaiting`. Long scans check it and throw ColdRead, so that they run off the event loop. */
   readonly mustNotWait: boolean
-  /** Repeats `withoutWaiting` until it succeeds, and loads what is missing off the event loop. */
+  /** Runs the callback in `withoutWaiting`. After each ColdRead, loads the data off the event loop and retries. */
   read<T>(read: () => T): Promise<T>
   /** Measures the device's latency with a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
@@ -100,7 +100,7 @@ const idle: IoLoad = {
   completedAt: -Infinity,
 }
 
-/** The inline mode: every call has had its effect when it returns. */
+/** Implements DirectoryIo for inline mode, in which calls go straight to the disk without a queue. */
 export function inlineIo(disk: Disk): DirectoryIo {
   return {
     mode: 'inline',

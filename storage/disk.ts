@@ -1,8 +1,8 @@
 /**
- * The port for file access. Most methods are synchronous, and block on the real file system. Logs therefore use
- * `DirectoryIo.disk`, which has the same interface but does not block the event loop.
+ * The interface for all file access. Most methods are synchronous, and block on the real file system. Logs therefore
+ * use `DirectoryIo.disk`, an implementation that does not block the event loop.
  *
- * Every method throws (or rejects with) the operating system's error, whose `code` is kept (ENOSPC, EIO, EACCES, ...).
+ * Every method throws or rejects with the operating system's error, including its `code` (ENOSPC, EIO, ...).
  */
 export interface Disk {
   /** Opens a file for reading and, unless `readOnly` is set, writing. `create` creates a missing file. */
@@ -43,7 +43,7 @@ export interface Disk {
   /** Makes names created, renamed or removed in a folder durable. */
   syncDirectory(path: string): void
   syncDirectoryAsync(path: string): Promise<void>
-  /** Last modification, ms since 1970; the file must be there. */
+  /** Returns the modification time, ms since 1970. The file must exist. */
   modifiedTime(path: string): number
   setModifiedTime(path: string, timeMs: number): void
   /** The total and the free bytes of the file system that contains a folder. */
@@ -112,9 +112,9 @@ export interface File {
   /** Whether `readCached` would read all of these bytes now; null if the system cannot tell. */
   isCached?(position: number, length: number): boolean | null
   /**
-   * Sends bytes from the page cache to the descriptor of a socket, without copying them and without waiting. Returns
-   * how many it sent: 0 if they are not cached, if the socket is full, and after any error. The socket refers to the
-   * pages until its peer has read them, so the bytes must not be overwritten.
+   * Sends bytes from the page cache to a socket, without copying or blocking. Returns the number of bytes sent, which
+   * is 0 on a cache miss, a full socket or any error. The socket references the pages until the peer has read them, so
+   * the bytes must not be overwritten.
    */
   sendCached?(socket: number, position: number, length: number): number
   /** Advises the operating system to evict these bytes from the page cache. They must be synced already. */

@@ -1,12 +1,12 @@
 /*
- * A job is a sequence of file operations that is written once and runs in two ways: at once on the event loop, or one
+ * A job is a sequence of file operations that can run in two ways: synchronously on the event loop, or one
  * operation at a time on threads. It is a generator that passes the result of each call through `done`:
  *
- *   function* job(calls: FileCalls): Steps<number> {
+ *   function* job(calls: FileCalls): FileSteps<number> {
  *     return (yield* done(calls.list(path))).length
  *   }
  *
- * Jobs use the disk of the system, so they are for files that the queue of a log directory does not change.
+ * A job's calls bypass the write queue, so use jobs only on files that the queue is not changing.
  */
 import type { Disk, DiskThreads, File, OpenOptions } from './disk.js'
 
@@ -14,7 +14,7 @@ type Result<T> = T | Promise<T>
 
 export type FileSteps<T> = Generator<unknown, T, unknown>
 
-/** The operations that a job can use. Their results are values on the event loop, and promises on threads. */
+/** The file operations available to a job. They return promises only if the job runs off the event loop. */
 export interface FileCalls {
   open(path: string, options?: OpenOptions): Result<File>
   read(file: File, target: Uint8Array, position: number): Result<number>
@@ -40,7 +40,7 @@ export function linkFile(disk: Pick<Disk, 'link'>, from: string, to: string): vo
   disk.link(from, to)
 }
 
-/** Runs a job to its end, and blocks meanwhile. */
+/** Runs a job to completion, synchronously. */
 export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => FileSteps<T>): T {
   const steps = job({
     open: (path, options) => disk.open(path, options),

@@ -7,7 +7,7 @@ const TopicPartitions = struct({
   assignmentEpochs: array(int32).nullable().tagged(0),
 })
 
-/** The current assignment of a member of a consumer group. */
+/** A consumer group member's current assignment. */
 export const ConsumerGroupCurrentMemberAssignmentValue = message({
   name: 'ConsumerGroupCurrentMemberAssignmentValue',
   key: 8,
@@ -97,7 +97,7 @@ export const ConsumerGroupRegularExpressionKey = recordKey(ConsumerGroupRegularE
   regularExpression: string,
 })
 
-/** The target assignment of a member of a consumer group. */
+/** A consumer group member's target assignment. */
 export const ConsumerGroupTargetAssignmentMemberValue = message({
   name: 'ConsumerGroupTargetAssignmentMemberValue',
   key: 7,
@@ -110,7 +110,7 @@ export const ConsumerGroupTargetAssignmentMemberKey = recordKey(ConsumerGroupTar
   memberId: string,
 })
 
-/** The epoch of the target assignment of a consumer group. */
+/** A consumer group's target assignment epoch. */
 export const ConsumerGroupTargetAssignmentMetadataValue = message({
   name: 'ConsumerGroupTargetAssignmentMetadataValue',
   key: 6,

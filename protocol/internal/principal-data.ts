@@ -1,7 +1,6 @@
 /** The encoding of a principal in an Envelope request. */
 import { bool, message, string } from '../schema.js'
 
-/** A principal. */
 export const DefaultPrincipalData = message({
   name: 'DefaultPrincipalData',
   versions: '0',

@@ -3,7 +3,7 @@ import { array, int8, int32, int64, int64Exact, message, recordKey, string, stru
 
 const TopicPartitions = struct({ topicId: uuid, partitions: array(int32) })
 
-/** The current assignment of a member of a share group. */
+/** A share group member's current assignment. */
 export const ShareGroupCurrentMemberAssignmentValue = message({
   name: 'ShareGroupCurrentMemberAssignmentValue',
   key: 14,
@@ -57,7 +57,7 @@ export const ShareGroupStatePartitionMetadataValue = message({
 })
 export const ShareGroupStatePartitionMetadataKey = recordKey(ShareGroupStatePartitionMetadataValue, { groupId: string })
 
-/** The target assignment of a member of a share group. */
+/** A share group member's target assignment. */
 export const ShareGroupTargetAssignmentMemberValue = message({
   name: 'ShareGroupTargetAssignmentMemberValue',
   key: 13,
@@ -70,7 +70,7 @@ export const ShareGroupTargetAssignmentMemberKey = recordKey(ShareGroupTargetAss
   memberId: string,
 })
 
-/** The epoch of the target assignment of a share group. */
+/** A share group's target assignment epoch. */
 export const ShareGroupTargetAssignmentMetadataValue = message({
   name: 'ShareGroupTargetAssignmentMetadataValue',
   key: 12,

@@ -20,7 +20,7 @@ export const ShareSnapshotValue = message({
 })
 export const ShareSnapshotKey = recordKey(ShareSnapshotValue, { groupId: string, topicId: uuid, partition: int32 })
 
-/** A change of the state of a share partition. */
+/** An incremental update to a share partition's state. */
 export const ShareUpdateValue = message({
   name: 'ShareUpdateValue',
   key: 1,

@@ -7,7 +7,7 @@ const TaskIds = struct({
   assignmentEpochs: array(int32).nullable().tagged(0),
 })
 
-/** The current assignment of a member of a streams group. */
+/** A streams group member's current assignment. */
 export const StreamsGroupCurrentMemberAssignmentValue = message({
   name: 'StreamsGroupCurrentMemberAssignmentValue',
   key: 22,
@@ -78,7 +78,7 @@ export const StreamsGroupMetadataKey = recordKey(StreamsGroupMetadataValue, { gr
 
 const StreamsGroupTargetAssignmentMemberValueTaskIds = struct({ subtopologyId: string, partitions: array(int32) })
 
-/** The target assignment of a member of a streams group. */
+/** A streams group member's target assignment. */
 export const StreamsGroupTargetAssignmentMemberValue = message({
   name: 'StreamsGroupTargetAssignmentMemberValue',
   key: 21,
@@ -95,7 +95,7 @@ export const StreamsGroupTargetAssignmentMemberKey = recordKey(StreamsGroupTarge
   memberId: string,
 })
 
-/** The epoch of the target assignment of a streams group. */
+/** A streams group's target assignment epoch. */
 export const StreamsGroupTargetAssignmentMetadataValue = message({
   name: 'StreamsGroupTargetAssignmentMetadataValue',
   key: 20,

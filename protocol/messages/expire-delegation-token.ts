@@ -1,6 +1,6 @@
 import { api, bytes, int16, int32, int64Unbounded } from '../schema.js'
 
-/** Ends a delegation token. */
+/** Expires a delegation token. */
 export const ExpireDelegationToken = api({
   key: 40,
   name: 'ExpireDelegationToken',

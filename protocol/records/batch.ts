@@ -133,7 +133,7 @@ export function isControl(buffer: Uint8Array, position: number): boolean {
   return (buffer[position + 22]! & CONTROL_FLAG) !== 0
 }
 
-/** Whether `baseTimestamp` is the time from which on tombstones and markers of this batch may be removed (KIP-534). */
+/** Whether `baseTimestamp` holds the delete horizon for the batch's tombstones and markers (KIP-534). */
 export function hasDeleteHorizon(buffer: Uint8Array, position: number): boolean {
   return (buffer[position + 22]! & DELETE_HORIZON_FLAG) !== 0
 }

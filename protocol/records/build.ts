@@ -4,7 +4,7 @@ import type { RecordCursor, RecordHeader } from './record.js'
 
 /** A record for a new batch. */
 export interface NewRecord {
-  /** Milliseconds, -1 for none. */
+  /** The timestamp in ms; -1 if the record has none. */
   readonly timestamp: number
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
@@ -30,7 +30,7 @@ export interface BatchHeaderOptions {
   readonly baseSequence?: number
   readonly isTransactional?: boolean
   readonly isControl?: boolean
-  /** The time from which on compaction may remove the tombstones of the batch, in ms (KIP-534). */
+  /** The time (ms) from which compaction may remove the batch's tombstones (KIP-534). */
   readonly deleteHorizonMs?: number | null
   /** Overrides the last offset of the batch, for when compaction has removed its last record. */
   readonly lastOffset?: number
@@ -218,8 +218,8 @@ export interface RecordCopier {
   /** The records so far, not compressed. */
   readonly records: Uint8Array
   /**
-   * Completes the batch. The deltas must refer to `baseOffset` and `baseTimestamp`. `compressed` is for a caller that
-   * has compressed `records` itself.
+   * Completes the batch. The records' deltas must be relative to `baseOffset` and `baseTimestamp`. Pass `compressed` if
+   * `records` has already been compressed.
    */
   finish(options: CopiedBatchOptions, compressed?: Uint8Array): Buffer
 }

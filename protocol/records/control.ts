@@ -82,7 +82,6 @@ export function coordinatorEpochOf(value: Uint8Array | null): number {
   return readInt32(value, 2)
 }
 
-/** One control record. */
 export interface ControlRecord {
   readonly type: ControlRecordType
   readonly value: Uint8Array

@@ -22,7 +22,7 @@ export interface RecordError {
 
 const noRecordErrors: readonly RecordError[] = []
 
-/** The only error that invalid data causes in this folder. Like ApiError, it has no stack trace. */
+/** The error for all invalid record data. Like ApiError, it has no stack trace. */
 export class InvalidRecordError extends Error {
   override readonly name = 'InvalidRecordError'
   readonly kind: InvalidRecordKind

@@ -16,13 +16,13 @@ import {
   validateBatch,
 } from './validate.js'
 
-/*
- * A job is work on one batch that takes too long for the event loop (see loop-limits.ts). Jobs and their outcomes are
- * plain data, so that they can go to another thread. A job runs the same functions as the event loop does for a small
- * batch, so it gives the same bytes and errors.
+/**
+ * A job is work on one batch that is too slow for the event loop (see loop-limits.ts). Jobs and their outcomes are
+ * plain data, so that they can be sent to another thread. Jobs use the same functions as the event loop, and so produce
+ * the same bytes and errors.
  *
- * A job is first limited to `INFLATED_AT_ONCE_BYTES_MAX`, which also limits its time. If that is not enough,
- * it is repeated as a huge job, which has no such limit and must not hold up the others.
+ * A job's first attempt may decompress at most `INFLATED_AT_ONCE_BYTES_MAX`, which bounds its running time. If it needs
+ * more, it is retried as a "huge" job without that limit. Huge jobs must not delay ordinary jobs.
  */
 
 /** A job that validates the batch in `bytes` and applies the topic's configs to it. */
@@ -62,7 +62,7 @@ export type BatchJobResult<Job extends BatchJob> = Job extends CheckJob
     ? FoundRecord | null
     : Uint8Array
 
-/** Runs a job, whose bytes must not change until it ends. Rejects with InvalidRecordError for invalid data. */
+/** Runs a job. `job.bytes` must not change meanwhile. Rejects with InvalidRecordError for invalid data. */
 export type RunBatchJob = <Job extends BatchJob>(job: Job) => Promise<BatchJobResult<Job>>
 
 export type JobOutcome =
@@ -117,7 +117,7 @@ function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: b
   }
 }
 
-/** Runs a job through `attempt`, and repeats it as a huge job if it exceeds the normal memory limit. */
+/** Runs a job by calling `attempt`. If the job exceeds the normal memory limit, retries it without that limit. */
 export async function completeJob<Job extends BatchJob>(
   job: Job,
   attempt: (job: BatchJob, isHuge: boolean) => Promise<JobOutcome>,

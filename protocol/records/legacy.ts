@@ -50,7 +50,7 @@ export function legacyTimestampType(buffer: Uint8Array, position: number): Legac
   return buffer[position + 17]! & TIMESTAMP_TYPE_FLAG ? 'LogAppendTime' : 'CreateTime'
 }
 
-/** The timestamp of a message, or the greatest one in a wrapper, in ms. -1 for magic 0. */
+/** A message's timestamp in ms; -1 for magic 0. For a compressed wrapper, it is the max inner timestamp. */
 export function legacyMaxTimestamp(buffer: Uint8Array, position: number): number {
   return magic(buffer, position) === 0 ? NO_TIMESTAMP : readInt64(buffer, position + 18)
 }

@@ -1,14 +1,14 @@
 import type { CompressionType } from './compression/compression.js'
 import { zstdInflatedBytesMax } from './compression/zstd.js'
 
-/*
- * How much of one batch the event loop decompresses or compresses in one step. Each limit stands for about 20 ms of the
- * slowest ordinary data. Work above these limits is a job (see jobs.ts).
+/**
+ * Limits on how much of a batch may be compressed or decompressed on the event loop. Each limit corresponds to about 20
+ * ms for the slowest realistic data. Larger work runs as a job (see jobs.ts).
  */
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** The most records in a batch that is checked on the event loop. */
+/** The maximum record count for validating a batch on the event loop. */
 export const RECORDS_ON_LOOP_MAX = 100_000
 
 /**
@@ -26,7 +26,7 @@ const inflating = {
 /** For zstd data of at least this size, the output size is first estimated from the block headers. */
 const ZSTD_MEASURED_BYTES_MIN = 128 * KIB
 
-/** The size up to which the event loop decompresses `buffer[start, end)`; 0 if it does not try. */
+/** The output limit for decompressing `buffer[start, end)` on the event loop; 0 if that should not be tried. */
 export function inflatedOnLoopBytesMax(type: CompressionType, buffer: Uint8Array, start: number, end: number): number {
   const { compressed, inflated } = inflating[type]
   if (end - start > compressed) return 0

@@ -1,7 +1,7 @@
-/*
- * Native packages are optional: each has a fallback. A native package that was built for a newer Node.js can end the
- * whole process while it is loaded, and no `catch` helps. npm may install another version than this package asks for
- * (`overrides`, a shared folder). So the version is checked first, and only tested versions are loaded.
+/**
+ * Loads optional native packages, but only in tested versions. A package built for a newer Node.js can crash the
+ * process while loading, which no `catch` can prevent. The version is checked at run time, because npm may install a
+ * different one than package.json asks for (through `overrides` or a shared folder).
  */
 
 type Require = (id: string) => unknown
@@ -15,7 +15,7 @@ export function requireTested(require: Require, name: string, file: string, test
 
 const fallbacks: string[] = []
 
-/** Remembers that a fallback is used, for the log: packages are loaded before there is a logger. */
+/** Saves a message about a fallback, to be logged later. Packages are loaded before the logger exists. */
 export function noteFallback(what: string, reason: unknown): void {
   const [line] = (reason instanceof Error ? reason.message : String(reason)).split('\n')
   fallbacks.push(`${what}: ${line}`)

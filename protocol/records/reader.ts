@@ -31,7 +31,7 @@ import {
 /** A record as a consumer sees it. Key, value and header values are views of the batch or of its decompressed data. */
 export interface StoredRecord {
   readonly offset: number
-  /** Milliseconds; the time of the append if the batch has LogAppendTime; -1 if there is none. */
+  /** The record's timestamp in ms, or -1 if it has none. With LogAppendTime, it is the append time. */
   readonly timestamp: number
   /** The producer's sequence number, -1 if it has none. */
   readonly sequence: number
@@ -139,8 +139,8 @@ export interface BatchDescription {
 }
 
 /**
- * Describes the batch (of any magic) at `position`. Call `batchSizeAt` before. A compressed message with magic 0 or 1
- * is decompressed for its first offset, to at most `inflatedBytesMax`.
+ * Describes the batch at `position`, for any magic. Call `batchSizeAt` first. A compressed legacy message must be
+ * decompressed to find its first offset; `inflatedBytesMax` limits the decompressed size.
  */
 export function describeBatch(
   buffer: Uint8Array,

@@ -23,7 +23,7 @@ interface CheckedRecord {
   readonly valueLength: number
 }
 
-/** How many records of a batch are named in the response; the others are only counted. */
+/** The maximum number of invalid records listed in a response, per batch. The rest are only counted. */
 const RECORD_ERRORS_MAX = 10_000
 /** How many invalid records are named in the error message. */
 const SHOWN_ERRORS_MAX = 3
@@ -33,14 +33,14 @@ function long(value: number): bigint {
   return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.round(value))
 }
 
-/** The bounds of acceptable timestamps as Kafka prints them. Kafka calculates them with longs, which can overflow. */
+/** Formats the allowed timestamp range exactly as Kafka does, including its 64-bit overflow. */
 function formatBounds(policy: RecordPolicy, nowMs: number): string {
   const from = BigInt.asIntN(64, long(nowMs) - long(policy.timestampBeforeMaxMs))
   const to = BigInt.asIntN(64, long(nowMs) + long(policy.timestampAfterMaxMs))
   return `[${from}, ${to}]`
 }
 
-/** Collects the records of the batch at `position` that its topic does not accept. */
+/** Collects an error for each record in a batch that violates the topic's configs. */
 export class RecordErrors {
   readonly #policy: RecordPolicy
   readonly #context: RecordContext
@@ -85,7 +85,7 @@ export class RecordErrors {
     throw new InvalidRecordError('INVALID_RECORD', text, this.#errors)
   }
 
-  /** Returns why a record is rejected, or null. Unless `isNamed` is set, the text may be empty, to save time. */
+  /** Returns the record's error message, or null if it is valid. The message may be '' if `isNamed` is false. */
   #problemOf(record: CheckedRecord, isNamed: boolean): string | null {
     const { timestampType, timestampBeforeMaxMs, timestampAfterMaxMs, isCompacted } = this.#policy
     const { topicPartition, nowMs } = this.#context
@@ -113,8 +113,8 @@ export class RecordErrors {
 }
 
 /**
- * Checks the records of the batch at `position` one by one; the cursor is before the first. Throws an error that names
- * the records that the topic does not accept. Returns if it accepts all of them.
+ * Checks each record of the batch at `position` against the topic's configs. If any are invalid, throws an error that
+ * lists them. The cursor must be at the first record.
  */
 export function refuseRecords(
   cursor: RecordCursor,

@@ -30,7 +30,7 @@ export interface RecordCursor {
   /** The key's length in bytes; -1 for a null key. */
   keyLength: number
   valueStart: number
-  /** -1 for a null value. */
+  /** The value's length in bytes; -1 for a null value. */
   valueLength: number
   /** The start of the headers, after their count. They end at the next record. */
   headersStart: number

@@ -37,17 +37,14 @@ const noBytes = new Uint8Array(0)
 
 /** The options of a topic that decide which batches it accepts. */
 export interface AppendPolicy {
-  /** `max.message.bytes`: the size of a batch, before and after recompression. */
+  /** `max.message.bytes`: the maximum size of a batch, checked both before and after recompression. */
   readonly messageBytesMax: number
   /** `message.timestamp.type`. */
   readonly timestampType: batch.TimestampType
-  /**
-   * `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`; Long.MAX_VALUE may be any number that
-   * rounds to it.
-   */
+  /** `message.timestamp.before.max.ms` and `message.timestamp.after.max.ms`. Long.MAX_VALUE is rounded to 2^63. */
   readonly timestampBeforeMaxMs: number
   readonly timestampAfterMaxMs: number
-  /** Whether `cleanup.policy` has compact: every record needs a key. */
+  /** Whether `cleanup.policy` includes `compact`, in which case every record needs a key. */
   readonly isCompacted: boolean
   /** `compression.type`: 'producer' keeps the compression of the producer, 'none' decompresses. */
   readonly compression: 'producer' | CompressionType
@@ -57,7 +54,7 @@ export interface AppendPolicy {
   readonly recordBytesMax: number
   /** The size up to which a batch is decompressed at once. A larger one needs `checkInPieces` first. */
   readonly inflatedBytesMax: number
-  /** Whether a batch that takes too long for the event loop causes LargeBatchError, so that a job can check it. */
+  /** Set when validating on the event loop. Expensive batches then throw LargeBatchError and are left to a job. */
   readonly isOnLoop?: boolean
 }
 
@@ -67,7 +64,7 @@ export interface AppendContext {
   readonly topicPartition: string
   /** The broker's clock, in ms. */
   readonly nowMs: number
-  /** False for batches that the broker wrote. They may be control batches, and skip the checks of client headers. */
+  /** Whether a client sent the batch. The broker's own batches skip some checks and may be control batches. */
   readonly isFromClient: boolean
 }
 
@@ -234,7 +231,7 @@ const cursor = recordCursor(noBytes, 0, 0)
 /** A damaged batch above this size is diagnosed on a thread, because finding its first error can take long. */
 const DAMAGED_ON_LOOP_BYTES_MAX = 4096
 
-/** The size up to which the batch may be decompressed now. Throws LargeBatchError if it is known to take too long. */
+/** Returns the decompression limit for a batch. Throws LargeBatchError if it is too big for the event loop. */
 function chooseInflateLimit(buffer: Uint8Array, position: number, policy: AppendPolicy): number {
   if (policy.isOnLoop !== true) return policy.inflatedBytesMax
   const source = compressionTypes[batch.compressionCode(buffer, position)]!
@@ -289,8 +286,8 @@ export interface CheckedRecords {
 }
 
 /**
- * Checks the records of the compressed v2 batch at `position` like `validateRecords`, but with little memory for any
- * decompressed size. Yields after each piece, so that the caller can do other work.
+ * Like `validateRecords` for a compressed v2 batch, but decompresses in pieces to bound memory use. Yields after each
+ * piece, so that the caller can do other work.
  */
 export function* checkInPieces(
   buffer: Uint8Array,
@@ -437,7 +434,7 @@ export function validateBatch(
   }
 }
 
-/** Control batches are never compressed, even if the topic has a compression type. */
+/** Whether this is an uncompressed control batch. Such a batch ignores the topic's compression type. */
 function isUncompressedControl(buffer: Uint8Array, position: number): boolean {
   return batch.isControl(buffer, position) && batch.compressionCode(buffer, position) === 0
 }

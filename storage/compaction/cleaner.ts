@@ -14,7 +14,7 @@ import { OffsetMap } from './offset-map.js'
 
 export interface LogCleanerOptions {
   readonly directory: LogDirectory
-  /** The last stable offset of a log, which limits compaction. */
+  /** Returns a log's last stable offset. Compaction does not go beyond it. */
   readonly lastStableOffsetOf: (log: PartitionLog) => number
   /** Bytes of memory for the keys of one round: `log.cleaner.dedupe.buffer.size`. */
   readonly dedupeBytesMax: number
@@ -38,9 +38,8 @@ export interface CleaningReport {
 }
 
 /**
- * Compacts the logs of one directory whose `cleanup.policy` has compact, one at a time, starting with the greatest
- * dirty ratio. The caller calls `clean` repeatedly: at once after a round that compacted a log, else after
- * `log.cleaner.backoff.ms`.
+ * Compacts one directory's logs, one at a time, highest dirty ratio first. Call `clean` in a loop, and wait
+ * `log.cleaner.backoff.ms` whenever it finds nothing to compact.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions

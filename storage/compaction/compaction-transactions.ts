@@ -50,7 +50,7 @@ export class CompactionTransactions {
   }
 
   #isMarkerDiscardable(buffer: Uint8Array, position: number, producerId: number): boolean {
-    // A control batch without a record was emptied by an earlier round.
+    // The marker is null if an earlier compaction emptied this batch. Such a batch can be discarded.
     const marker = readControlMarker(buffer, position)
     if (marker === null) return true
     if (marker.type === 'COMMIT') return !this.#committed.delete(producerId)

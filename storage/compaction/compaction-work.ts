@@ -14,7 +14,7 @@ import { type LegacyRecord, legacyCompressionType, legacyWrapped, readLegacyReco
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
 import { type RecordCursor, resetCursor } from '#protocol/records/record.js'
 
-/** Estimated CPU times, because the storage layer has no clock. Most of a record's cost is hashing its key. */
+/** The time slice, and estimated CPU costs to count against it. The storage layer has no clock to measure them. */
 const SLICE_MICROS = 5000
 const RECORD_MICROS = 3
 const INFLATED_BYTE_MICROS = 1 / 256
@@ -43,7 +43,7 @@ export class CompactionWork {
     return this.#pause()
   }
 
-  /** Decompresses a batch if necessary, and points the cursor at its records. They stay valid during pauses. */
+  /** Points the cursor at a batch's records, decompressing them if needed. The records survive a `pause`. */
   async open(cursor: RecordCursor, buffer: Buffer, position: number): Promise<void> {
     const type = compressionTypeOf(batch.compressionCode(buffer, position))
     const start = position + batch.BATCH_HEADER_BYTES

@@ -55,12 +55,12 @@ export interface CompactionResult {
   readonly bytesWritten: number
 }
 
-/** A batch of the log is damaged, so it cannot be compacted. The log is unchanged and can be read. */
+/** Thrown if a corrupt batch prevents compaction. The log remains readable. */
 export class UncleanableError extends Error {
   override readonly name = 'UncleanableError'
 }
 
-/** The log was truncated, deleted or closed during compaction. The round has changed nothing. */
+/** Thrown if the log is truncated, deleted or closed during compaction. The unfinished output is discarded. */
 export class CompactionAbortedError extends Error {
   override readonly name = 'CompactionAbortedError'
 }
@@ -83,7 +83,7 @@ export function planCompaction(
   const minLagMs = Math.max(0, config.minCompactionLagMs)
   const young = minLagMs > 0 ? dirty.find(segment => segment.largestTimestamp > nowMs - minLagMs) : undefined
   const bound = Math.min(lastStableOffset, state.active.baseOffset, young?.baseOffset ?? Infinity)
-  // Do not compact a part of a segment.
+  // Round down to a segment boundary, because only whole segments are compacted.
   const firstUncleanable = segments[Math.max(0, state.segmentIndexOf(Math.max(bound, firstDirtyOffset)))]!
   const firstUncleanableOffset = firstUncleanable.baseOffset
   let cleanBytes = 0
@@ -146,7 +146,7 @@ class Compaction {
     }
   }
 
-  /** Adds the keys of the dirty part to the map, as far as it has room. */
+  /** Adds the keys in the log's dirty range to the offset map, until the map is full. */
   async #buildMap(): Promise<void> {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#plan
     const { map } = this.#options

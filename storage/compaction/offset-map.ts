@@ -33,7 +33,7 @@ export class OffsetMap {
     return this.#count
   }
 
-  /** There is no room for another key. */
+  /** Whether the map has no room for another key. */
   get isFull(): boolean {
     return this.#count >= Math.floor(this.#slotsMax * this.#loadFactor)
   }
@@ -86,7 +86,7 @@ export class OffsetMap {
     }
   }
 
-  /** Doubles the memory, in steps of a few milliseconds. No key may be put before the last step. */
+  /** Doubles the capacity, yielding every few milliseconds. Do not call `put` until it has finished. */
   *grow(): Generator<void, void, void> {
     const slots = Math.min(this.#slotsMax, this.#offsets.length * 2)
     const hashes = new Uint32Array(slots * HASH_WORDS)

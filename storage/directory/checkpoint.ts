@@ -1,12 +1,12 @@
 import { type Disk, isMissing } from '../disk.js'
 
 /*
- * The small text files beside the logs. Numbers are decimal, lines end with \n:
+ * The text format of checkpoint files. Numbers are decimal, lines end with \n:
  *
  *   0                       version
- *   2                       lines that follow
- *   topic 0 42              of a checkpoint of offsets: topic, partition, offset
- *   other 3 0               (of leader-epoch-checkpoint: epoch, start offset)
+ *   2                       number of entries
+ *   topic 0 42              entry of an offset checkpoint: topic, partition, offset
+ *   other 3 0               (in leader-epoch-checkpoint: epoch, start offset)
  */
 
 export const recoveryPointCheckpointName = 'recovery-point-offset-checkpoint'
@@ -45,7 +45,7 @@ function formatLines(lines: readonly string[]): Buffer {
   return Buffer.from(`${VERSION}\n${lines.length}\n${lines.map(line => `${line}\n`).join('')}`)
 }
 
-/** Reads offsets by `topic-partition`. A missing file has none. If it is malformed, the Error names file and line. */
+/** Reads offsets, keyed by `topic-partition`. Treats a missing file as empty, and throws if it is malformed. */
 export function readOffsetCheckpoint(disk: Disk, path: string): Map<string, number> {
   const offsets = new Map<string, number>()
   if (!disk.exists(path)) return offsets
@@ -67,7 +67,7 @@ export function formatOffsetCheckpoint(lines: readonly CheckpointLine[]): Buffer
   return formatLines(lines.map(line => `${line.topic} ${line.partition} ${line.offset}`))
 }
 
-/** Reads epochs and their start offsets, in ascending order. A missing file has none. Throws if it is malformed. */
+/** Reads the leader epoch checkpoint. Treats a missing file as empty, and throws if it is malformed. */
 export function readEpochCheckpoint(disk: Disk, path: string): [epoch: number, startOffset: number][] {
   return disk.exists(path) ? parseEpochCheckpoint(path, disk.readFile(path)) : []
 }

@@ -45,7 +45,7 @@ export class DirectoryCheckpoints {
     for (const file of this.#files) file.load(notes)
   }
 
-  /** Finds the names of logs that the previous process deleted shortly before it was killed. */
+  /** Finds checkpoint entries whose logs no longer exist. A crash just after a deletion leaves such entries. */
   findStaleNames(logs: Logs): void {
     for (const file of this.#files) {
       for (const name of file.offsets.keys()) if (!logs.has(name)) this.addStaleName(name)
@@ -57,7 +57,7 @@ export class DirectoryCheckpoints {
     this.#staleNames.set(name, ++this.#deletions)
   }
 
-  /** Removes the lines of a deleted log. Call this before its name is used for a new log. */
+  /** Removes a deleted log's checkpoint entries. Call this before reusing its name for a new log. */
   freeName(name: string, logs: Logs): void {
     if (this.#staleNames.has(name)) this.#removeStaleNames(logs)
   }

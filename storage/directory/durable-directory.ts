@@ -17,9 +17,9 @@ export function absolutePath(path: string, workingDirectory: string, paths: Path
 
 /**
  * Creates a folder and its missing parents, and syncs them. An existing folder is synced too: the process that created
- * it may have crashed before.
+ * it may have crashed before syncing.
  *
- *   a/b/c, if a exists: creates b and c; syncs a/b, which has the name of c, and a, which has the name of b
+ * For example, given `a/b/c` where only `a` exists, it creates `b` and `c` and then syncs their parents, `a/b` and `a`.
  */
 export function makeDurableDirectory(disk: Disk, path: string): void {
   const parents: string[] = []

@@ -34,7 +34,7 @@ export interface LogDirectoryOptions {
   readonly onFailure?: (directory: LogDirectory, error: Error) => void
   /** Called with the path of a malformed file and the reason, after its content was rebuilt from the records. */
   readonly onRestored?: (path: string, why: string) => void
-  /** Records are assumed to be in the page cache until this many bytes were appended after them. Default: 1 GiB. */
+  /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
   readonly recentBytesMax?: number
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
@@ -47,9 +47,9 @@ export interface LogDirectoryOptions {
 
 export interface LoadReport {
   readonly logs: number
-  /** Folders that are not logs, such as `-stray` folders. They are not modified. */
+  /** Reports of logs that needed recovery. */
   readonly recoveries: readonly RecoveryReport[]
-  /** Folders that are not logs, such as `-stray`. They are left alone. */
+  /** Folders that are not logs, such as `-stray` folders. They are not modified. */
   readonly ignored: readonly string[]
   /** Messages about further repairs, such as an ignored checkpoint file. */
   readonly notes: readonly string[]
@@ -62,7 +62,7 @@ const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 /** How many logs are closed at the same time. */
 const CLOSING_MAX = 16
 
-/** Locks the directory and reads its metadata. Throws LogError with the file and the remedy in the message. */
+/** Locks the directory and reads its metadata. On failure, throws a LogError that says how to fix the problem. */
 export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
   const { disk, path } = options
   let lock: Lock | null
@@ -117,7 +117,7 @@ export class LogDirectory {
   #metadataLog: PartitionLog | null = null
   #metaProperties: MetaProperties | null
   #uniqueNames = 0
-  /** All logs are open, so `close` may write the clean-shutdown marker. */
+  /** Whether all logs have been loaded. Only then may `close` write the clean-shutdown marker. */
   #isLoaded = false
   #isClosed = false
   readonly #cleanShutdown: CleanShutdown | null
@@ -170,7 +170,7 @@ export class LogDirectory {
     return this.#metaProperties
   }
 
-  /** Why the directory is offline; null while it works. */
+  /** The error that took the directory offline; null while it is online. */
   get offline(): Error | null {
     return this.#environment.failure
   }
@@ -245,8 +245,8 @@ export class LogDirectory {
   }
 
   /**
-   * Creates the log of a partition, or returns the existing one. Throws INCONSISTENT_TOPIC_ID if that belongs to an
-   * older topic of the same name, and KAFKA_STORAGE_ERROR if a topic whose name differs only in case has the folder.
+   * Creates a partition's log, or returns the existing log. Throws INCONSISTENT_TOPIC_ID if the existing log has
+   * another topic id. Throws KAFKA_STORAGE_ERROR if the folder belongs to a topic whose name differs only in case.
    */
   create(options: CreateLogOptions): PartitionLog {
     const { topic, partition, topicId, isFuture = false } = options
@@ -386,9 +386,9 @@ export class LogDirectory {
   }
 
   /**
-   * Syncs and closes all logs, writes the checkpoint files and finally the clean-shutdown marker with the broker epoch
-   * (-1: unknown), and releases the lock. If not all logs were opened, because the node stopped early, there is no
-   * marker: the next process must check them.
+   * Syncs and closes all logs, writes the checkpoint files, writes the clean-shutdown marker, and releases the lock.
+   * The marker holds `brokerEpoch` (-1 if unknown). It is omitted if loading did not finish, so that the next startup
+   * recovers the remaining logs.
    */
   async close(brokerEpoch: number, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
     if (this.#isClosed) return

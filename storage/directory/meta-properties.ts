@@ -16,7 +16,7 @@ export interface MetaProperties {
   readonly directoryId: string | null
 }
 
-/** Reads the file; null if it does not exist. Throws LogError with file, line and remedy if it is malformed. */
+/** Reads `meta.properties`; null if it does not exist. Throws LogError if it is malformed. */
 export function readMetaProperties(disk: Disk, directoryPath: string): MetaProperties | null {
   const path = `${directoryPath}/${metaPropertiesName}`
   if (!disk.exists(path)) return null

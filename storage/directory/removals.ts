@@ -5,7 +5,7 @@ export interface RemovalHost {
   readonly disk: Disk
   /** The error that took the directory offline; null while it is online. */
   readonly failure: Error | null
-  /** Bytes that this process appended to files that are removed now. */
+  /** The number of bytes that this process appended to files that have since been removed. */
   bytesRemoved: number
   /** Takes the directory offline and returns the error to throw. */
   fail(action: string, cause: unknown): Error
@@ -36,7 +36,7 @@ export class Removals {
   readonly #waiting = new Set<Removal>()
   /** Pending removals, keyed by folder and then by path, so that a folder rename need not scan them all. */
   readonly #byFolder = new Map<string, Map<string, Removal>>()
-  /** Resolves when the removals that have begun are over; null if none runs. */
+  /** Resolves when the removals in progress have finished; null if there are none. */
   #running: Promise<void> | null = null
 
   constructor(host: RemovalHost) {
@@ -44,8 +44,8 @@ export class Removals {
   }
 
   /**
-   * Removes a file, or a folder with its content, at `dueMs` (ms since 1970). `appendedBytes`: bytes that this process
-   * appended to it. `onGone` is called before the removal begins, or when the path is added again.
+   * Schedules the removal of a file or folder for `dueMs` (ms since 1970). `appendedBytes` is how much this process
+   * appended to it. `onGone` is called just before the removal, or when the same path is scheduled again.
    */
   add(path: string, dueMs: number, isFolder: boolean, appendedBytes = 0, onGone?: () => void): void {
     const replaced = this.#at(path)
@@ -94,8 +94,8 @@ export class Removals {
   }
 
   /**
-   * Removes all that is due at `nowMs`, ms since 1970, one at a time and after the removals of earlier calls. Throws
-   * KAFKA_STORAGE_ERROR if the disk fails.
+   * Runs the removals that are due at `nowMs` (ms since 1970), one at a time, after any earlier call has finished.
+   * Throws KAFKA_STORAGE_ERROR if the disk fails.
    */
   async removeDue(nowMs: number): Promise<void> {
     const due = [...this.#waiting].filter(removal => removal.dueMs <= nowMs)

@@ -18,7 +18,7 @@ import type { Syncer } from './syncer.js'
 const GATHERED_PIECES_MAX = 1024
 const GATHERED_BYTES_MAX = 64 * 1024 * 1024
 
-/** Stands for the leader epoch before the first append. It differs from -1, the epoch of old message formats. */
+/** The initial epoch, before any append. It cannot be -1, because legacy batches have that epoch. */
 const NO_EPOCH = -2
 
 /**
@@ -216,7 +216,7 @@ export class Appender {
     return this.#fillInfo(firstOffset, at - start, count, maxTimestamp, options.nowMs)
   }
 
-  /** Adds a batch with assigned offsets to epochs, indexes and producer state. `start` is where its append begins. */
+  /** Adds the batch at `at` to the epochs, indexes and producer state. The append's first batch is at `start`. */
   #note(buffer: Buffer, at: number, start: number): void {
     const state = this.#state
     const segment = state.active
@@ -243,7 +243,7 @@ export class Appender {
   }
 
   #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
-    // Decide now whether the write is queued: responses are built before it, and must know whether to wait.
+    // Decide now whether the write will be queued. Responses are built earlier and must know whether to wait for it.
     if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
     this.#buffers.push(buffer)
     this.#starts.push(start)

@@ -32,7 +32,7 @@ export class EpochHistory {
     )
   }
 
-  /** Call this after `entries` were written to the checkpoint file and synced. */
+  /** Records that `entries` have been written to the checkpoint file and synced. */
   markStored(entries: readonly EpochEntry[]): void {
     this.#stored = entries
   }
@@ -55,8 +55,9 @@ export class EpochHistory {
   }
 
   /**
-   * Adds `epoch` with its start offset, and removes entries that contradict it: `{3@40, 5@80}` and 4 at 70 give `{3@40,
-   * 4@70}`. The latest epoch changes only if it starts earlier. Returns whether anything changed.
+   * Adds `epoch` with its start offset, and removes conflicting entries. For example, adding 4@70 (epoch@offset) to
+   * [3@40, 5@80] gives [3@40, 4@70]. Adding the latest epoch again can only lower its start offset. Returns whether the
+   * history changed.
    */
   assign(epoch: number, startOffset: number): boolean {
     const last = this.#epochs.length - 1

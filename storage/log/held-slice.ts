@@ -3,8 +3,8 @@ import type { PartitionLog } from './log.js'
 import type { ReadLocation } from './log-types.js'
 
 /**
- * A slice of a log that was read in advance. It is used at most once, and only if a read would return the same bytes:
- * the same part of the same segment, which was not truncated since.
+ * A prefetched byte range of a log. It serves at most one read, and only if that read asks for the same range and the
+ * segment has not been truncated since.
  */
 export class HeldSlice {
   readonly #bytesMax: number
@@ -14,7 +14,7 @@ export class HeldSlice {
   #position = 0
   #length = 0
 
-  /** `bytesMax`: the size of the buffer, which is allocated with the first slice. */
+  /** `bytesMax` is the size of the buffer, which is allocated on first use. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
@@ -47,7 +47,7 @@ export class HeldSlice {
     this.#length = length
   }
 
-  /** Copies the located slice into `target` at `at` and forgets it. Returns false if another slice is held. */
+  /** Serves a read from the prefetched bytes and then discards them. Returns false if they do not match the read. */
   take({ segment, position, length }: ReadLocation, target: Buffer, at: number): boolean {
     if (segment === null || segment !== this.#segment || position !== this.#position) return false
     if (length > this.#length || segment.truncations !== this.#truncations) return false

@@ -12,7 +12,7 @@ export interface LogConfig {
   readonly segmentJitterMs: number
   readonly segmentIndexBytes: number
   readonly indexIntervalBytes: number
-  /** -1: keep forever. */
+  /** `retention.ms`; -1 keeps records forever. */
   readonly retentionMs: number
   /** `retention.bytes`; -1 means no limit. */
   readonly retentionBytes: number

@@ -12,7 +12,7 @@ export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
   /** The log directory. */
   readonly path: string
-  /** Records are assumed to be in the page cache until this many bytes were appended after them. */
+  /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
   readonly recentBytesMax: number
   /** The error with which the directory starts offline, if it could not be opened. */
   readonly failure?: Error | null
@@ -40,7 +40,7 @@ export class LogEnvironment {
   readonly pages = new IndexPageCache(INDEX_PAGES_MAX)
   /** A shared buffer for synchronous reads. The next read overwrites it. */
   readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
-  /** Reads headers through `scratch`. Only one reader at a time. */
+  /** A shared cursor that reads batch headers into `scratch`. Only one caller may use it at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
   readonly recentBytesMax: number
   readonly checkpointRecoveryPoints: () => void
@@ -49,7 +49,7 @@ export class LogEnvironment {
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
   readonly setAside: SetAsideStore
-  /** Only two logs sync in the background at a time, so that syncs for which a client waits stay fast. */
+  /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
@@ -122,12 +122,12 @@ export class LogEnvironment {
     return changes <= this.#nameChangesSynced
   }
 
-  /** Call this after a partition folder was created or renamed. Returns the number of the change. */
+  /** Records that a partition folder was created or renamed. Returns the change's sequence number. */
   namesChanged(): number {
     return ++this.#nameChanges
   }
 
-  /** Syncs the directory until the first `changes` creations and renames of folders are durable. */
+  /** Syncs folder creations and renames up to `changes`, a sequence number returned by `namesChanged`. */
   async syncNames(changes = this.#nameChanges): Promise<void> {
     while (this.#nameChangesSynced < changes) await (this.#folderSync ??= this.#syncFolderOnce())
   }
@@ -146,8 +146,8 @@ export class LogEnvironment {
 
   /**
    * Estimates whether data is in the page cache. `mark` is the value of `bytesAppended` when the data was appended, or
-   * -Infinity if an earlier process wrote it. Data counts as cached if less than `recentBytesMax` was appended after
-   * it, or if all appended data that still exists is smaller than that.
+   * -Infinity if an earlier process wrote it. The data counts as cached if either of these is below `recentBytesMax`:
+   * the bytes appended since `mark`, or all bytes that this process has appended and not yet deleted.
    */
   isCached(mark: number): boolean {
     if (mark === -Infinity) return false

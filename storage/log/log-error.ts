@@ -20,7 +20,7 @@ export type LogErrorCode =
   | 'UNEXPECTED_APPEND_OFFSET'
   | 'UNKNOWN_TOPIC_OR_PARTITION'
 
-/** The only error that the methods of a log and of a log directory throw for expected failures. */
+/** The error that logs and log directories throw for all expected failures. */
 export class LogError extends Error {
   override readonly name = 'LogError'
   readonly code: LogErrorCode

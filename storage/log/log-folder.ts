@@ -3,8 +3,8 @@ import { partitionMetadataName } from '../file-names.js'
 import type { LogState } from './log-state.js'
 
 /**
- * Tracks which changes of a log's folder are durable: its own name, the names of its files, and its topic id. All three
- * must be synced before a record counts as flushed, or a restart might not find the record.
+ * Tracks whether a log's folder name, file names and topic id are synced. All three must be synced before a record
+ * counts as flushed, or a restart might not find the record.
  */
 export class LogFolder {
   readonly #log: LogState
@@ -14,7 +14,7 @@ export class LogFolder {
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */
   #nameChanges = 0
   #nameChangesSynced = 0
-  /** The sequence number, within the log directory, of this folder's creation or last rename. */
+  /** The sequence number that the log directory assigned to this folder's creation or last rename. */
   #folderChange = 0
 
   constructor(log: LogState, topicId: string | null) {
@@ -53,12 +53,12 @@ export class LogFolder {
     return this.#nameChanges !== this.#nameChangesSynced
   }
 
-  /** Call this after a file of the folder was created, renamed or removed. */
+  /** Marks the folder as needing a sync. Call this after creating, renaming or removing a file in it. */
   namesChanged(): void {
     this.#nameChanges++
   }
 
-  /** Call this after the folder itself was created or renamed. */
+  /** Marks the folder's own name as unsynced. Call this after creating or renaming the folder. */
   folderChanged(): void {
     this.#folderChange = this.#log.environment.namesChanged()
   }
@@ -72,7 +72,7 @@ export class LogFolder {
     return this.#log.environment.syncNames(this.#folderChange)
   }
 
-  /** Syncs the file names. */
+  /** Syncs the folder, which makes file creations, renames and removals durable. */
   async syncNames(): Promise<void> {
     const changes = this.#nameChanges
     await this.use(path => this.#log.environment.disk.syncDirectoryAsync(path))

@@ -1,12 +1,12 @@
 /*
- * A broker can have two logs of one partition: after a crash at the end of a move, and when a directory returns whose
- * replicas were created again elsewhere. Their records do not tell which one is newer, because the newer one may have
- * been truncated. So a log that succeeds another one has an empty file with a higher generation in its name:
+ * Generation numbers identify the newer of two logs for the same partition. A broker has two logs if it crashes at the
+ * end of a directory move, or if a directory comes back after its replicas were recreated elsewhere. Offsets cannot
+ * decide, because the newer log may have been truncated. So a replacement log gets an empty file with a higher number:
  *
  *   generation-3.copied    the log began as a copy of its predecessor
  *   generation-3.created   it began while its predecessor was missing
  *
- * A name cannot be half written, and the next sync of the log makes it durable. Kafka ignores the file.
+ * The number is in the file name, which is created atomically and synced with the log. Kafka ignores the file.
  */
 import type { PartitionLog } from './log.js'
 

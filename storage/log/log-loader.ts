@@ -100,7 +100,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   return { state, recovery }
 }
 
-/** Reads the log end offset from the last batch. Throws if that offset, which no checksum covers, is impossible. */
+/** Reads the log end offset from the last batch. Throws if it is invalid, since the CRC does not cover offsets. */
 function readEndOffset(active: Segment): number {
   const offset = active.readNextOffset()
   if (active.size === 0 || offset > active.baseOffset) return offset
@@ -314,7 +314,7 @@ function removeStraySnapshots(state: LogState): void {
   state.snapshots.remove(isStray)
 }
 
-/** Runs all steps at once. */
+/** Runs a generator to completion and returns its result. */
 export function runToEnd<T>(steps: Generator<void, T, void>): T {
   for (;;) {
     const step = steps.next()

@@ -27,7 +27,7 @@ export class LogFileRange {
     return segment!.file.sendCached?.(socket, position + from, this.length - from) ?? 0
   }
 
-  /** Returns a copy of some bytes, or null if they are not in the page cache. */
+  /** Reads part of the range into a new buffer. Returns null if the bytes are not in the page cache. */
   readCached(from: number, length: number): Buffer | null {
     this.requireIntact()
     const { segment, position } = this.#location
@@ -36,7 +36,7 @@ export class LogFileRange {
     return segment!.file.readCached?.(target, 0, length, position + from) === length ? target : null
   }
 
-  /** Returns a copy of some bytes, which is read off the event loop. */
+  /** Reads part of the range into a new buffer, off the event loop. */
   async read(from: number, length: number): Promise<Buffer> {
     this.requireIntact()
     const target = Buffer.allocUnsafe(length)

@@ -60,7 +60,7 @@ export class LogState {
   #truncations = 0
   #isModified = false
   #isClosed = false
-  /** Whether the files are as a clean shutdown left them. Without a snapshot, the log then has no producers. */
+  /** Whether the files are unchanged since a clean shutdown. If so, a missing snapshot means no producers. */
   #isClean: boolean
   /** Whether the log is tiered, or was tiered earlier in this process. */
   #wasTiered: boolean
@@ -94,7 +94,7 @@ export class LogState {
     return this.#segments[this.#segments.length - 1]!
   }
 
-  /** Bytes of all segments. */
+  /** The total size of all segments, in bytes. */
   get size(): number {
     return this.#inactiveBytes + this.active.size
   }
@@ -222,7 +222,7 @@ export class LogState {
     return low - 1
   }
 
-  /** Runs `scan`, unless a scan is running already. Then it only waits for that scan, and the caller must retry. */
+  /** Runs `scan`. If another scan is in progress, waits for that one instead, and the caller must retry. */
   scanOnce(scan: () => Promise<void>): Promise<void> {
     return (this.#scanning ??= scan().finally(() => {
       this.#scanning = null

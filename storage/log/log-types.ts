@@ -8,9 +8,9 @@ export type AppendOrigin =
   | 'client'
   /** Fetched from the leader: the batches are appended unchanged. */
   | 'replication'
-  /** A coordinator on this broker: offsets are assigned here, and transaction markers are checked. */
+  /** Written by a coordinator on this broker: the log assigns offsets and checks transaction markers. */
   | 'coordinator'
-  /** The raft leader of the metadata log: offsets are assigned here. */
+  /** Written by the Raft leader of the metadata log: the log assigns offsets. */
   | 'raft'
 
 export interface AppendOptions {
@@ -86,7 +86,7 @@ export interface TimestampOffset {
   readonly leaderEpoch: number
 }
 
-/** One aborted transaction as FetchResponse names it, with the offset of its marker. */
+/** An aborted transaction as listed in a FetchResponse, plus the offset of its marker. */
 export interface AbortedTransaction {
   readonly producerId: number
   readonly firstOffset: number
@@ -125,7 +125,7 @@ export interface RecoveryReport {
   readonly notes: readonly string[]
 }
 
-/** A segment that retention deleted, and the option that required it. */
+/** A segment that retention deleted, and the reason. */
 export interface DeletedSegment {
   readonly baseOffset: number
   readonly bytes: number

@@ -149,7 +149,7 @@ export class PartitionLog {
     return this.state.logEndOffset
   }
 
-  /** All records below this offset are on the device. */
+  /** All records below this offset are synced. */
   get recoveryPoint(): number {
     return this.state.recoveryPoint
   }
@@ -160,7 +160,7 @@ export class PartitionLog {
     return logEndOffset > recoveryPoint && logEndOffset - recoveryPoint >= config.flushMessages
   }
 
-  /** Bytes of all segments. */
+  /** The total size of all segments, in bytes. */
   get size(): number {
     return this.state.size
   }
@@ -197,7 +197,7 @@ export class PartitionLog {
     return this.state.isClosed
   }
 
-  /** When `flush.ms` requires a `sync`, ms since 1970; Infinity if it does not. */
+  /** The time (ms since 1970) at which `flush.ms` requires the next sync; Infinity if none is due. */
   get nextFlushDueMs(): number {
     return this.#syncer.unflushedSinceMs + this.state.config.flushMs
   }
@@ -227,8 +227,8 @@ export class PartitionLog {
   }
 
   /**
-   * Like `append`, but only stages the batches. `writeGathered` writes them and makes them readable, so they must stay
-   * in `buffer` until then. They may be written earlier, when a new segment begins or when too much is gathered.
+   * Like `append`, but only stages the batches. `writeGathered` writes them and makes them readable; `buffer` must not
+   * change until then. A segment roll or a full staging area can trigger the write earlier.
    */
   appendGathered(buffer: Buffer, start: number, end: number, options: AppendOptions): AppendInfo {
     return this.#appender.stage(buffer, start, end, options)
@@ -265,12 +265,12 @@ export class PartitionLog {
     return this.#reader.readIntoAsync(location, target, at)
   }
 
-  /** `locate` and `readInto` with a new buffer; null if there is nothing to read. */
+  /** Reads the batches that `locate` finds into a new buffer. Returns null if there is nothing to read. */
   read(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean): ReadResult | null {
     return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)
   }
 
-  /** Resolves when all earlier appends are on the device. Concurrent calls share one fdatasync. */
+  /** Resolves when all earlier appends are synced. Concurrent calls share one fdatasync. */
   sync(): Promise<void> {
     this.#appender.write()
     return this.#syncer.sync()
@@ -341,7 +341,7 @@ export class PartitionLog {
     return copyOf(this.state, baseOffset)
   }
 
-  /** Reads the epochs and producers at the first local segment, so that a copy can start there. May reject. */
+  /** Reads the leader epochs and producer state at the first local segment, to initialize a copy of this log. */
   localBeginning(): Promise<LocalBeginning> {
     return readLocalBeginning(this.state)
   }
@@ -349,12 +349,12 @@ export class PartitionLog {
   /** Removes all records and restarts the log at `beginning.offset`. Earlier records are in the object store. */
   restartAt(beginning: LocalBeginning, cause: SetAsideCause | null = null): void {
     const { offset } = beginning
-    // Tiering may have been turned off since the beginning was read.
+    // If tiering has been disabled meanwhile, start the log at its first local offset.
     const logStartOffset = this.isTiered ? beginning.logStartOffset : offset
     truncateFullyAndStartAt(this.state, this.#appender, this.#syncer, offset, logStartOffset, beginning, cause)
   }
 
-  /** Truncates the log to `offset`; see truncation.ts. With a `cause`, the records are set aside first. */
+  /** Removes the batch containing `offset` and all later ones. If `cause` is given, sets them aside first. */
   truncateTo(offset: number, cause: SetAsideCause | null = null): void {
     truncateTo(this.state, this.#appender, this.#syncer, offset, cause)
   }

@@ -40,7 +40,7 @@ export class LogReader {
     this.#appender = appender
   }
 
-  /** See PartitionLog.locate. */
+  /** Finds the byte range for a fetch at `offset` and stores it in `into`. Returns false if there is no data. */
   locate(offset: number, maxBytes: number, maxOffset: number, minOneBatch: boolean, into: ReadLocation): boolean {
     if (!this.#locate(offset, maxBytes, maxOffset, minOneBatch, into)) return false
     into.isRecent = this.#isCached(into)

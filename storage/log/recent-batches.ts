@@ -3,7 +3,7 @@ const CAPACITY = 16
 const COLUMNS = 3
 const noRows = new Float64Array(0)
 
-/** Remembers the positions of the newest batches, which most fetches ask for. The first append allocates it. */
+/** Caches the positions of the newest batches, which most fetches ask for. Uses no buffer until an append. */
 export class RecentBatches {
   /** A ring buffer with three numbers per batch: base offset, last offset and position. */
   #rows = noRows

@@ -59,7 +59,7 @@ export class LogRecovery {
   #scannedBytes = 0
   #bytesUntilYield = YIELD_BYTES
 
-  /** `isWhole`: all records were synced, so damage in the middle of the log is an error instead of a torn write. */
+  /** Set `isWhole` if all records were synced. Corruption in mid-log is then an error, not a torn write. */
   constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
     this.#nowMs = nowMs
     this.#state = state
@@ -70,7 +70,7 @@ export class LogRecovery {
 
   *run(): Generator<void, RecoveryReport | null, void> {
     const state = this.#state
-    // Include the segment that ends at the recovery point: its indexes may not be on the device.
+    // Include the segment that ends at the recovery point, because its indexes may not be synced.
     const first = Math.max(0, state.segmentIndexOf(this.#recoveryPoint - 1))
     state.forgetProducers()
     state.markUnsynced()
@@ -248,7 +248,7 @@ export class LogRecovery {
     }
   }
 
-  /** Returns the position of a batch that is certainly on the device. Checking starts there. */
+  /** Returns the position where recovery starts: the last indexed batch below the recovery point, or 0. */
   #trustedPosition(segment: Segment): number {
     const index = segment.offsetIndex
     index.file.truncate(index.countValid(this.#recoveryPoint, segment.size))
@@ -281,7 +281,7 @@ export class LogRecovery {
     }
   }
 
-  /** Computes the greatest timestamp. The time index may have lost more entries than the offset index. */
+  /** Computes the max timestamp by scanning past the last time index entry, since a crash may have lost entries. */
   #findMaxTimestamp(segment: Segment, end: number): void {
     const times = segment.timeIndex
     const last = times.count - 1
@@ -325,7 +325,7 @@ export class LogRecovery {
   #setAside(index: number, { position, reason }: Damage): void {
     const state = this.#state
     const { size, file } = state.segments[index]!
-    // A segment that Kafka has preallocated (`log.preallocate`) ends with up to a gigabyte of zeros.
+    // A tail too long to search is accepted if it ends in zeros, as in a segment that Kafka has preallocated.
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint

@@ -85,7 +85,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
     const timeOf = (segment: Segment): number =>
-      // If a tiered segment has a future timestamp, use the file's time. Otherwise it would stay on the disk.
+      // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
       tiering !== null && segment.largestTimestamp > nowMs ? segment.modifiedMs : segment.largestTimestamp
     if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, segment => nowMs - timeOf(segment) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
@@ -102,7 +102,8 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
   const first = state.segments[count]!.baseOffset
   if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
   expectCopied(state, state.segments[count]!)
-  // Checkpoint the start offset first. These segments may not be remote, so an older start would leave a gap.
+  // Checkpoint a tiered log's new start offset before deleting. These segments may never have been uploaded, so
+  // restarting with the old start offset would leave a gap in the log.
   const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
   if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
   const removed = state.spliceSegments(0, count)

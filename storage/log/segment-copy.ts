@@ -7,13 +7,13 @@ import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { ClosedSegment, LocalBeginning, SegmentCopy, SegmentIndexes } from './tiering-types.js'
 
-/** The largest unit of the page cache. The kernel evicts a unit only if the given range covers all of it. */
+/** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024
 
 /** Lists the inactive segments, starting with the segment that contains `fromOffset`. */
 export function closedSegments(state: LogState, fromOffset: number): ClosedSegment[] {
   const { segments, environment } = state
-  // Reading the timestamps of a closed log would open its files again.
+  // Return nothing for a closed log, because reading its timestamps would reopen its files.
   if (state.isClosed) return []
   const first = Math.max(0, state.segmentIndexOf(fromOffset))
   return environment.guarded(`reading ${state.place.path}`, () =>
@@ -69,7 +69,7 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
   }
 }
 
-/** Whether the segment is on the device and has left the page cache. */
+/** Whether the segment is synced and no longer in the page cache. */
 async function isColdSegment(source: GuardedSegment): Promise<boolean> {
   const { segment } = source
   if (segment.size === 0 || segment.syncedSize < segment.size) return false
@@ -128,7 +128,7 @@ function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
   return (
     offsetIndex.length % 8 === 0 &&
     timeIndex.length % 12 === 0 &&
-    // Treat an empty time index as damaged. It is valid only without timestamps, and a rebuild does no harm.
+    // Treat an empty time index as damaged. It is valid if no record has a timestamp, but a rebuild is harmless.
     timeIndex.length > 0 &&
     ascends(offsetIndex, 8, 0, readInt32, offsets) &&
     ascends(offsetIndex, 8, 4, readInt32, size) &&
@@ -166,7 +166,7 @@ class GuardedSegment {
     }
   }
 
-  /** Runs synchronous code that may throw ColdRead. */
+  /** Runs `read`, retrying after each ColdRead once the missing data is loaded. */
   lookUp<T>(read: () => T): Promise<T> {
     return this.run(() =>
       this.#state.environment.io.read(() => {

@@ -21,7 +21,7 @@ export class Syncer {
   #waiting: Waiting | null = null
   /** What the pending background sync must cover. If another sync starts first, it takes over this work. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
-  /** The running round syncs up to this offset. */
+  /** The offset up to which the sync in progress will make the log durable. */
   #target = 0
   #unflushedSinceMs = Infinity
 
@@ -66,8 +66,8 @@ export class Syncer {
   }
 
   /**
-   * Syncs the active segment at once, for callers that cannot allow appends in between. Returns false, without syncing,
-   * if other files need a sync too.
+   * Syncs the active segment synchronously, so that no append can intervene. If other files also need a sync, does
+   * nothing and returns false.
    */
   syncRest(): boolean {
     const state = this.#state
@@ -129,7 +129,7 @@ export class Syncer {
     if (state.environment.failure !== null) throw state.environment.offlineError()
     if (state.isClosed) throw state.closedError()
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
-    // Start with the segment of the last synced record: its batches are on the device, but its indexes may not be.
+    // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
     const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
     const active = state.active
     const segments = state.segments

@@ -11,7 +11,7 @@ import type { EpochEntry } from './epoch-history.js'
 export interface LogTiering {
   readonly localRetentionMs: number
   readonly localRetentionBytes: number
-  /** How far copying may lag, in time and bytes. If either is 0, segments are copied at once; -1 is no limit. */
+  /** How far uploads may lag, in time and in bytes. 0 in either field uploads immediately; -1 means no limit. */
   readonly copyLagMs: number
   readonly copyLagBytes: number
   /** `remote.log.copy.disable`. */
@@ -28,7 +28,7 @@ export interface ClosedSegment {
   readonly largestTimestamp: number
 }
 
-/** The files next to a segment, in Kafka's formats. */
+/** The indexes and state files that are uploaded with a segment, in Kafka's formats. */
 export interface SegmentIndexes {
   readonly offsetIndex: Buffer
   readonly timeIndex: Buffer
@@ -40,13 +40,13 @@ export interface SegmentIndexes {
   readonly transactionIndex: Buffer | null
 }
 
-/** The state with which a log starts at `offset` if all earlier records are only in the object store. */
+/** The initial state of a log whose local data starts at `offset`, with earlier records in the object store. */
 export interface LocalBeginning {
   readonly offset: number
   readonly logStartOffset: number
   /** The leader epochs. Entries that start at `offset` or later are ignored. */
   readonly epochs: readonly EpochEntry[]
-  /** The producers at `offset`, as in a snapshot file. */
+  /** The producer state at `offset`, in the snapshot file format. */
   readonly producerSnapshot: Buffer
 }
 

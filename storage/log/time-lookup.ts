@@ -61,7 +61,7 @@ export function offsetOfMaxTimestamp(state: LogState, runJob?: RunBatchJob): Pro
   })
 }
 
-/** Finds the first record that matches `wanted`. Reads only batches from `position` on that `isBatch` accepts. */
+/** Finds the first record that matches `wanted`, starting at `position`. Skips batches that `isBatch` rejects. */
 async function findRecord(
   state: LogState,
   segment: Segment,
@@ -90,7 +90,7 @@ async function findRecord(
   return null
 }
 
-/** Searches the start of a batch on the event loop, and leaves a longer search to a job. */
+/** Searches a batch by timestamp. Starts on the event loop, and switches to `runJob` if the search gets long. */
 export async function findInBatch(
   bytes: Buffer,
   query: TimestampQuery,
@@ -111,7 +111,7 @@ export async function findInBatch(
 async function guarded<T>(state: LogState, run: () => Promise<T | null>): Promise<T | null> {
   if (state.environment.failure !== null) throw state.environment.offlineError()
   try {
-    // Repeat the search if retention or compaction removed a segment meanwhile: it may have missed the match.
+    // Retry if retention or compaction removed a segment meanwhile, because the search may have missed the match.
     for (let attempt = 1; ; attempt++) {
       const segments = [...state.segments]
       const found = await run().catch(error => (isMissing(error) ? null : Promise.reject(error)))

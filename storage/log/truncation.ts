@@ -70,8 +70,8 @@ export function truncateTo(
 }
 
 /**
- * Removes all batches and continues the log at `offset`. The epochs and the producers of `history` are on the device
- * before the new segment exists, so a crash leaves either all of them or an empty log at the old start offset.
+ * Removes all batches and restarts the log at `offset`. The epochs and producer state in `history` are synced before
+ * the new segment is created. So a crash leaves either the complete new state, or an empty log at the old start offset.
  */
 export function truncateFullyAndStartAt(
   state: LogState,
@@ -85,7 +85,7 @@ export function truncateFullyAndStartAt(
   expectOrderedBounds(state, logStartOffset, offset)
   appender.write()
   const createdMs = state.active.createdMs
-  // Load the epochs while the segments exist, because a malformed file is rebuilt from them.
+  // Load the epochs before deleting the segments, which are needed to rebuild a malformed epoch file.
   const { epochs } = state
   state.environment.guarded(`truncating ${state.place.path}`, () => {
     lowerCheckpoints(state, syncer, offset)
@@ -106,7 +106,7 @@ export function truncateFullyAndStartAt(
     state.logStartOffset = logStartOffset
     state.highestRemoteOffset = logStartOffset < offset && state.isTiered ? offset - 1 : -1
     if (epochs.isDirty) state.epochFile.write()
-    // Sync the folder: a log without segments would start at offset 0.
+    // Sync the folder. If a crash lost the new segment, the log would restart at offset 0.
     state.environment.disk.syncDirectory(state.place.path)
   })
   finishTruncation(state, appender)

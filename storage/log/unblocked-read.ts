@@ -1,4 +1,4 @@
-/** Reads that never make the event loop wait for the device. They cost no promise while their data is cached. */
+/** Log reads that never block the event loop on the disk. They return synchronously if the data is cached. */
 import { ColdRead } from '../directory-io.js'
 import type { PartitionLog } from './log.js'
 import type { ReadResult } from './log-types.js'

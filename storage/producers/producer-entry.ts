@@ -1,6 +1,6 @@
 import { NO_SEQUENCE } from '#protocol/records/batch.js'
 
-/** How many batches of a producer are kept to recognize duplicates: as many as it may have in flight. */
+/** How many recent batches are kept per producer to detect duplicates. It matches the in-flight limit. */
 const BATCHES_MAX = 5
 const COLUMNS = 4
 
@@ -9,7 +9,7 @@ export class ProducerEntry {
   readonly producerId: number
   epoch = -1
   coordinatorEpoch = -1
-  /** The timestamp of its last batch or marker, in ms. */
+  /** The timestamp of the producer's last batch or marker, in ms. */
   lastTimestamp = -1
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1

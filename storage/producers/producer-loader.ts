@@ -17,14 +17,14 @@ const RECALLED_BYTES_MIN = 256 * 1024
 const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 
 /**
- * Loads the state of a log's producers at `endOffset`: from the newest snapshot that is not above it, and from the
- * batches after that. `isClean`: the files are as a clean shutdown left them.
+ * Loads the producer state at `endOffset`: reads the newest snapshot at or below that offset, then replays the later
+ * batches. `isClean` says whether the files are unchanged since a clean shutdown.
  *
  *   batches   ... [recalled ]|[replayed        ]|
  *                      snapshot            endOffset
  */
 export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
-  // The batches of the metadata log have no producer, so its truncations need no replay.
+  // Skip the replay for the metadata log, whose batches have no producer ids.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
   const state = log.snapshots.load(endOffset)
   if (state !== null) {

@@ -94,8 +94,8 @@ export class ProducerState {
   }
 
   /**
-   * Returns null if the producer has an open transaction in this log, which needs no verification. Otherwise returns
-   * the guard that the append needs. Throws LogError INVALID_PRODUCER_EPOCH.
+   * Starts verifying a transaction and returns the guard to append with. Returns null if the transaction is already
+   * open in this log and so needs no verification. Throws LogError INVALID_PRODUCER_EPOCH.
    */
   beginVerification(request: VerificationRequest): VerificationGuard | null {
     const { producerId, producerEpoch } = request
@@ -248,7 +248,7 @@ function checkEpoch(entry: ProducerEntry, epoch: number): void {
   throw new LogError('INVALID_PRODUCER_EPOCH', text)
 }
 
-/** Whether the producer has an open transaction in this epoch. A transaction of an earlier epoch may have ended. */
+/** Whether the producer has an open transaction in this epoch. Transactions of earlier epochs do not count. */
 function isOpen(entry: ProducerEntry | undefined, producerEpoch: number): boolean {
   return entry !== undefined && entry.transactionStart >= 0 && entry.epoch === producerEpoch
 }

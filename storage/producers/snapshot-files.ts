@@ -3,7 +3,7 @@ import type { LogState } from '../log/log-state.js'
 import type { ProducerState } from './producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
 
-/** The producer snapshots of one log. A new snapshot is first unsynced, then part of a running sync, then durable. */
+/** Manages a log's producer snapshot files, and tracks which of them are synced. */
 export class SnapshotFiles {
   readonly #log: LogState
   /** The offsets of all snapshot files, strictly ascending. */
@@ -81,7 +81,7 @@ export class SnapshotFiles {
     return this.#log.pathOf(offsetName(offset) + snapshotSuffix)
   }
 
-  /** Writes the current producer state as the snapshot of `offset`, unless that exists. Does not sync it. */
+  /** Writes a snapshot of the current producer state at `offset`, unless one exists. Does not sync it. */
   take(offset: number): void {
     const last = this.newest ?? this.#log.logStartOffset
     if (offset <= last) return
@@ -110,7 +110,7 @@ export class SnapshotFiles {
   discard(isObsolete: (offset: number) => boolean, nowMs: number): boolean {
     const { disk, removals } = this.#log.environment
     return this.#drop(isObsolete, path => {
-      // The file may have been removed by hand.
+      // Tolerate a missing file, which an operator may have deleted.
       if (!disk.exists(path)) return
       disk.rename(path, path + deletedSuffix)
       removals.add(path + deletedSuffix, nowMs + this.#log.config.fileDeleteDelayMs, false)

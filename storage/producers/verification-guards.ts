@@ -28,8 +28,8 @@ export class VerificationGuard {
   readonly addsPartition: boolean
   producerEpoch: number
   /**
-   * The lowest sequence that waits for verification. Later batches must not be appended before it, because its retry
-   * would then be rejected as out of order.
+   * The lowest sequence awaiting verification. No later batch may be appended first, or a retry of this sequence would
+   * be rejected as out of order.
    */
   lowestSequence: number
 
@@ -41,7 +41,7 @@ export class VerificationGuard {
     this.lowestSequence = request.baseSequence
   }
 
-  /** Adds another batch of the producer that waits for the same verification. */
+  /** Extends this guard to another batch from the same producer, tracking the newest epoch's lowest sequence. */
   include(producerEpoch: number, baseSequence: number): void {
     if (producerEpoch > this.producerEpoch) {
       this.producerEpoch = producerEpoch

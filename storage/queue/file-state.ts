@@ -6,20 +6,20 @@ import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
 
-/** Appended bytes that are in the queue. A truncation lowers `length`, but the operation still writes all bytes. */
+/** The data of one queued append. A later truncation lowers `length`, but all of `bytes` is still written. */
 interface Piece {
   readonly position: number
   readonly bytes: Buffer
-  /** The pooled buffer that contains `bytes`; null if they have their own memory. */
+  /** The pooled buffer that backs `bytes`; null if `bytes` was allocated separately. */
   readonly borrowed: Buffer | null
   length: number
 }
 
-/** One system call writes at most this many pieces. */
+/** The maximum number of queued buffers that one system call writes. */
 const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
-/** A fast directory writes a backlog of up to this size on the event loop, to get back to inline appends. */
+/** The largest backlog that is written on the event loop to empty the queue, once the device is fast again. */
 const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /**
@@ -201,8 +201,8 @@ export class FileState {
         throw Object.assign(new Error(text), { code: 'EIO' })
       }
       const chunks = pieces.map(({ bytes }) => bytes)
-      // Under steady load, new appends would arrive during each write on a thread, and the lane would never be empty
-      // again. So a fast directory catches up on the event loop, after which appends are inline.
+      // If the device is fast, write a small backlog on the event loop, so that later appends can bypass the queue.
+      // Under steady load the queue would otherwise never empty, as new appends arrive during each asynchronous write.
       const last = pieces[pieces.length - 1]!
       const isSmall = last.position + last.bytes.length - file.size <= CATCH_UP_BYTES_MAX
       if (!this.#context.isFast || !isSmall || this.#lane.length > 1) return threads.append(file, chunks)

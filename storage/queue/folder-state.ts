@@ -28,7 +28,7 @@ export class FolderState {
   readonly stored: StoredName
   readonly lane: FolderLane
   readonly #rules: FolderRules
-  /** The entries by name. An unused file is only a string, to save memory with a million files. */
+  /** The folder's entries by name. To save memory, a file is stored as just its name until it is first used. */
   #entries: Map<string, FolderEntry | string> | null
 
   constructor(rules: FolderRules, parent: StoredName | null, name: string, isStored: boolean) {

@@ -120,7 +120,7 @@ class WaiterQueue {
   }
 
   delete(waiter: Waiter): boolean {
-    // Drop the iterator: until it advances, it keeps all earlier hash tables of the Set in memory.
+    // Drop the iterator to avoid a leak: an idle iterator keeps the Set's old internal tables alive.
     this.#head = null
     return this.#waiters.delete(waiter)
   }

@@ -17,7 +17,7 @@ export interface QueueContext {
   readonly wallTime: () => number
   /** Whether reads must throw ColdRead instead of blocking on the disk. */
   readonly mustNotWait: boolean
-  /** Appends may run on the event loop. */
+  /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean
   /** Reports the start and end time of an append that ran on the event loop. */
   onInlineAppend(startedAt: number, endedAt: number): void

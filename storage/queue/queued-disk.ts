@@ -267,7 +267,7 @@ export class QueuedDisk implements Disk {
     await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
   }
 
-  /** Queues operations that must be durable before any later change. In the root, they are a barrier for all logs. */
+  /** Queues operations that must be durable before later changes. In the root folder, all logs wait for them. */
   #durably(folder: FolderState, add: () => void): void {
     if (folder === this.root) this.#context.queue.barrier(folder.lane, add)
     else add()

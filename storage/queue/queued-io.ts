@@ -31,7 +31,7 @@ const metadataThreads = { write: 1, read: 1, sync: 2 }
 
 /** An append on the event loop that takes this long marks the directory as slow. */
 const SLOW_APPEND_MS = 50
-/** Appends are queued while a probe has been running for this long. */
+/** Once a latency probe has been running for this long, appends go through the queue. */
 const LATE_PROBE_MS = 25
 /** How many calls of `read` may be loading at once. More would evict each other's blocks from the cache. */
 const READERS_MAX = 32
@@ -64,9 +64,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #root: ThreadShares
   readonly #prober: ThreadShare
   readonly #readers = new Limiter(READERS_MAX)
-  /** Readers of the metadata log do not wait behind those of partitions. */
+  /** A separate limit for metadata log reads, so that they do not queue behind partition reads. */
   readonly #metadataReaders = new Limiter(METADATA_READERS_MAX)
-  /** Background jobs may take long on a healthy device, so their times are not reported. */
+  /** Runs background jobs one at a time. Their latency is not reported, as they can be slow on a healthy disk. */
   readonly #background = new Limiter(1)
   readonly #metadataPath: string
   #probe: Promise<void> | null = null
@@ -137,7 +137,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     // Skip the checks below during a segment sync, which delays other syncs and probes even on a fast device.
     if (this.#data.sync.size > 0) return true
     if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
-    // Queue appends as soon as a probe is late, before `isSlow` is set. A false alarm costs little.
+    // Start queuing appends as soon as a latency probe is overdue, even before `isSlow` is set. False alarms are cheap.
     const { busySince } = this.#prober
     return busySince === Infinity || this.now() - busySince < LATE_PROBE_MS
   }

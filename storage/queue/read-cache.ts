@@ -9,8 +9,8 @@ export interface Block {
 const BYTES_MAX = 4 * 1024 * 1024
 
 /**
- * Holds what was loaded after a ColdRead, so that the next attempt finds it whatever the page cache does. The oldest
- * blocks leave first. The newest block always stays, even if it is larger than the limit.
+ * Caches the blocks loaded after a ColdRead, so that the retry finds them even if the page cache drops them. Evicts the
+ * oldest blocks first. The newest block is always kept, even if it exceeds the size limit.
  */
 export class ReadCache {
   readonly #blocks = new Set<Block>()

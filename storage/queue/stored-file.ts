@@ -5,7 +5,7 @@ import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
 import type { FolderLane } from './write-queue.js'
 
-/** A cold read loads at least this much. A scan doubles it with each load, up to the maximum. */
+/** Size limits of the block loaded after a cache miss. During a sequential scan, the size doubles each time. */
 const BLOCK_BYTES_MIN = 16 * 1024
 const BLOCK_BYTES_MAX = 1024 * 1024
 const PAGE_BYTES = 4096
@@ -18,7 +18,7 @@ const RECENT_MS = 5000
 /** The part of a queued file that is already written. It owns the descriptor, and offers reads that do not block. */
 export class StoredFile {
   readonly name: StoredName
-  /** The number of written bytes that no queued truncation will remove; -1 until the file was measured. */
+  /** The size of the written data, less any queued truncation; -1 until the size has been read from the disk. */
   size: number
   /** The modification time, ms since 1970; NaN if it is unknown. */
   modifiedMs = Number.NaN
@@ -35,7 +35,10 @@ export class StoredFile {
   #users = 0
   #blocks: Block[] | null = null
   #truncations = 0
-  /** The start time and position of the latest period of appends. Bytes from `#recentFrom` on count as recent. */
+  /**
+   * Appends are grouped into periods of `RECENT_MS`. The current period began at time `#periodAt` and file position
+   * `#periodFrom`. Bytes from position `#recentFrom` on are recent enough to be assumed cached.
+   */
   #periodAt = -Infinity
   #periodFrom = 0
   #recentFrom = 0
@@ -83,7 +86,7 @@ export class StoredFile {
     if (file.size > 0) await threads.truncate(file, 0)
   }
 
-  /** Opens the file if necessary, and calls `use`. The caller must run in a ThreadShare and have called `hold`. */
+  /** Calls `use` with the file, opening it if needed. Call `hold` first, and run this inside a ThreadShare. */
   async use<T>(use: (file: File) => Promise<T>): Promise<T> {
     let { file } = this
     while (file === null) {
@@ -98,7 +101,7 @@ export class StoredFile {
       const { threads } = this.#context
       const open = (path: string) => threads.open(path).catch(error => threads.open(path, this.#optionsAfter(error)))
       const file = await this.name.use(open, this.#close)
-      // A blocking read may have opened the file in the meantime.
+      // Close this handle if a synchronous read has already opened the file meanwhile.
       if (this.#file === null) this.#file = file
       else this.#close(file)
       return file
@@ -180,7 +183,7 @@ export class StoredFile {
     this.modifiedMs = status.modifiedMs
   }
 
-  /** Reads bytes below `size`. May throw ColdRead. */
+  /** Reads from the written part of the file. May throw ColdRead. */
   read(target: Uint8Array, offset: number, length: number, position: number): number {
     if (this.#context.mustNotWait) {
       if (this.readCached(target, offset, length, position) === length) return length
@@ -190,7 +193,7 @@ export class StoredFile {
     return this.openNow().readInto(target, offset, length, position)
   }
 
-  /** Reads bytes below `size` as far as that does not wait for the device. */
+  /** Reads from the written part of the file, stopping at the first uncached byte. */
   readCached(target: Uint8Array, offset: number, length: number, position: number): number {
     if (this.#copyBlock(target, offset, length, position)) return length
     const { file } = this
@@ -200,7 +203,7 @@ export class StoredFile {
     return this.#isRecent(position) ? file.readInto(target, offset, length, position) : 0
   }
 
-  /** Whether `readCached` would read all of these bytes below `size`. */
+  /** Whether `readCached` would return this whole range. The range must be in the written part of the file. */
   isCached(position: number, length: number): boolean {
     if (length <= 0 || this.#blockWith(position, length) !== undefined) return true
     const { file } = this
@@ -211,7 +214,7 @@ export class StoredFile {
     return position >= this.#recentFrom && this.#context.now() - this.#periodAt < 2 * RECENT_MS
   }
 
-  /** Reads bytes below `size` off the event loop. */
+  /** Reads from the written part of the file, off the event loop. */
   async readAsync(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     this.hold()
     try {

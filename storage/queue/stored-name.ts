@@ -56,7 +56,7 @@ export class StoredName {
     this.#moves++
   }
 
-  /** Calls `use` with the path, on the event loop. */
+  /** Calls `use` synchronously with the on-disk path. During a rename, falls back to the new path on ENOENT. */
   useNow<T>(use: (path: string) => T): T {
     try {
       return use(this.path)

@@ -49,18 +49,17 @@ const SHORT_LANE_MAX = 3
 const done = Promise.resolve()
 
 /**
- * The changes of one log directory that have not reached the system yet. Each folder has a lane, and lanes run side by
- * side. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated:
+ * The pending disk operations of one log directory. Each folder has its own FIFO queue, called a lane, and lanes run
+ * concurrently. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated:
  *
  *   orders-0   append append |          | truncate append
  *   orders-1   append        |          | append
  *   root                     | replace  |
  *
- * After the first failure no operation starts any more, so a file never has a gap, and every caller that waits gets the
- * error.
+ * The first failure stops the queue, so that no file gets a gap. All waiting callers receive the error.
  */
 export class WriteQueue {
-  /** Operations that wait or run, and the bytes that they hold. */
+  /** The number of queued and running operations, and the total size of their data. */
   operations = 0
   bytes = 0
   /** The error that stopped the queue; null while the queue is running. */
@@ -93,7 +92,7 @@ export class WriteQueue {
     return lane.first === null && (this.#barrier === null || lane.isIndependent) && this.failure === null
   }
 
-  /** Adds an operation that holds `bytes` of memory. Throws the failure of the queue. */
+  /** Queues an operation that holds `bytes` of memory. Throws if the queue has failed. */
   add(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
     if (this.failure !== null) throw this.failure
     if (this.#owesBarrier(lane)) {
@@ -120,7 +119,7 @@ export class WriteQueue {
     this.add(lane, { kind: 'wait', run: () => written })
   }
 
-  /** The operations that `add` puts on `lane` run after all earlier operations, and before all later ones. */
+  /** Queues a barrier. Operations that the `add` callback queues run after all earlier and before all later ones. */
   barrier(lane: FolderLane, add: () => void): void {
     const earlier = this.whenAllWritten()
     this.add(lane, { kind: 'wait', run: () => earlier })
@@ -181,7 +180,7 @@ export class WriteQueue {
 
   async #drain(lane: FolderLane): Promise<void> {
     try {
-      // The caller finishes its own bookkeeping before the first operation starts.
+      // Yield once, so that the caller can finish updating its state before the first operation starts.
       await done
       for (let entry = lane.first; entry !== null; entry = lane.first) {
         await this.#run(lane, entry)

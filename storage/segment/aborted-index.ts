@@ -82,7 +82,7 @@ export class AbortedIndex {
     return this.#open().size
   }
 
-  /** Reads the file off the event loop. `size` must have been read before. */
+  /** Reads the file off the event loop. Access `size` before calling this. */
   async readAll(): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(this.size)
     const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)

@@ -21,8 +21,8 @@ export const HEADER_BYTES_MAX = BATCH_HEADER_BYTES
 const BATCH_BYTES_MIN = LOG_OVERHEAD_BYTES + 14
 
 /**
- * The size of the batch whose header is at `position` of `buffer`; 0 if no complete batch can start there. `left`:
- * bytes from there to the end of the file.
+ * Returns the size of the batch at `position` in `buffer`; 0 if it is invalid or incomplete. `left` is the number of
+ * bytes from the start of the batch to the end of the file.
  */
 export function completeSizeAt(buffer: Uint8Array, position: number, left: number): number {
   if (left < BATCH_BYTES_MIN) return 0
@@ -33,7 +33,7 @@ export function completeSizeAt(buffer: Uint8Array, position: number, left: numbe
   return version === 0 || version === 1 ? size : 0
 }
 
-/** The offset of the first record. For a compressed old message it is that of the last record. */
+/** Returns a batch's first offset. For a compressed legacy message, returns the last offset instead. */
 export const baseOffsetAt = baseOffset
 
 export function lastOffsetAt(buffer: Uint8Array, position: number): number {

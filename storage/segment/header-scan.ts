@@ -1,7 +1,7 @@
 import type { File } from '../disk.js'
 import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
 
-/** The first read is small, because many scans end at once. Each further read doubles, up to the maximum. */
+/** Read sizes start small, because many scans stop early, and double with each read up to the maximum. */
 const CHUNK_BYTES_MIN = 8192
 const CHUNK_BYTES_MAX = 128 * 1024
 /** A batch of up to this size is always completely in the buffer. */
@@ -25,9 +25,9 @@ export interface ScannedBatch {
 }
 
 /**
- * Like HeaderCursor, but reads off the event loop. Calls `visit` for each batch from `position` on, until it returns
- * false or a batch is damaged. Resolves with the position at which the scan has ended, or with -1 if the segment was
- * truncated or removed in the meantime, or `isOver` returned true. Rejects with a disk error.
+ * Scans batch headers off the event loop, starting at `position`. Calls `visit` for each batch, and stops when `visit`
+ * returns false or a batch is corrupt. Resolves with the position reached. Resolves with -1 if the segment was
+ * truncated or removed meanwhile, or if `isOver` returned true. Rejects with a disk error.
  */
 export async function scanHeaders(
   segment: ScannedSegment,

@@ -15,9 +15,8 @@ const PENDING_MAX = 512
 const PENDING_FIRST = 8
 
 /**
- * A file of entries of equal size. New entries are kept in memory and written in groups: after a crash, recovery
- * rebuilds them from the batches. Zeros at the end are ignored: Kafka allocates index files in advance and leaves them
- * when it is killed.
+ * A file of fixed-size entries. New entries are buffered in memory; if a crash loses them, recovery rebuilds them.
+ * Trailing zeros are ignored, because Kafka preallocates index files and does not trim them if it is killed.
  *
  * ```
  * stored entries (file, read by pages) | pending entries (memory)
@@ -75,7 +74,7 @@ export class IndexFile {
     return readInt64(this.#pageOf(index), (index - this.pageStart) * this.entryBytes + field)
   }
 
-  /** Returns the page with a stored entry, and sets `pageStart` and `pageEnd`. Valid until the next call. */
+  /** Returns the page that holds entry `index`, valid until the next call. Sets `pageStart` and `pageEnd`. */
   #pageOf(index: number): Buffer {
     const number = Math.floor(index / this.#pageEntries)
     const start = number * this.#pageEntries
@@ -147,7 +146,7 @@ export class IndexFile {
     return this.#open().sync()
   }
 
-  /** Marks the file as unsynced. A process that was killed wrote it, so its content may be only in the page cache. */
+  /** Marks the file as needing a sync. After an unclean shutdown, its content may be only in the page cache. */
   markUnsynced(): void {
     this.#isDirty = true
   }

@@ -1,12 +1,12 @@
-/** The range of cache keys for each owner. No index file has this many pages. */
+/** The number of cache keys reserved per index file. No index file has this many pages. */
 const PAGES_PER_OWNER = 0x40_0000
 
 /** Fills `target` with the file's bytes from `position` on. */
 export type PageReader = (target: Buffer, position: number) => void
 
 /**
- * Caches the last read index pages of all logs in a directory. Sequential readers use the same page for hundreds of
- * batches, and idle logs need no memory.
+ * A cache of recently read index pages, shared by all logs in a directory. A sequential reader reuses one page for
+ * hundreds of batches, and idle logs use no memory.
  */
 export class IndexPageCache {
   readonly #pagesMax: number

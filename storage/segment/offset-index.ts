@@ -52,7 +52,7 @@ export class OffsetIndex {
     let low = 0
     let high = file.count
     const { pageStart, pageEnd } = file
-    // Narrow the search with the page that was read last, where a sequential reader finds its entry.
+    // Narrow the search using the most recently read page, which usually holds a sequential reader's entry.
     if (pageEnd > pageStart) {
       if (file.int32(pageStart, 0) <= relative) low = pageStart + 1
       if (file.int32(pageEnd - 1, 0) > relative) high = pageEnd - 1

@@ -44,7 +44,7 @@ const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 const DEFAULT_INDEX_INTERVAL_BYTES = 4096
 /** How many bytes are read at a time while an index is rebuilt. */
 const REBUILD_BYTES = 64 * 1024
-/** Other work may run after this many bytes of a rebuild. */
+/** An index rebuild yields after scanning this many bytes. */
 const REBUILD_STEP_BYTES = 4 * 1024 * 1024
 
 /**
@@ -78,7 +78,7 @@ export class Segment implements IndexOwner {
   #bytesSinceIndexEntry = 0
   #truncations = 0
   #rebuilding: Promise<void> | null = null
-  /** Whether a truncation may not be synced yet, so that the file could be longer after a power failure. */
+  /** Whether a truncation still needs a sync. Until then, a power failure can bring the truncated bytes back. */
   #isTruncationUnsynced = false
   /** The greatest timestamp of the batches; NaN until it is loaded. */
   #maxTimestamp = Number.NaN
@@ -171,7 +171,7 @@ export class Segment implements IndexOwner {
     return this.#maxTimestampOffset
   }
 
-  /** The time for `retention.ms`: the greatest timestamp, or else when the file was last written. */
+  /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
     const timestamp = this.maxTimestamp
     return timestamp >= 0 ? timestamp : this.modifiedMs
@@ -235,8 +235,8 @@ export class Segment implements IndexOwner {
   }
 
   /**
-   * Returns a cursor at or before the batch with `offset`. It starts at the nearest index entry, if that matches a
-   * batch; if not, the index is damaged and is rebuilt. Small files are read from their beginning.
+   * Returns a cursor at or before the batch that contains `offset`, using the nearest index entry. Rebuilds the index
+   * if that entry does not point to a matching batch. Small files are scanned from the start instead.
    */
   #cursorNear(offset: number): HeaderCursor {
     if (this.size <= this.#environment.scratch.length) return this.#cursorAt(0)
@@ -336,7 +336,7 @@ export class Segment implements IndexOwner {
     if (this.#isTruncationUnsynced) this.syncNow()
   }
 
-  /** Syncs the batches at once. */
+  /** Syncs the log file synchronously. */
   syncNow(): void {
     this.file.syncNow()
     this.#isTruncationUnsynced = false
@@ -381,7 +381,7 @@ export class Segment implements IndexOwner {
     this.timeIndex.file.flush()
   }
 
-  /** A killed process wrote this segment. Assume that nothing of it is synced, including truncations. */
+  /** Marks the whole segment, including any truncation, as needing a sync. Used after an unclean shutdown. */
   markUnsynced(): void {
     this.syncedSize = -1
     this.#isTruncationUnsynced = true
@@ -439,7 +439,7 @@ export class Segment implements IndexOwner {
     return kinds.map(kind => this.pathOf(kind))
   }
 
-  /** Removes the files at once, the log file first. The next start removes indexes without a log file. */
+  /** Deletes the files now, starting with the log file. After a crash, startup deletes any orphaned indexes. */
   removeFiles(): void {
     this.#environment.bytesRemoved += this.appendedBytes
     const paths = this.paths()
@@ -463,7 +463,7 @@ export class Segment implements IndexOwner {
     this.close()
   }
 
-  /** Closes all files and frees the memory. They are opened again when needed. */
+  /** Closes all files and frees their buffers. The files are reopened on demand. */
   close(): void {
     this.#file?.close()
     this.#file = null
@@ -482,7 +482,7 @@ export class Segment implements IndexOwner {
     this.#maxTimestamp = count === 0 ? -1 : this.timeIndex.timestampAt(count - 1)
   }
 
-  /** Computes the greatest timestamp after a truncation. The time index may end before the last batches. */
+  /** Recomputes the max timestamp after a truncation, by scanning the batches past the last time index entry. */
   #rescanMaxTimestamp(): void {
     this.#loadMaxTimestamp()
     if (this.size === 0) return

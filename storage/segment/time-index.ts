@@ -28,7 +28,7 @@ export class TimeIndex {
     return this.file.count
   }
 
-  /** Whether only one more entry fits, which is reserved for closing the segment. */
+  /** Whether the index is full. The last slot is reserved for the entry that is written when the segment rolls. */
   isFull(bytesMax: number): boolean {
     return this.file.count >= Math.floor(bytesMax / ENTRY_BYTES) - 1
   }

@@ -16,12 +16,12 @@ export interface TruncationPoint {
 /** Matches the snapshot files of the metadata log. They never change, so they can be hard-linked. */
 const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
 
-/** Sets the records after `cut` aside. Whole segments are hard-linked, so the caller must remove them next. */
+/** Sets aside the records after `cut`. This hard-links whole segments; the caller must then delete them. */
 export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsideCause): void {
   const { baseOffset, size } = state.segments[cut.index]!
   const files = segmentFiles(state, cut.index + 1)
   if (cut.position < size) {
-    // Offsets in a damaged log may overlap, and the copy must not take the name of a later segment.
+    // Keep the copy's name below the next segment's. In a corrupt log, offsets may overlap and the names could collide.
     const offset = Math.min(cut.startOffset, (state.segments[cut.index + 1]?.baseOffset ?? Infinity) - 1)
     const copy = { position: cut.position, as: offsetName(offset) + logSuffix }
     files.unshift({ name: offsetName(baseOffset) + logSuffix, copy })

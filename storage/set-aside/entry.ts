@@ -24,7 +24,7 @@ const MANIFEST_BYTES_MAX = 64 * 1024
 
 /** Why records are set aside. */
 export interface SetAsideCause {
-  /** A clause for the operator, such as "the leader does not have them". */
+  /** The reason shown to the operator, such as "the leader does not have them". */
   readonly reason: string
   /**
    * 'loss': some of the records appear to have been committed, so the operator is alerted. 'precaution': the replica
@@ -39,7 +39,7 @@ export interface SetAsideManifest extends SetAsideCause {
   readonly topic: string
   readonly partition: number
   readonly topicId: string | null
-  /** The first offset of the entry. Records of its files outside [startOffset, endOffset) do not belong to it. */
+  /** The entry's first offset. Its files may also contain records outside [startOffset, endOffset); ignore those. */
   readonly startOffset: number
   /** The offset after the last record; null if it is unknown. */
   readonly endOffset: number | null

@@ -11,7 +11,7 @@ import {
   setAsideName,
 } from './entry.js'
 
-/** A file of a log that goes into an entry. */
+/** One of the files to set aside from a log. */
 export interface KeptFile {
   readonly name: string
   /** If set, the bytes from `position` on are copied to a file named `as`. Otherwise the file is hard-linked. */
@@ -98,7 +98,7 @@ function* tryLink(calls: FileCalls, from: string, to: string): FileSteps<boolean
     return true
   } catch (error) {
     if (!isDiskError(error)) throw error
-    // NFS may report an error although it has made the link.
+    // Check whether the link exists anyway: NFS may report an error after creating it.
     return (yield* done(calls.stat(to))) !== null
   }
 }

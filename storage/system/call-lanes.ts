@@ -15,7 +15,7 @@ export interface LaneHost {
   readonly poolShare: number
   /** Calls `check` after a few milliseconds. */
   later(check: () => void): void
-  /** Starts a worker, which reports with `addWorker` or `workerFailed`. Returns false if workers are not allowed. */
+  /** Starts a worker, or returns false if not allowed. `addWorker` or `workerFailed` later reports the outcome. */
   startWorker(): boolean
 }
 
@@ -23,7 +23,7 @@ interface CallLane<C> {
   readonly name: string
   readonly waiting: C[]
   inWorkers: number
-  /** Whether the lane is new, or one of its calls got a thread, since the last check. */
+  /** Whether the lane was created or has started a call since the last check for stalled lanes. */
   hasMoved: boolean
 }
 
@@ -89,7 +89,7 @@ export class CallLanes<C extends PendingSystemCall> {
   }
 
   #runInWorker(lane: CallLane<C>): void {
-    // The worker that was used last is taken first, so that the others expire.
+    // Take the most recently used worker, so that the others reach their idle timeout.
     const worker = this.#idle.pop()!
     lane.inWorkers++
     worker.run(this.#take(lane), hasEnded => {

@@ -2,7 +2,7 @@ import { readSync } from 'node:fs'
 import { constants } from 'node:os'
 import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-calls.js'
 
-/** Appended bytes count as cached for one to two times this duration. */
+/** Appended bytes are assumed to stay cached for at least this long, and at most twice as long. */
 const FRESH_MS = 1000
 /** How long a range counts as cached after the kernel has confirmed it. */
 const CONFIRMED_MS = 200
@@ -36,13 +36,13 @@ export class CachedPages {
   /** The bytes from this position on were appended since `#freshAt`. */
   #freshFrom = 0
   #freshAt = -Infinity
-  /** The range that the system confirmed at `#confirmedAt`. */
+  /** The byte range that the kernel reported as cached at the time `#confirmedAt`. */
   #confirmedFrom = 0
   #confirmedUntil = -1
   #confirmedAt = -Infinity
   /** Whether the file system supports RWF_NOWAIT, which tmpfs and overlayfs do not. Null until it was tried. */
   #hasNoWait: boolean | null = null
-  /** Running reads that may reach the device, and when the last one ended. */
+  /** The number of in-flight reads that may miss the page cache, and the time when the last one finished. */
   #deviceReads = 0
   #deviceReadAt = -Infinity
 
@@ -55,7 +55,7 @@ export class CachedPages {
     this.#deviceReadAt = uptimeMs()
   }
 
-  /** Call this for each append, with the size of the file before it. */
+  /** Records an append, so that its bytes count as cached. `position` is the file size before the append. */
   onAppend(position: number): void {
     const now = uptimeMs()
     if (now - this.#freshAt < FRESH_MS && position >= this.#freshFrom) return
@@ -92,7 +92,7 @@ export class CachedPages {
     return true
   }
 
-  /** Reads bytes for which `has` returned true, with one call. Returns 0 if the first of them has left the cache. */
+  /** Reads a range that `has` reported as cached. Returns 0 if its first page has since been evicted. */
   read(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number {
     const calls = loadedLinuxCalls()
     if (calls === null || !this.#takesNoWait(calls, descriptor)) {
@@ -100,7 +100,7 @@ export class CachedPages {
     }
     const count = calls.readNoWait(descriptor, target, offset, length, position)
     if (count > 0) return count
-    // The caller now reads on a thread. If this was a real error and not EAGAIN, that read reports it.
+    // Treat any failure as a cache miss. The caller retries on a thread, which reports any real error.
     this.#confirmedAt = -Infinity
     this.#freshAt = -Infinity
     return 0

@@ -53,7 +53,7 @@ export function allowWorkers(): void {
   if (workers === 'unwanted' && process.versions.deno === undefined) workers = 'allowed'
 }
 
-/** Gives the calls for a log directory their own lanes, until the returned function is called. */
+/** Gives a log directory its own system call queues (lanes). Returns a function that removes them. */
 export function addLanes(directory: string): () => void {
   directories.add(directory)
   return () => void directories.delete(directory)

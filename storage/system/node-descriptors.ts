@@ -40,7 +40,7 @@ export function writeFully(descriptor: number, buffer: Uint8Array, start: number
   while (at < end) at += fs.writeSync(descriptor, buffer, at, end - at, position + at - start)
 }
 
-/** Writes the chunks at `position`, and returns their length. The system may need several calls. */
+/** Writes the chunks at `position`, continuing after partial writes. Returns their total length. */
 export async function writeOffLoop(
   descriptor: number,
   chunks: readonly Uint8Array[],

@@ -186,7 +186,7 @@ class NodeDisk implements Disk {
   lock(path: string): Lock | null {
     const lock = lockFile(path, loadFileLocks())
     if (lock === null) return null
-    // The lock marks a log directory that is in use, so give that directory its own lanes until the release.
+    // A locked folder is an active log directory. Give it its own system call queues until it is unlocked.
     const removeLanes = addLanes(parentOf(path))
     return {
       release: () => {

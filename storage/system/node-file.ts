@@ -260,7 +260,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     if (this.#isClosed && this.#descriptor === NO_DESCRIPTOR) throw new Error(`${this.path} is closed`)
     this.#busy++
     try {
-      // On Windows, `#use` reopens synchronously instead, because an unknown open handle would block renames.
+      // On Windows, let `#use` reopen the file synchronously. An open in progress on a thread could block a rename.
       if (this.#descriptor === NO_DESCRIPTOR && !isWindows) await (this.#reopening ??= this.#reopen())
       return await run(this.#use())
     } finally {

@@ -14,8 +14,8 @@ export function readWholeFile(path: string): Buffer {
 }
 
 /**
- * Creates a folder and its missing parents, one by one. The recursive call of Node.js reports a missing file on
- * read-only file systems, and never returns on /proc.
+ * Creates a folder and its missing parents, one by one. Node's recursive `mkdir` is not used, because it reports a
+ * misleading ENOENT on read-only file systems and hangs on /proc.
  */
 export function makeFolders(path: string): void {
   try {

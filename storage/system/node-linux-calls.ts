@@ -31,9 +31,9 @@ export interface LinuxCalls {
   readNoWait(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
   /** cachestat: how many pages of a range are in the page cache, including those that the device is still filling. */
   countCached(descriptor: number, position: number, length: number): number
-  /** posix_fadvise: frees the whole, clean pages of a range. */
+  /** posix_fadvise: evicts the clean pages that lie entirely within a range. */
   dropCached(descriptor: number, position: number, length: number): void
-  /** Maps a part of a file without access to it, and returns the address. `position` is the start of a page. */
+  /** mmap: maps part of a file with PROT_NONE and returns the address. `position` must be page-aligned. */
   map(descriptor: number, position: number, length: number): number
   unmap(address: number, length: number): void
   /** mincore: fills `pages` with one byte per mapped page. Bit 0 is set if the page is in memory. */

@@ -19,11 +19,11 @@ export interface FileLocks {
 
 let loaded: FileLocks | null | undefined
 
-/** Loads the native package at the first call; null where it cannot be used. */
+/** Returns the native file lock API, loading its package on first use; null if it is unavailable. */
 export function loadFileLocks(): FileLocks | null {
   if (loaded !== undefined) return loaded
   try {
-    // The package loads on Deno, but its first call ends the process.
+    // Refuse Deno: the package loads there, but its first call crashes the process.
     if (process.versions.deno !== undefined) throw new Error(`Deno lacks functions that ${lockPackage} needs`)
     loaded = requireFileLocks(createRequire(import.meta.url), Number(process.versions.napi))
   } catch (error) {
@@ -48,7 +48,7 @@ export function lockFile(path: string, locks: FileLocks | null): Lock | null {
   return locks === null ? lockWithoutNative(path) : lockWithNative(path, locks)
 }
 
-/** Takes a native lock, which conflicts with Kafka's fcntl lock and with other locks of this process. */
+/** Takes a native lock. It excludes Kafka's fcntl lock, and also a second lock from this same process. */
 function lockWithNative(path: string, locks: FileLocks): Lock | null {
   const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
   try {
@@ -69,8 +69,9 @@ function lockWithNative(path: string, locks: FileLocks): Lock | null {
 const ownerOf = (path: string): string => `${path}.owner`
 
 /**
- * Without the package, Node.js has no record locks. A file `<path>.owner` with our process id excludes other processes
- * of Ottla. The kernel's table of locks (Linux) shows a Kafka that runs now; one that starts later is not excluded.
+ * Locks a file without the native package, by writing our process id to `<path>.owner`. That excludes other Ottla
+ * processes. On Linux, the kernel's lock table also reveals a running Kafka, but a Kafka that starts later is not
+ * excluded.
  */
 function lockWithoutNative(path: string): Lock | null {
   fs.closeSync(fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644))

@@ -16,7 +16,7 @@ export class Replacement implements PathStep {
     this.#temporary = `${path}.async.tmp`
   }
 
-  /** Writes, syncs and renames the temporary file. Returns false if `isStale` cancels it. Syncs no folder. */
+  /** Writes, syncs and renames the temporary file, without a folder sync. Returns false if `isStale` cancels it. */
   async run(content: Uint8Array, isStale?: () => boolean): Promise<boolean> {
     const { O_WRONLY, O_CREAT, O_TRUNC } = fs.constants
     const descriptor = await offLoop('open', this.#temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)

@@ -5,7 +5,7 @@ import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf, spaceOf } from './node-files.js'
 
-/** The operations of the queue of a log directory, for the files of `table`. */
+/** Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. */
 export function nodeThreads(table: FileTable): DiskThreads {
   return {
     open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),

@@ -2,7 +2,7 @@
 export interface EvictableFile {
   /** The index of the file in the ring of OpenFiles; -1 while it holds no descriptor. */
   ringIndex: number
-  /** Closes the descriptor, unless it was used since the last call or is in use now. Returns whether it did. */
+  /** Closes the descriptor if it has been idle since the previous call. Returns whether it was closed. */
   tryEvict(): boolean
 }
 

@@ -1,4 +1,4 @@
-/** An operation off the event loop that finds its file by a path. */
+/** An asynchronous operation that accesses a file by path, and so can race with a rename. */
 export interface PathStep {
   readonly path: string
   /** Called before a synchronous call renames or removes `changed`, which is `path` or a folder above it. */

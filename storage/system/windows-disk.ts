@@ -15,7 +15,7 @@ import { linkFile } from '../file-job.js'
  * operations that another program blocks. Renames stay atomic, so a crash leaves the same states as on other systems.
  */
 
-/** A file that can be closed while a sync of it is in the thread pool. */
+/** A file that can be closed while an asynchronous sync is in flight. */
 export interface SystemFile extends File {
   /** Closes the file at once. A sync in progress may then fail, or succeed without an effect. */
   closeNow(): void
@@ -26,7 +26,7 @@ export interface SystemDisk extends Omit<Disk, 'open' | 'replaceFile' | 'replace
   open(path: string, options?: OpenOptions): SystemFile
 }
 
-/** How long a blocked operation is retried. That stalls the event loop, but giving up fails the directory. */
+/** The retry timeout for a blocked operation. Retries stall the event loop, but avoid an offline directory. */
 const RETRY_MS_MAX = 2000
 /** How long a blocked background removal is retried. It is short, because `Removals` tries again later. */
 const REMOVAL_RETRY_MS_MAX = 50
@@ -178,7 +178,7 @@ function isBlocked(error: unknown): boolean {
   return code === 'EBUSY' || code === 'EPERM' || code === 'ENOTEMPTY'
 }
 
-/** The files that were not closed yet, by their folder, so that a rename does not look at all of them. */
+/** The open files, grouped by folder so that a rename need not scan them all. */
 class FilesInUse {
   readonly #byFolder = new Map<string, Set<WindowsFile>>()
 
@@ -193,7 +193,7 @@ class FilesInUse {
     if (others?.delete(file) === true && others.size === 0) this.#byFolder.delete(folder)
   }
 
-  /** The files with this path, or directly in this folder. The folders of logs have no subfolders. */
+  /** Returns the open files at `path` or, for a folder, directly inside it. Log folders have no subfolders. */
   at(path: string): readonly WindowsFile[] {
     const found = [...(this.#byFolder.get(path) ?? [])]
     for (const file of this.#byFolder.get(parentOf(path)) ?? []) if (file.path === path) found.push(file)
@@ -267,8 +267,8 @@ class WindowsFile implements File {
     try {
       await handle.sync()
     } catch (error) {
-      // If the handle was closed in the meantime, `release` has synced the file or the file was removed. Only an error
-      // of the device still counts then.
+      // Ignore errors caused by the handle being closed meanwhile: `release` has synced the file, or the file was
+      // removed. Always report device errors.
       const { code } = error as NodeJS.ErrnoException
       if (handle === this.#handle || code === 'EIO' || code === 'ENOSPC') throw error
     } finally {
@@ -293,8 +293,8 @@ class WindowsFile implements File {
   }
 
   /**
-   * Closes the handle. A sync in the thread pool cannot be awaited here and may find the handle closed, so the file is
-   * synced now in its place.
+   * Closes the handle immediately. If an asynchronous sync is in flight, syncs synchronously first, because the
+   * asynchronous sync may find the handle already closed.
    */
   release(): void {
     if (this.#syncs > 0) this.#handle?.syncNow()

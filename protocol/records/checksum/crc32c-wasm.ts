@@ -4,10 +4,10 @@ import { runCrc } from './crc-tables.js'
 /*
  * CRC-32C by folding with SIMD.
  *
- * A checksum is a remainder. Modulo the polynomial of CRC-32C there are sparse identities, such as
- * x^5275 = x^4508 + x^2751 + 1. Squared three times, an identity of bits becomes one of bytes: the checksum stays the
- * same if a byte is set to zero and added (xor) to the bytes 767, 2524 and 5275 positions after it. For the receiving
- * byte, this means:
+ * A CRC is the remainder of a polynomial division. Modulo the CRC-32C polynomial, there are sparse identities, such as
+ * x^5275 = x^4508 + x^2751 + 1. Squaring it three times turns bit distances into byte distances. So the checksum
+ * stays the same if a byte is XORed into the bytes 767, 2524 and 5275 positions later and then zeroed. This step is
+ * called folding, and the distances are called taps. For the input `d` and the folded bytes `n`:
  *
  *   n[i] = d[i] ^ n[i-767] ^ n[i-2524] ^ n[i-5275]
  *
@@ -21,14 +21,17 @@ import { runCrc } from './crc-tables.js'
  * The memory of the module. Data is folded in place:
  *
  *   0         512                    11.4 KiB                       41.5 KiB
- *   | the end | near: zeros, then    | far: zeros or what was       |
- *   |         | up to 10 KiB of data | before, then 24 KiB of data  |
+ *   | the end | near: zeros, then    | far: zeros or the previous   |
+ *   |         | up to 10 KiB of data | chunk, then 24 KiB of data   |
  */
 
 interface Level {
-  /** The distances of the earlier bytes that are added to a byte, the nearest first. */
+  /** Folding XORs each byte with the bytes at these distances before it. In ascending order. */
   readonly taps: readonly number[]
-  /** The largest tap, rounded up to 16. So many bytes before the data must be zeros or the previous chunk. */
+  /**
+   * The largest of `taps`, rounded up to a multiple of 16. This many bytes before the data must hold zeros or the end
+   * of the previous chunk.
+   */
   readonly reach: number
   /** The address of this level's input in the WebAssembly memory. */
   readonly dataAt: number
@@ -40,16 +43,19 @@ const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
 const MEMORY_BYTES = 64 * 1024
 const END_AT = 0
 const STEP_BYTES = 64
-/** The chunk size of the `far` level. A chunk and the bytes that its taps read fit into the L1 cache. */
+/** The chunk size for the first (`far`) folding pass, chosen so that the working set fits in the L1 cache. */
 const CHUNK_BYTES = 24 * 1024
-/** Inputs up to this size skip the `far` level, because `near` alone is faster for them. */
+/** Inputs up to this size skip the first (`far`) folding pass, because the `near` pass alone is faster. */
 const NEAR_BYTES_MAX = 10 * 1024
 /** Inputs below this size use the table-based CRC, which is faster for them. */
 const TABLE_BYTES_MAX = 512
 
 const { local, advance, less, repeat, loadVector, storeVector } = op
 
-/** Emits the XOR of the vector at `at + reach + offset` with its taps. `reach` keeps load offsets positive. */
+/**
+ * Emits code that XORs the vector at `at + reach + offset` with the earlier vectors at the distances in `taps`.
+ * Addresses are biased by `reach`, because load offsets cannot be negative.
+ */
 function folded({ taps, reach }: Level, at: Code, offset: number): Code {
   const addTap = (sum: Code, tap: number) => op.xorVectors(sum, loadVector(at, reach + offset - tap))
   return taps.reduce(addTap, loadVector(at, reach + offset))
@@ -66,8 +72,9 @@ function buildFold(level: Level): WasmFunction {
 }
 
 /**
- * Builds the function `tail(at - reach, to, toEnd)` for the last bytes, which cannot be eliminated. It applies the taps
- * to each vector from `at` on, stores the result in `[to, toEnd)`, and zeroes the original vector.
+ * Builds the function `tail(at - reach, to, toEnd)` for the final bytes, which cannot be folded any further. For each
+ * vector from `at` on, it XORs in the earlier folded bytes, stores the result in `[to, toEnd)`, and zeroes the
+ * original.
  */
 function buildTail(level: Level): WasmFunction {
   const [at, to, toEnd] = [local(0), local(1), local(2)]

@@ -13,7 +13,7 @@ export interface Crc32cImplementation {
 
 const tables = makeCrcTables(0x82f63b78)
 
-/** Below this size, a call of native code takes longer than the tables. */
+/** Smaller inputs use the table-based CRC, because a native call has too much overhead for them. */
 const NATIVE_BYTES_MIN = 256
 /** From this size on, WebAssembly is faster than native code (test/bench/micro/crc32c.ts). */
 const FOLDED_BYTES_MIN = 4096

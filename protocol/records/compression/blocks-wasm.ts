@@ -30,7 +30,7 @@ const refuseIf = (condition: Code) => when(condition, op.return(-1))
 const copyVector = (offset: number) => storeVector(to, offset, loadVector(from, offset))
 const copyStep = () => sequence(copyVector(0), copyVector(16))
 
-/** Copies from `from` to `[to, stop)`, and moves `to` there. The source must not begin in the 15 bytes before `to`. */
+/** Fills `[to, stop)` from `from` and advances `to`. An overlapping source must be at least 16 bytes back. */
 function copy(): Code {
   const rest = repeat([advance(to, 32), advance(from, 32), copyStep()], less(add(to, 32), stop))
   return sequence(copyStep(), when(less(add(to, 32), stop), rest), set(to, stop))
@@ -60,7 +60,7 @@ function extendMatchLength(): Code {
   )
 }
 
-/** Builds the lz4 decoder. A block is a series of token | literals | distance u16, and ends after literals. */
+/** Builds the lz4 decoder. A block repeats `token | literals | distance u16`; the last distance is omitted. */
 function lz4Decoder(): WasmFunction {
   const literals = sequence(
     set(token, load8(at)),
@@ -90,7 +90,7 @@ function lz4Decoder(): WasmFunction {
   return { ...signature, body: sequence(set(start, to), all, op.return(-1)) }
 }
 
-/** Reads the rare elements of snappy: a literal of more than 60 bytes, and a copy with a distance of four bytes. */
+/** Reads snappy's rare elements: a literal longer than 60 bytes, or a copy with a 32-bit distance. */
 function rareSnappyElement(): Code {
   // `byte` is the size of the length field. Lengths from 2^30 on are refused, as they cannot fit into the memory.
   const longLiteral = sequence(

@@ -24,7 +24,7 @@ export type CompressionType = (typeof compressionTypes)[number]
 /** The largest batch that a leader decompresses at once. Larger ones are checked in pieces to limit memory. */
 export const INFLATED_AT_ONCE_BYTES_MAX = 16 * 1024 * 1024
 
-/** The limit for work that needs all records of a batch at once, such as compaction. */
+/** The maximum decompressed size for work that needs a whole batch in memory, such as compaction. */
 export const DEFAULT_INFLATED_BYTES_MAX = 2 ** 30
 
 /** The compression type for a code in a header. Throws UNSUPPORTED_COMPRESSION_TYPE for undefined codes. */
@@ -49,15 +49,15 @@ export function areCompressionsAtHand(): boolean {
 }
 
 /**
- * Loads compression types on first use, without `loadCompression`. `read` reads a file of a package. `versions` decide
- * whether the fastest decoders of gzip and zstd can be used.
+ * Enables lazy loading of codecs, so that `loadCompression` is not needed. `read` is used to read a codec's files. The
+ * runtime `versions` determine whether the reusable native gzip and zstd decoders are enabled.
  */
 export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, versions: RuntimeVersions): void {
   loadZstdWhenNeeded(read)
   enableKeptDecoders(versions)
 }
 
-/** Loads a compression type. If a package is missing, rejects with a message that names it. May be called often. */
+/** Loads a codec. Safe to call repeatedly. If its package is missing, rejects with an error that names it. */
 export function loadCompression(type: CompressionType): Promise<void> {
   return type === 'zstd' ? loadZstd() : Promise.resolve()
 }
@@ -77,7 +77,8 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
     if (plain.length <= bytesMax) return plain
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
-    // Like Kafka, ignore bytes after the last member.
+    // A header error may just be trailing bytes after the gzip data. Retry with our decoder, which ignores them as
+    // Kafka does.
     if (!headerErrors.has((error as Error).message)) throw corrupt('gzip', (error as Error).message)
     return inflateGzipInPieces(source, bytesMax)
   }

@@ -43,7 +43,7 @@ export function copyMatch(target: DataView, to: number, distance: number, length
     for (; to < stop; to++, from++) target.setUint8(to, target.getUint8(from))
     return
   }
-  // Keep this order: a word may include bytes that were just written.
+  // Copy the words in ascending order, because an overlapping match reads bytes that were just written.
   target.setInt32(to, target.getInt32(from, true), true)
   target.setInt32(to + 4, target.getInt32(from + 4, true), true)
   target.setInt32(to + 8, target.getInt32(from + 8, true), true)

@@ -85,7 +85,7 @@ export class Inflater {
     this.#at = start
   }
 
-  /** The end of the stream, after `next` has returned null. */
+  /** The input position after the end of the stream. Valid once `next` has returned null. */
   get end(): number {
     return this.#at - (this.#bitCount >> 3)
   }

@@ -17,7 +17,7 @@ interface Stream {
   readonly _handle: { readonly writeSync: Write }
   /** After a write: the room that is left in the output, and the bytes that are left in the input. */
   readonly _writeState: Uint32Array
-  /** An error of the decoder destroys the stream. */
+  /** Becomes true after a decoding error. */
   readonly destroyed: boolean
   on(event: 'error', listener: () => void): void
   reset(): void

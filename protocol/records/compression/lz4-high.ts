@@ -17,11 +17,11 @@ const LENGTH_MIN = 4
 const START_MARGIN = 12
 const END_MARGIN = 5
 
-/** How much effort a level makes. */
+/** The match search parameters of one compression level. */
 interface Effort {
-  /** Earlier positions that are compared at each position. */
+  /** How many candidate matches are tried at each position. */
   readonly attempts: number
-  /** A match of this length is taken as it is: no search for a longer one, no attempt to shorten it. */
+  /** A match of at least this length is accepted immediately, without trying longer or shorter ones. */
   readonly lengthSufficient: number
 }
 
@@ -160,7 +160,7 @@ function chooseCheapest(size: number, lengthSufficient: number, { lengths, costs
   literalRuns[size] = 0
   for (let at = size - 1; at >= 0; at--) {
     const run = literalRuns[at + 1]! + 1
-    // The token counts up to 14 literals. One more byte follows for the 15th, and for every 255 after it.
+    // The token encodes a run of up to 14 literals. An extra length byte is needed at 15, then every 255 more.
     let cheapest = costs[at + 1]! + (run >= 15 && (run - 15) % 255 === 0 ? 2 : 1)
     const longest = lengths[at]!
     let chosen = 0

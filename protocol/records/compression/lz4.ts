@@ -180,7 +180,7 @@ function overrun(targetEnd: number, bytesMax: number): InvalidRecordError {
 }
 
 const WRITTEN_BLOCK_BYTES = 64 * 1024
-/** The frame header that Kafka writes: version 1, independent blocks of up to 64 KiB, no checksums except its own. */
+/** Kafka's frame header: version 1, independent blocks of up to 64 KiB, no block or content checksums. */
 const writtenHeader = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]
 
 /** The maximum output size of `lz4Deflate` for an input of size `bytes`. */
@@ -189,7 +189,7 @@ export function lz4DeflatedBytesMax(bytes: number): number {
 }
 
 const HASH_BITS = 13
-/** For each hash of four bytes, their last position plus one. Entries from before the current block are ignored. */
+/** Maps the hash of four bytes to their latest position + 1. Positions before the current block are ignored. */
 const lastSeen = new Int32Array(1 << HASH_BITS)
 
 /** Kafka's default level selects the fast compressor. All other levels are levels of high compression. */

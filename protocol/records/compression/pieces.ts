@@ -80,7 +80,7 @@ function gzipHeaderEnd(source: Uint8Array, start: number): number {
 /** How many compressed bytes the decoder gets per step. It is small, because four bytes may decompress to 128 KiB. */
 const ZSTD_INPUT_BYTES = 128
 
-/** Decompresses all frames. Their content checksums are not compared, because the checksum of the batch covers them. */
+/** Decompresses all frames. Skips zstd's content checksums, because the batch CRC already covers the data. */
 function* zstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
   const pieces: Uint8Array[] = []
   const decoder = new ZstdPieces(piece => {

@@ -35,7 +35,7 @@ function reserve(): Memory {
   }
 }
 
-/** Memory of at least `bytes` with any content. The next call may return the same memory. */
+/** Returns an uninitialized buffer of at least this size. The next call may return the same buffer. */
 export function takeScratch(bytes: number): Buffer {
   if (bytes > SCRATCH_BYTES_MAX) return Buffer.allocUnsafeSlow(bytes)
   memory ??= reserve()

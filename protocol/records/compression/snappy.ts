@@ -73,7 +73,7 @@ export function snappyInflate(source: Uint8Array, target: Uint8Array): number {
   return eachBlock(source, (start, end, sum) => inflateBlock(source, start, end, target, sum))
 }
 
-/** The highest possible compression ratio: a copy of 64 bytes takes three. */
+/** The highest possible compression ratio: a 64-byte copy is encoded in 3 bytes. */
 const BLOCK_RATIO_MAX = 22
 
 /** Decompresses snappy data, block by block. */
@@ -225,7 +225,7 @@ function writeLiteral(views: Views, start: number, end: number, target: Uint8Arr
   return to + rest + 1
 }
 
-/** A copy has 4 to 64 bytes, so a long match is split such that its last part has at least 4. */
+/** Writes a match as copies of 4 to 64 bytes each. A long match is split so that no copy is too short. */
 function writeCopies(distance: number, length: number, target: Uint8Array, targetStart: number): number {
   let to = targetStart
   let left = length

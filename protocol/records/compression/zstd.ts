@@ -21,7 +21,7 @@ const FRAME_MAGIC = 0xfd2fb528
 const SKIPPABLE_MAGIC = 0x184d2a50
 const WINDOW_CODE_AT = 5
 const BLOCK_BYTES_MAX = 128 * 1024
-/** The largest window of the reused decoder, which never frees it. It is enough for levels up to 19. */
+/** Limits the reused decoder's window, because that memory is never freed. Enough for levels up to 19. */
 const KEPT_WINDOW_BYTES_MAX = 8 * 1024 * 1024
 
 const zstdPackage = '@bokuweb/zstd-wasm'
@@ -64,8 +64,8 @@ let loading: Promise<void> | null = null
 let readFile: ((path: string) => Uint8Array) | null = null
 
 /**
- * Loads zstd with the first batch that needs it, which saves memory until then. `read` reads a file of a package.
- * Otherwise, `loadZstd` must be called before.
+ * Enables lazy loading of zstd on first use, to save memory. `read` is used to read the WebAssembly file. Without lazy
+ * loading, callers must call `loadZstd` before using zstd.
  */
 export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
   readFile = read
@@ -116,8 +116,8 @@ function loadAtOnce(): boolean {
 }
 
 /**
- * Calls `load` with new instances of the modules in a folder, which nobody else gets. The program around an embedded
- * broker may use the same package for its Kafka client, and an instance of that package can be started only once.
+ * Runs `load` with private instances of the modules in `folder`, bypassing the require cache. The zstd package can be
+ * initialized only once, and an application that embeds the broker may also use it.
  */
 function withOwnModules<T>({ cache }: NodeJS.Require, folder: string, load: () => T): T {
   const paths = () => Object.keys(cache).filter(path => path.startsWith(folder))
@@ -144,7 +144,7 @@ async function load(): Promise<void> {
   wasm = found
 }
 
-/** Loads zstd. If it is missing, rejects with a message that names the package. May be called often. */
+/** Loads zstd. Safe to call repeatedly. If its package is missing, rejects with an error that names it. */
 export function loadZstd(): Promise<void> {
   loading ??= load().catch(error => {
     loading = null
@@ -223,10 +223,11 @@ function walkFrame(source: Uint8Array, start: number): Frame {
 }
 
 /**
- * Decompresses a frame with the reused native decoder. Returns null if that is unavailable or refuses the frame.
+ * Decompresses a frame with the reused native decoder. Returns null if another decoder must be used.
  *
- * The decoder's window is a ring buffer, so a match beyond the window would yield other bytes than in WebAssembly. To
- * prevent that, the window in the header is enlarged, unless this would also raise the size limit of blocks.
+ * The native and WebAssembly decoders give different bytes for a match that reaches beyond the declared window. To keep
+ * them consistent, this function enlarges the window in the frame header. If that would also raise the maximum block
+ * size, it returns null instead.
  */
 function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
   if (!hasKeptDecoder('zstd')) return null
@@ -274,7 +275,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   }
 }
 
-/** The largest possible result of `zstdInflate`, from the headers of the blocks; Infinity if they are damaged. */
+/** An upper bound on the decompressed size, computed from the block headers; Infinity if they are corrupt. */
 export function zstdInflatedBytesMax(source: Uint8Array): number {
   let bytes = 0
   try {
