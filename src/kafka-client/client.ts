@@ -138,7 +138,8 @@ export class Client implements Transport {
         for (const outcome of outcomesOf(response)) checked(outcome, subject)
         return response
       } catch (error) {
-        // Drop the error code to prevent a retry, which could hit a new topic of the same name.
+        // These error codes are normally retried, so throw without the code. A retry could change a topic that someone
+        // has just created under the same name.
         if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)) {
           throw new Failure((error as Error).message)
         }

@@ -64,7 +64,8 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   for (const [name, value] of effective) if (name.startsWith(prefix)) options.set(name.slice(prefix.length), value)
   // Skip the host name check: we connect to the listening address, but the certificate has the advertised one.
   options.set('ssl.endpoint.identification.algorithm', '')
-  // Drop ssl.protocol. Listeners ignore it, so the node's value may be unusable for a client.
+  // Do not reuse the node's ssl.protocol. Its listeners ignore that option, so an invalid value may have gone
+  // unnoticed.
   options.delete('ssl.protocol')
   const settings = await loadTlsSettings(options)
   // Also trust the node's own certificate chain, because a single node may have no trust store.

@@ -104,7 +104,7 @@ export class NodeTransport implements Transport {
     const sentAt = this.#clock.now()
     try {
       return await watched(this.#clock, CHECK_MS, response, () => {
-        // This throws if the sender has stopped.
+        // Call `#senders` only as a check: it throws if the local node has stopped.
         this.#senders()
         if (!isCurrent() || this.#isLate(this.#clock.now() - sentAt)) throw unavailable(`${peer} has not responded`)
       })

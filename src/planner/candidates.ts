@@ -33,7 +33,8 @@ export function placeFor(
   limit: SpaceLimit = 'fillBytesMax',
 ): PlannedDir | null {
   if (!hasBit(node.original, partition.rank)) return node.receives ? openDirectory(node, partition.bytes, limit) : null
-  // Returning a replica to its original node reuses the existing log, so allow that only if it is in sync.
+  // The node had this replica before the plan, so moving it back just keeps the existing log. Allow that only if the
+  // replica is in sync, because no reassignment would wait for it to catch up.
   const original = partition.originalDirectories[partition.source.replicas.indexOf(node.id)]!
   const mayStay = !original.isLeaving && partition.source.isr.includes(node.id)
   return mayStay && original.usedBytes + partition.bytes <= original.returnBytesMax ? original : null

@@ -101,7 +101,7 @@ class ByteBalancer {
     const placement = this.#placement
     const { openNodes, version: first } = placement
     const indexes = new Map(openNodes.map((node, at) => [node, at]))
-    /** For each pair of nodes, the placement version at which it last had nothing to swap. */
+    /** For each node pair, `placement.version` at its last failed search. We retry only after a node changes. */
     const failed = new Float64Array(openNodes.length ** 2).fill(-1)
     search: while (!isDone()) {
       const lightestFirst = sortedBy(openNodes, loadOf)
@@ -134,7 +134,8 @@ class ByteBalancer {
       yield
       if (given.length === 0) continue
       const whole = { heavy, light, given, taken: cheap ?? listTaken(), mayGiveAlone: cheap === null }
-      // A cost of -1 returns a replica to its original node. `giver` is that node, which gives up another in exchange.
+      // A cost of -1 means that the swap undoes a planned move, so a replica returns to its original node. `giver` is
+      // that node, which gives away a different replica instead.
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
         for (const part of byOriginalDirectory(candidates, giver)) yield* this.#swapUntilEven(part, ratio)

@@ -2,9 +2,9 @@
  * Evens out the number of replicas or preferred leaders. The fullest node gives one to the emptiest that can take it.
  * If no direct shift helps, a chain passes one on through other nodes, whose counts stay the same:
  *
- *     7 --> 6 --> 5      becomes      6     6     6
+ *     counts of three nodes:   7 --> 6 --> 5      become      6     6     6
  *
- * Each step lowers the sum of squares, so this ends. If no chain is left, no other placement has a lower sum.
+ * Each step lowers the sum of the squared counts, so the search ends. When no chain is left, that sum is minimal.
  */
 import { entryOf, sortedBy } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
@@ -19,7 +19,8 @@ export interface Counted {
 }
 
 export function* evenCounts(placement: Placement, counted: Counted): Steps {
-  // Node pairs to avoid in later chains. A chain failed there, because two shifts needed the same partition.
+  // The from -> to links at which a chain of shifts has failed. Later searches avoid them. A link fails if another link
+  // of the same chain has already moved the only suitable partition.
   const broken = new Map<PlannedNode, Set<PlannedNode>>()
   do yield* shiftDirectly(counted)
   while (yield* shiftAlongChains(placement, counted, broken))
@@ -72,7 +73,8 @@ function* shiftAlongChains(
     if (chain === null) return hasFound
     hasFound = true
     const [first, last] = [chain[0]!, chain.at(-1)!]
-    // Reuse the chain to save searches. To avoid overshooting, shift only an eighth of the count difference.
+    // Searching is expensive, so shift along the same chain several times. Stop after an eighth of the difference
+    // between its first and last node, to avoid overshooting.
     const times = Math.ceil((counted.countOf(first) - counted.countOf(last)) / 8)
     for (let time = 0; time < Math.max(times, 1) && helps(counted, first, last); time++) {
       if (time > 0 && chain.some((to, at) => at > 0 && !counted.canShift(chain[at - 1]!, to))) break

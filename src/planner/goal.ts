@@ -32,7 +32,7 @@ export const FULL_PERCENT = 90
  * required moves may use the margin.
  */
 export const HEADROOM_PERCENT = 10
-/** The maximum number of concurrent copying moves. The throttled-replicas list must fit into one option. */
+/** The maximum number of moves that copy data at once. More could overflow the throttled-replicas option. */
 export const PARALLEL_MAX = 200
 
 export interface Plan {

@@ -49,7 +49,6 @@ export interface PlannedNode {
   version: number
 }
 
-/** The state of a partition during planning. */
 export interface PlannedPartition {
   /** The partition's index when all partitions are sorted by ascending size. */
   readonly rank: number
@@ -76,7 +75,7 @@ export class Placement {
   readonly nodes: readonly PlannedNode[]
   /** All partitions, the smallest first. The index of each is its `rank`. */
   readonly partitions: readonly PlannedPartition[]
-  /** The active nodes that have an open directory. Replicas are evened out among them. */
+  /** The nodes to balance across: active nodes with at least one directory that accepts new replicas. */
   readonly openNodes: readonly PlannedNode[]
   #version = 0
   readonly #undo: (() => void)[] = []

@@ -55,8 +55,9 @@ export function* planning(layout: Layout, goal: Goal): Steps<Plan> {
 }
 
 /**
- * Whether the combined result of all passes keeps enough replicas in sync. One pass may move a lagging replica away and
- * a later pass move it back. The planner then counts it as in sync, but the cluster keeps the lagging replica.
+ * Checks min.insync.replicas for the combined result of all planning passes. Checking each pass is not enough: if one
+ * pass moves a lagging replica away and another moves it back, the planner counts it as a new, in-sync replica. In
+ * reality the replica never moves and still lags.
  */
 function* isSafe(before: Layout, after: Layout): Steps<boolean> {
   for (let at = 0; at < before.partitions.length; at++) {

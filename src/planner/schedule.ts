@@ -12,7 +12,7 @@ export interface Schedule {
 
 /** The most moves of empty partitions at a time. They copy nothing, but create files on their new nodes. */
 export const EMPTY_MOVES_MAX = 200
-/** The most reorder-only or remove-only moves at a time. The controller writes at most 10,000 records at once. */
+/** The limit for concurrent moves that copy no data. It stays below the controller's 10,000 records per batch. */
 export const INSTANT_MOVES_MAX = 5000
 /** The fraction of a file system that moves must leave free, capped at RESERVE_BYTES_MAX. */
 const RESERVE_SHARE = 0.02
@@ -50,7 +50,7 @@ export function schedule(
   const start: Move[] = []
   const blocked = new Map<Move, BlockReason>()
   let rest = waiting
-  // Each pass allows one more concurrent move per node, so idle nodes are used first.
+  // Prefer idle nodes: first start the moves whose nodes have no other move, then those with one, and so on.
   for (let busyMax = 0; rest.length > 0; busyMax++) {
     rest = rest.filter(move => {
       if (!inProgress.hasSlotFor(move)) return false

@@ -7,7 +7,7 @@ export interface SwapCandidates {
   readonly light: PlannedNode
   readonly given: PlannedPartition[]
   readonly taken: PlannedPartition[]
-  /** Allows a one-way move from the heavy node, provided that the replica counts do not get less even. */
+  /** Whether the heavy node may give a replica without taking one back, if replica counts stay as even. */
   readonly mayGiveAlone: boolean
 }
 
@@ -22,7 +22,10 @@ export function byRole({ heavy, light, given, taken, mayGiveAlone }: SwapCandida
   }))
 }
 
-/** Groups the candidates by original directory on `giver`, so that swaps keep that node's disks balanced. */
+/**
+ * Splits the candidates by their original directory on node `giver`. Swapping within one group replaces a replica with
+ * another on the same disk, which keeps that node's disks balanced.
+ */
 export function byOriginalDirectory(candidates: SwapCandidates, giver: PlannedNode | null): SwapCandidates[] {
   if (giver === null || !hasSeveralDirectories(giver)) return []
   return giver.directories.map(directory => {
@@ -49,7 +52,7 @@ export function findBestSwap({ given, taken }: SwapCandidates, { wanted, min, ma
   const largest = given.length - 1
   let best: Swap | null = null
   let bestMiss = Infinity
-  // If no swap can shift more than `wanted`, consider only the heavy node's largest replica.
+  // Shortcut: if even the biggest possible swap moves no more than `wanted`, try only the largest replica.
   const start = given[largest]!.bytes - takenBytes(first) <= wanted ? largest : 0
   for (let at = start, near = first; at <= largest; at++) {
     const { bytes } = given[at]!

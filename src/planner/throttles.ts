@@ -15,7 +15,7 @@ import type { Move } from './goal.js'
 export type Owner = 'command' | 'auto'
 export type ThrottledMove = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>
 
-/** The throttle rate options. A command stores its claim in the first one that no user has set. */
+/** The throttle rate options. The first one that no user has set cluster-wide also stores a command's claim. */
 export const RATE_OPTIONS = [
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'follower.replication.throttled.rate',
@@ -45,7 +45,7 @@ export function claimValue(run: number): string {
   return String(UNLIMITED + run * 1000 + RATE_ENDINGS.command)
 }
 
-/** Finds the claim of a running or interrupted command in the cluster-wide options, or returns null. */
+/** Returns the claim, the marker left by a command that is moving replicas or was interrupted, or null. */
 export function claimOf(cluster: ConfigMap): string | null {
   return RATE_OPTIONS.map(name => cluster.get(name)).find(value => ownerOfRate(value) === 'command') ?? null
 }

@@ -123,7 +123,8 @@ async function committedOffsets(survey: Survey, broker: number, names: readonly 
 
 async function startOffsets(survey: Survey, broker: number, names: readonly string[]): Promise<OffsetsByGroup> {
   const request = { groups: names.map(groupId => ({ groupId, topics: null })) }
-  // This request also waits for other nodes. So avoid `survey.ask`, which would blame a timeout on this broker.
+  // The broker must ask other nodes to answer this request, so a timeout may not be its fault. Avoid `survey.ask`,
+  // which would skip the broker from then on.
   const reading = survey.client.toBroker(broker, DescribeShareGroupOffsets, request)
   const response = await survey.wait(reading, 'The offsets of some share groups are not available.')
   const groups = response?.groups.filter(one => isComplete(survey, outcomesOf(one))) ?? []

@@ -86,7 +86,7 @@ export async function findHanging(client: Client, partitions: readonly TopicPart
   return (await judge(client, await openTransactions(client, partitions))).filter(({ isHanging }) => isHanging)
 }
 
-/** Compares open transactions with the coordinators' lists, and keeps those that are still open afterwards. */
+/** Asks the coordinators which of the open transactions are hanging. Omits any that end in the meantime. */
 async function checkWithCoordinators(
   client: Client,
   open: readonly PartitionTransaction[],

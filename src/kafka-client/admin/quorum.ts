@@ -93,7 +93,7 @@ export function currentQuorum(client: Client): Promise<WatchedQuorum> {
   return client.retrying(() => watchQuorum(() => client.toAny(DescribeQuorum, QUORUM_REQUEST)))
 }
 
-/** Parses the LINKS_REQUEST response. Throws a retriable error if the leader changed after `watchQuorum`. */
+/** Parses the report on which voters can reach each other. Throws a retriable error if the leader changed. */
 export function readLinks(response: Response, { epoch }: WatchedQuorum): LinkReport {
   if (parseQuorum(response).epoch !== epoch)
     throw refusal({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 'the quorum')

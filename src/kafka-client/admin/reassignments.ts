@@ -16,7 +16,7 @@ export interface Reassignment extends TopicPartition {
 
 export async function moving(client: Client) {
   const { topics } = await client.retrying(async () => {
-    // Try any broker first. With KRaft, all forward the request, and `controllerId` is just a random broker.
+    // Try any broker first. In a KRaft cluster, every broker forwards this request to the controller.
     const forwarded = await client.toAny(ListPartitionReassignments, {})
     if (forwarded.errorCode !== ErrorCode.NOT_CONTROLLER) return checked(forwarded, 'reassignments')
     const { controllerId } = await client.metadata([])

@@ -39,7 +39,8 @@ export async function surveyTiers(
     const { bytes = null, tier = null } = logs.get(name) ?? {}
     return {
       localStart,
-      // All records before `localStart` are uploaded, even while a new leader still reports `last` as -1.
+      // A new leader may report -1 as its last uploaded offset. But records before the local log start must be
+      // uploaded, so use that as a lower bound.
       uploadedEnd: localStart === null || last === null ? null : Math.max(localStart, last + 1),
       localBytes: bytes,
       remoteBytes: tier?.remoteBytes ?? null,

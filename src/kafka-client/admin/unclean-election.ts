@@ -67,7 +67,8 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
       node,
       end: ends.get(`${node} ${name}`)?.offset ?? null,
       newestTimestamp: newest.get(`${node} ${name}`)?.timestamp ?? null,
-      // Only Ottla reports the last epoch. Otherwise use the epoch of the record with the greatest timestamp.
+      // Only Ottla brokers report the leader epoch of a replica's last record. For Apache Kafka, approximate it with
+      // the leader epoch of the record that has the greatest timestamp.
       newestEpoch:
         LAST_EPOCH_TAG.read(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
     }))
@@ -106,7 +107,7 @@ async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { nod
   return found
 }
 
-/** Reads each partition's eligible leader replicas, or else its last known leader. Empty before Kafka 3.8. */
+/** Reads each partition's eligible leader replicas (ELR), or the last known ELR if empty. Needs Kafka 3.8. */
 async function eligibleReplicas(client: Client, names: readonly string[]): Promise<Map<string, readonly number[]>> {
   const found = new Map<string, readonly number[]>()
   let cursor: { topicName: string; partitionIndex: number } | null = null
@@ -146,7 +147,7 @@ async function electWhenReported(client: Client, partitions: readonly TopicParti
   return failures
 }
 
-/** Elects the first survivor of each partition. Resolves with the failures, keyed by partition name. */
+/** Elects each partition's most complete running replica. Resolves with the failures by partition name. */
 export async function electSurvivors(client: Client, partitions: readonly Leaderless[]): Promise<ElectionErrors> {
   const failures = new Map<string, ApiOutcome>()
   const removing = new Map((await moving(client)).map(one => [nameOf(one), one.removing]))
@@ -164,7 +165,8 @@ export async function electSurvivors(client: Client, partitions: readonly Leader
     try {
       for (const [name, failure] of await electWhenReported(client, batch.filter(isReady))) failures.set(name, failure)
     } finally {
-      // Restore the original order. For a partition that was being reassigned, restore its target replicas.
+      // Undo the reordering that put the best replica first. It replaced any running reassignment, so leave out the
+      // replicas that such a reassignment was removing.
       const restored = misordered.filter(isReady).map(one => ({
         ...one,
         replicas: one.replicas.filter(node => !removing.get(nameOf(one))?.includes(node)),

@@ -58,7 +58,8 @@ export async function makeDynamic(client: Client, leaving: readonly number[]): P
       const response = await client.toAny(UpdateFeatures, request)
       for (const outcome of [response, ...response.results]) checked(outcome, `the upgrade of ${KRAFT_VERSION}`)
     } catch (error) {
-      // Retry if the voters have not reported their directory ids yet, which takes seconds after an election.
+      // The upgrade is refused until all voters have reported their directory ids, which takes a few seconds after an
+      // election. Retry that error only.
       if (!hasCode(error, ErrorCode.INVALID_UPDATE_VERSION) || !/voters/.test((error as Error).message)) throw error
       for (const voter of down) await reportForLostVoter(client, quorum, voter)
       throw pending((error as Error).message)

@@ -7,7 +7,6 @@ import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
 /** Errors to ignore when syncing a folder: the file system cannot do it, or we may not open the folder. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']
 
-/** Manages a store's root folder and its subfolders. */
 export class RootFolder {
   readonly path: string
   /** The id of the folder's device (`stat.dev`), or null until the folder is first found. */

@@ -14,7 +14,7 @@ export interface AwsSettings {
   readonly region: string
   /** The URL of an S3-compatible server, or undefined for AWS itself. */
   readonly endpoint: string | undefined
-  /** The trusted certificates, as PEM. */
+  /** The trusted CA certificates, in PEM format. */
   readonly authorities: string | undefined
   readonly proxies: Proxies
 }

@@ -42,7 +42,7 @@ const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23
 const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url']
 const CHAINED_ROLES_MAX = 5
 
-/** Loads credentials from the first configured source only. Falling back could switch to another identity. */
+/** Loads credentials from the first configured source. We never fall back, as that could change our identity. */
 export async function findCredentials(context: CredentialContext): Promise<AwsCredentials> {
   const { location, variables } = context
   if (location.credentials === 'instance') return fromInstance(context)

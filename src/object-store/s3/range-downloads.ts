@@ -88,7 +88,8 @@ class RangeConnection {
     const isSecure = url.protocol === 'https:'
     const host = url.hostname.replace(/^\[|\]$/g, '')
     const onread = {
-      // With TLS, avoid the caller's buffer: a TLS socket may still deliver bytes after it is destroyed.
+      // With TLS, read into our own buffer. A destroyed TLS socket may still deliver bytes, which would overwrite the
+      // caller's buffer after the call has ended.
       buffer: () => (isSecure ? this.#scratch : this.#nextBuffer()),
       callback: (length: number, buffer: Uint8Array) => this.#onRead(length, buffer),
     }

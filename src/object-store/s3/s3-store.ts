@@ -76,7 +76,7 @@ class S3Store implements ObjectStore {
   }
 
   abortUnfinished({ key, id }: UnfinishedUpload, signal?: AbortSignal): Promise<void> {
-    // Skip an empty upload id, because the abort request would then delete the object itself.
+    // Never send an empty upload id: S3 would treat that DELETE request as deleting the object itself.
     return this.#run(key, signal, async own => {
       if (id !== '') await abortUpload(this.#client, { key: this.#whole(key), id }, own)
     })

@@ -28,7 +28,6 @@ export function partBytesOf(size: number, wanted: number): number {
   return Math.max(wanted, Math.ceil(size / PARTS_MAX))
 }
 
-/** Writes objects: a small one in one request, and a large one in parts. */
 export class Uploads {
   readonly #client: BucketClient
   readonly #partBytes: number

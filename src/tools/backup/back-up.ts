@@ -70,7 +70,8 @@ async function runOnce(client: Client, store: ObjectStore, options: RunOptions) 
   const needs = [...(isBaseOlder ? [manifestKey(base.id, base.timeMs)] : []), ...progress.runs.map(({ id }) => id)]
   const lease = await Lease.take(store, signal, wallTime, { sequence: sequence + 1, needs })
   try {
-    // Check the base again, because it may have been replaced before the lease was written.
+    // Until our lease was written, a newer backup could replace the one that we build on, and a prune could delete it.
+    // So check that we would still choose the same base backup.
     if (base !== null && !isGuarded && (isBaseOlder || (await chain.hasGrown(sequence)))) {
       if ((await chain.findHead(selection)).base?.id !== base.id) return { manifest: null, isBehind: false }
     }

@@ -58,7 +58,8 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))
   const refused = new Set(newer.refusedTopics)
-  // An old manifest has no selection, so only its notes show that a topic was deleted and not just excluded.
+  // Tell a deleted topic from an excluded one. Manifests in the old format lack `selection`, so we look for the note
+  // that the backup wrote about the deletion.
   const isDeleted = (name: string) =>
     newer.selection === undefined
       ? newer.notes.includes(`Topic '${name}' was deleted.`)
@@ -66,7 +67,8 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
   const ofTopics = older.topics.flatMap(({ name, id, partitions }) => {
     const topic = newerTopics.get(name)
     if (newer.clusterId !== older.clusterId) {
-      // A backup of another cluster replaces this topic only if each partition reaches the same end offset.
+      // The backups are from different clusters. The newer one has all of this topic's data only if each partition
+      // reaches at least the old end offset.
       const isShorter = partitions.some((old, at) => (topic?.partitions[at]?.endOffset ?? -1) < old.endOffset)
       return isShorter ? `records of ${name} in cluster ${older.clusterId}` : []
     }
@@ -86,7 +88,8 @@ export function omissionsText(omissions: readonly string[]): string {
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {
   if (newer === undefined || older.startOffset === older.endOffset) return false
-  // Old manifests have no `isStale`, and store an unreadable partition with the end offset 0.
+  // A completely copied partition lacks nothing. Old-format manifests have no `isStale` flag, and mark an unreadable
+  // partition with end offset 0 instead.
   if (!newer.isStale && newer.endOffset > 0) return false
   if (newer.endOffset < older.endOffset) return true
   return newer.log !== older.log && (!older.isStale || newer.unread !== undefined)

@@ -42,7 +42,7 @@ export interface TxnPart {
   readonly firstOffset: number
   /** The producer epoch of the records. */
   epoch: number
-  /** The numbers of the high-watermark samples that first included each of this part's batches, ascending. */
+  /** The numbers of the high-watermark samples in which new batches of this transaction appeared, ascending. */
   readonly slots: number[]
   marker: Marker | null
   /** The consumer offsets that the transaction commits, if this part is in `__consumer_offsets`. */
@@ -65,7 +65,7 @@ export interface IdleCoordinatorSample {
 export interface Cut {
   /** The transaction parts that committed too late for the backup. A restore aborts them. */
   readonly late: ReadonlySet<TxnPart>
-  /** The producers whose transaction boundary is only a guess, based on marker timestamps. */
+  /** The producers for which we had to guess, from marker timestamps, where one transaction ends. */
   readonly guessed: readonly number[]
   /** The producers whose idle open transaction we assume, without proof, to have no COMMIT marker anywhere. */
   readonly assumed: readonly number[]
@@ -76,7 +76,7 @@ export interface Cut {
 /** Decides whether a committed part of a transaction stays committed in the backup. */
 type Boundary = (part: TxnPart) => boolean
 
-/** Proof that a transaction with any marker up to sample `after` has all its markers up to sample `by`. */
+/** Proof that if a transaction's first marker is visible in sample `after`, all are visible in sample `by`. */
 interface Witness {
   readonly after: number
   readonly by: number

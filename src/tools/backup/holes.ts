@@ -21,9 +21,9 @@ const NO_AGE = -1
 export class Holes {
   /** Whether the copy has hit a compaction gap during the current snapshot attempt. */
   areNew = false
-  /** When the copy was last complete. Until its first completion, this is its start time. */
+  /** When the copy last caught up with the source partition, or when copying began if it never has. */
   sinceMs: number
-  /** A hash of the copied batches, for verifying them by rereading. Null after the first complete copy. */
+  /** A hash of the copied batches, to compare with a second read of the source. Null once the copy completes. */
   digest: number | null
   #tombstoneMs: number
   #holeAgeMs: number
@@ -53,7 +53,7 @@ export class Holes {
     this.#tombstoneMs = Math.min(this.#tombstoneMs, ms > 0 ? ms : 0)
   }
 
-  /** Resets the state for an empty copy. It has no old values, so a missed tombstone cannot harm it yet. */
+  /** Resets the state when copying starts from scratch. Tombstones that were removed before now do not matter. */
   begin(nowMs: number): void {
     this.sinceMs = nowMs
     this.digest = 0

@@ -1,7 +1,7 @@
 /*
  * Finds the reusable uploads of interrupted runs. A run writes a receipt that describes each data object. Its objects
  * are usable only up to the first missing one, because later objects would leave a gap in the logs. A run that resumes
- * another records that run as its parent:
+ * another records that run as its parent. Below, each digit is an uploaded object, and - is a missing one:
  *
  *   run A   0 1 2 - 4            killed before object 3 had arrived
  *   run B         0 1 2 3        parent: 3 objects of A; killed
@@ -55,7 +55,7 @@ export async function findInterruptedRuns(
   const usable = new Map<string, RunStart>()
   const replaced = [spent.map(({ key }) => key)]
   for (const { id, keys, start } of all) {
-    // An interrupted full copy can be resumed until another full backup completes.
+    // This run was copying everything from scratch. Its uploads stay useful until another full backup completes.
     const isOpenCopy = start.base === null && start.fullSequence === own.fullSequence
     const isUsable = isOpenCopy
       ? own.base === null || own.fullSequence === null

@@ -11,7 +11,6 @@ export interface InUse {
   readonly newestSequence: number
   /** The manifests that stay, and the objects that they refer to. */
   readonly keys: ReadonlySet<string>
-  /** The ids of the running backups. */
   readonly running: ReadonlySet<string>
 }
 

@@ -43,7 +43,7 @@ export class LogCopy implements TopicPartition {
   lifetime = ''
   /** Whether the next fetch must first verify that the source's log has not diverged from the copy. */
   needsCheck = false
-  /** Whether the cluster may have returned to an earlier state since the history was last checked. */
+  /** Whether the cluster may have been rolled back, e.g. to a disk snapshot, since the last divergence check. */
   mayBeRolledBack = false
   /** Called for each copied data batch. `part` is its transaction, or null if it is not transactional. */
   onBatch: ((bytes: Uint8Array, position: number, part: TxnPart | null) => void) | null = null
@@ -167,7 +167,8 @@ export class LogCopy implements TopicPartition {
 
   /** Updates the copy's start offset to the source's log start offset. */
   startAt(offset: number): void {
-    // Start a new copy if the log start has passed the saved end, or has moved back after a crash or an election.
+    // Copy from scratch if the saved records no longer line up with the log. Either the log now starts after our last
+    // record, or its start has moved back after a crash or an election.
     if (offset > this.#offset || offset < this.#startOffset) this.#forget(offset)
     this.#startOffset = offset
     if (this.#isEmpty) this.#open.clear()
@@ -181,7 +182,7 @@ export class LogCopy implements TopicPartition {
     this.needsCheck = false
   }
 
-  /** Skips to the target offset across a compacted gap. If the logs may have diverged, returns why instead. */
+  /** Skips to the target offset when no records remain before it. Returns a reason if the log may have diverged. */
   takeNothing(): OtherHistory | null {
     const history = this.#check(null)
     if (history !== 'same') return history
@@ -297,7 +298,10 @@ export class LogCopy implements TopicPartition {
     return 'same'
   }
 
-  /** Detects log truncation: the batch has a newer leader epoch than the sample that included its offset. */
+  /**
+   * Whether the batch was written by a later leader than the one that reported a high watermark beyond it. If so, the
+   * log was truncated and rewritten after we sampled it.
+   */
   #isAfterItsSample({ baseOffset, leaderEpoch }: SourceBatch): boolean {
     if (this.leaderEpoch === this.#samples[0]!.leaderEpoch) return false
     return leaderEpoch > (this.#samples[this.slotOf(baseOffset)]?.leaderEpoch ?? Infinity)
@@ -313,7 +317,8 @@ export class LogCopy implements TopicPartition {
     const epoch = batch.producerEpoch(bytes, at)
     const part = this.#open.get(producerId) ?? this.#begin(producerId, epoch, offset)
     const slot = this.slotOf(offset)
-    // If the producer epoch changes, the earlier records belong to a hanging transaction. Ignore their slots.
+    // A new producer epoch with no marker before it means that the earlier records belong to a hanging transaction.
+    // Forget which samples included them, because they say nothing about the current transaction.
     if (epoch !== part.epoch) part.slots.length = 0
     part.epoch = epoch
     if (part.slots.at(-1) !== slot) part.slots.push(slot)

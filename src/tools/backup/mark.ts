@@ -41,10 +41,10 @@ export async function commitMark(
   }
 }
 
-/** Whether the cluster has a backup's mark. It is 'unknown' if marks are disabled or unreadable. */
+/** Whether the cluster still has the group offsets that a backup committed. 'unknown' if we cannot check. */
 export type MarkState = 'found' | 'missing' | 'unknown'
 
-/** Looks for the mark that a backup committed in the cluster. If it is there, the cluster was not rolled back. */
+/** Looks for the group offsets ("mark") that a backup committed. Finding them rules out a cluster rollback. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
   const group = await fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
   if (group === null) return 'unknown'

@@ -72,7 +72,6 @@ export class ObjectWriter {
     await this.#waitUntil(0)
   }
 
-  /** Waits until all uploads have succeeded or failed. */
   async settle(): Promise<void> {
     await this.#lastAdd
     await Promise.all(this.#uploads)

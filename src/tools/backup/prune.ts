@@ -26,7 +26,7 @@ import { LastCopies } from './last-copies.js'
 import { LEASE_MS, readNeeds } from './lease.js'
 
 const KEYS_PER_CALL = 1000
-/** Receipts expire this long after the newest one was written. The next prune deletes their data objects. */
+/** How long interrupted backups stay resumable after their last upload. Later prunes delete their objects. */
 const RECEIPT_MS = 14 * 86_400_000
 /** The assumed maximum lag of the store's clock. Used for a full store, where no new object reveals its time. */
 const CLOCK_ERROR_MS = 18 * 3_600_000
@@ -70,7 +70,8 @@ export async function planPrune(
   const candidates = await allBackups(store, signal)
   const { open, spent } = await listReceipts(store, signal)
   const leases = await listOwn([RUNNING], prefix => store.list(prefix, signal))
-  // A lease expires only when both our clock and the store's say so. The newest object gives the store's time.
+  // Use the earlier of our time and the store's time, so that one fast clock cannot expire a live lease. We estimate
+  // the store's time from the timestamp of its newest object.
   const storeMs = Math.max(newestMs([...objects, ...leases]), isStoreFull ? nowMs - CLOCK_ERROR_MS : 0)
   const deadBeforeMs = Math.min(nowMs, storeMs) - LEASE_MS
   const live = leases.filter(({ modifiedMs }) => modifiedMs > deadBeforeMs)
@@ -93,7 +94,8 @@ export async function planPrune(
     for (const name of successors) await expectData(store, name, isDoubtful, signal)
 
   const resumable = new Set([...needs, ...[...open, ...spent].map(({ key }) => writerOf(key)!)])
-  // Keep recent objects of unpublished runs, in case a faulty store has omitted their lease from a listing.
+  // Keep recent objects of backups that have no manifest yet, even if we saw no lease for them. The backup may still be
+  // running, because a faulty store can omit a lease from a listing.
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
   const keptKeys = keySet(kept)
@@ -128,8 +130,8 @@ export async function prune(store: ObjectStore, plan: PrunePlan, signal: AbortSi
   }
   // Delete the oldest first, so that if we are interrupted, each remaining backup still has its replacement.
   await remove(plan.expired.toReversed())
-  // If we deleted a backup that no newer one replaces, a new run may have just chosen it as its base. So plan again
-  // before deleting any objects.
+  // If we deleted the last backup of some data, a backup that started after our planning may be building on it. Plan
+  // again before deleting any data objects, so that we see that backup's lease.
   if (plan.lastCopies.some(({ id }) => plan.expired.some(name => name.id === id))) {
     return prune(store, await planPrune(store, Infinity, plan.plannedMs, signal), signal)
   }
@@ -185,8 +187,8 @@ async function sortOut(store: ObjectStore, backups: readonly BackupName[], choic
 }
 
 /**
- * Rejects if an object selected by `isDoubtful` is missing or truncated. Reads each object's last needed byte, because
- * the store's listing may be stale.
+ * Verifies the objects that the store's listing shows as missing or too short (`isDoubtful`). The listing may be stale,
+ * so we read the last byte that the backup needs from each object, and reject only if that fails.
  */
 async function expectData(
   store: ObjectStore,

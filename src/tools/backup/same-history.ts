@@ -41,7 +41,8 @@ export function compareHistory(
   found: SourceBatch | null,
 ): 'same' | OtherHistory {
   const last = lastBatch?.endOffset === endOffset ? lastBatch : null
-  // Without topic ids, we cannot detect a re-created topic, whose leader epochs start at 0 again.
+  // Matching leader epochs prove nothing if epochs may have been reused. That happens after a cluster rollback, or when
+  // a topic is re-created, which we cannot detect without topic ids.
   const mayRepeatEpochs = source.knownTopicId === null || source.mayBeRolledBack
   const trustsEpochs = source.isCompacted && !mayRepeatEpochs && source.leaderEpoch >= leaderEpoch
   const isProof = (epoch = -1) => trustsEpochs && epoch >= 0 && (epoch === leaderEpoch || epoch === last?.leaderEpoch)

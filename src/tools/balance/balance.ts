@@ -43,9 +43,9 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
 }
 
 /**
- * Returns a function that counts pending deletions as free space in each new layout. A node deletes a moved replica
- * only after `file.delete.delay.ms`, so the next plan would otherwise see a full disk and move too much. For each
- * directory, the function assumes that non-replica data is at its smallest size seen so far.
+ * Returns a function that corrects the free space in each new layout. A node deletes a moved replica only after
+ * `file.delete.delay.ms`, so the next plan would otherwise see a full disk and move too much. We track the disk usage
+ * that assigned replicas do not explain, and count any rise above its minimum as pending deletions.
  */
 function countingFreedSpace(): (layout: ClusterLayout) => Layout {
   const leastOther = new Map<string, number>()

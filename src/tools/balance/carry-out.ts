@@ -71,7 +71,7 @@ const PATIENCE_MS = 300_000
 const GRACE_MS = 10_000
 const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
-/** The maximum number of plans per run. Plans with blocked moves count towards the separate `partial` limit. */
+/** How often a run may plan: with `isOptional`, without it, and (`partial`) while some moves are blocked. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
 /** A run may copy the user-confirmed number of bytes times `factor`, plus `bytes`. */
 const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
@@ -158,7 +158,8 @@ async function converge(client: Client, planOf: MakePlanAsync, mover: Mover, opt
       }
       reasons = describeBlockers(blockers)
       if (blockers.some(({ reason }) => reason === 'closed')) patienceMs = Math.min(patienceMs, options.graceMs)
-      // No move finished or is blocked, so all were lost or cancelled. Count this plan towards PLANS_MAX.
+      // If no move finished and none is blocked, they were all dropped or cancelled. Count this plan anyway, so that we
+      // cannot loop forever.
       if (blockers.length === 0) plans++
     }
     if (reasons.length > 0 && now() - advancedAt >= patienceMs) throw new Failure(reasons.join(' '))

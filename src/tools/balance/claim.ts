@@ -31,7 +31,7 @@ export class Claim {
   readonly #bytesPerSecond: number | null
   readonly #note: (sentence: string) => void
   readonly #value = claimValue(createNodeRandom().below(1e9))
-  /** The rate option that stores the claim. Undefined if we lack permission or no rate option is free. */
+  /** The name of the cluster option that holds our claim. Undefined without permission or an unused option. */
   #option: string | undefined
   #cluster: ConfigMap = EMPTY_CONFIG
   readonly #limited = new Set<number>()

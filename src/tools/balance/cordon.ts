@@ -36,7 +36,7 @@ export function knownPlaces({ nodes, partitions }: Layout, places: readonly Loca
   })
 }
 
-/** Lists the location's online directories that are not yet in the cordon state `isCordoned`. */
+/** Lists the online directories that still need to be cordoned, or uncordoned if `isCordoned` is false. */
 export function directoriesToChange({ nodes }: Layout, { node, directory }: Location, isCordoned: boolean): string[] {
   const all = nodes.find(({ id }) => id === node)?.directories ?? []
   const chosen = all.filter(({ path, isOnline }) => isOnline && (directory ?? path) === path)

@@ -157,7 +157,7 @@ export class Mover {
     return this.#runningMoves.size < countBefore
   }
 
-  /** Whether new moves may start. False after a failure, or if a vanished move suggests a cancellation. */
+  /** Whether new moves may start. We hold them back after a failure, or while a move of ours seems cancelled. */
   #mayStart(): boolean {
     const vanished = this.#listRunning(({ origin, missingSince }) => origin === 'own' && missingSince !== null)
     return this.#failure === null && vanished.length === 0
@@ -201,7 +201,8 @@ export class Mover {
       if (origin === 'unsure') running.origin = 'own'
       return
     }
-    // The move has vanished. Wait `graceMs` for stale metadata, unless a different reassignment is running.
+    // The metadata does not show the move. That metadata may be stale, so wait `graceMs` before treating the move as
+    // cancelled. If it shows a different reassignment, there is no need to wait.
     running.missingSince ??= now()
     if (!isReassigning(state) && now() - running.missingSince < this.#options.graceMs) return
     end()

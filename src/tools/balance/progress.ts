@@ -27,7 +27,10 @@ export class ProgressMeter {
     this.#samples = []
   }
 
-  /** Adds a sample. `trend` is 'stalled' after a window without progress, or 'outrun' if producers were faster. */
+  /**
+   * Adds a sample and computes the progress. `trend` is set if the remaining work has not shrunk for WINDOW_MS:
+   * 'outrun' if the partitions grow faster than they are copied, otherwise 'stalled'.
+   */
   measure(counts: Counts, at: Millis): { progress: MoveProgress; trend: 'stalled' | 'outrun' | null } {
     this.#samples.push({ ...counts, at })
     while (this.#samples.length > 2 && this.#samples[1]!.at <= at - WINDOW_MS) this.#samples.shift()

@@ -21,7 +21,7 @@ export interface ClusterLayout extends Layout {
 
 export interface ClusterPartition extends PartitionLayout {
   readonly topicId: string
-  /** The nodes that a running reassignment adds. `replicas` includes them, and excludes those in `removing`. */
+  /** The nodes that a running reassignment adds. They are already listed in `replicas`, unlike `removing`. */
   readonly adding: readonly number[]
   readonly removing: readonly number[]
   /** The partition's logs on the disks of the nodes that responded. */

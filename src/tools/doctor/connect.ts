@@ -14,7 +14,6 @@ import { type Finding, newError } from './finding.js'
 import { codeOf, explainFailure, type FailedStep } from './handshake.js'
 import type { Resolved } from './probe.js'
 
-/** A working connection to a broker. */
 export interface BrokerLink extends Resolved {
   readonly peer: VersionedPeer
   /** The broker's Metadata response, without topics. */

@@ -69,7 +69,7 @@ async function registeredBrokers({ peer }: BrokerLink): Promise<number[]> {
   }
 }
 
-/** Reads the replicas that reassignments are adding. Errors are ignored, because the quorum check reports them. */
+/** Reads the replicas that reassignments are adding. Ignores errors: another check reports a dead controller. */
 async function addedReplicas({ peer }: BrokerLink): Promise<Map<string, readonly number[]>> {
   const { topics } = await peer.send(ListPartitionReassignments, 0, {}).catch(() => ({ topics: [] }))
   return new Map(

@@ -20,9 +20,9 @@ export interface ExaminedQuorum {
   readonly leaderId: number
   readonly voters: Replicas
   readonly observers: Replicas
-  /** The leader's wall time when it responded. */
+  /** The quorum leader's wall-clock time when it responded. */
   readonly leaderTime: Millis
-  /** The minimum by which this machine's clock is ahead of the leader's. Negative if it is behind. */
+  /** How far this machine's clock is ahead of the quorum leader's, excluding latency. Negative if behind. */
   readonly aheadMs: Millis
   /** The nodes whose metadata history differs from the quorum's. */
   readonly foreignNodes?: readonly number[]

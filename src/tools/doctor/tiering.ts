@@ -1,5 +1,3 @@
-/** Checks the health of tiered storage. */
-
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'

@@ -43,7 +43,7 @@ export async function compareGroups(context: Context, pairs: readonly TopicPair[
         saved?.partitions.map((log, partition) => [nameOf({ topic: saved.name, partition }), log] as const) ?? [],
     ),
   )
-  // A share group without lag counts as being at the end, even if its start offset is still behind.
+  // A share group's stored start offset trails its real progress. If its lag is 0, use the log end instead.
   const nextOffset = (one: Committed) =>
     one.lag === 0 ? Math.max(one.offset, logs.get(nameOf(one))?.endOffset ?? 0) : one.offset
   const byName = (offsets: readonly Committed[] = []) => new Map(offsets.map(one => [nameOf(one), nextOffset(one)]))
@@ -78,7 +78,8 @@ function checkContinuation({ findings, isSuspect }: Context, id: string, { name,
   if (saved !== undefined && saved > log.endOffset) {
     findings.add('wrong', `Group '${id}' has offset ${saved} in ${name}, but the saved log ends at ${log.endOffset}.`)
   }
-  // Kafka Streams purges only committed records of repartition topics, so the backup must have all others.
+  // Kafka Streams deletes records from a repartition topic only after committing an offset past them. So the backup
+  // must have every record from the committed offset on, or from 0 if nothing was committed.
   const isPurged = name.startsWith(`${id}-`) && /-repartition-\d+$/.test(name)
   const next = saved ?? (isPurged ? 0 : log.startOffset)
   if (next >= log.startOffset) return

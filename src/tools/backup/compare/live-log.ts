@@ -82,7 +82,8 @@ export class LiveLog {
   }
 
   async #decode(batch: Uint8Array, start: number): Promise<LogEntry[]> {
-    // Do not decode a batch that starts at or after `offset`. In a compaction gap, we see that batch repeatedly.
+    // Skip decoding if the batch lies entirely after the range being read. Otherwise every read inside a compaction gap
+    // would decode the batch that follows the gap.
     return baseOffsetAt(batch, 0) >= this.offset ? [] : readEntries(batch, start, this.offset)
   }
 

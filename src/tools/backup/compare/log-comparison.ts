@@ -13,7 +13,6 @@ const SCANS_MAX = 10
 
 export interface LogParts {
   readonly live: LiveLog
-  /** The partition in the backup, or undefined if the backup lacks it. */
   readonly saved: SavedPartition | undefined
   readonly isCompacted: boolean
   /** The minimum time for which the topic keeps a tombstone (delete.retention.ms). */

@@ -22,7 +22,7 @@ const ABSENT: readonly number[] = [
   ErrorCode.INVALID_REQUEST,
 ]
 
-/** Reads topic or group options. If those of a needed name are unreadable, the comparison is incomplete. */
+/** Reads topic or group options. A failure marks the comparison as incomplete if `isNeeded(name)` is true. */
 export async function readLiveOptions(
   { client, findings }: Context,
   kind: keyof typeof RESOURCES,

@@ -82,7 +82,7 @@ export class TableDifference {
     for (const producerId of this.#transactions.keys()) this.endTransaction(producerId, 'later')
   }
 
-  /** Adds a record written after the backup. Compaction may then rightly have removed the key's saved value. */
+  /** Notes a record written after the backup. It explains why compaction removed the key's older value. */
   addLater({ record: { key }, marker }: LogEntry): void {
     if (key !== null && marker === null) this.#supersede(identify(key))
     this.#charge()

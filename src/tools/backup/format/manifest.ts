@@ -60,7 +60,7 @@ export interface BackupManifest {
 export interface SavedBrokerOptions {
   /** The dynamic defaults of the cluster, without secrets. */
   readonly cluster: Readonly<Record<string, string>>
-  /** The non-default settings of one sample broker, limited to `brokerDefaultNames`. */
+  /** The non-default options of one representative broker. Only options in `brokerDefaultNames` are saved. */
   readonly node: Readonly<Record<string, string>>
 }
 
@@ -104,7 +104,7 @@ export interface SavedPartition {
   readonly bytes: number
   /** The value of `bytes` after the first backup of this log. */
   readonly firstBytes: number
-  /** When the copy was last complete, in Unix ms. Until its first completion, this is its start time. */
+  /** When this copy last caught up with the source partition, or else when copying began. In Unix ms. */
   readonly timeMs: number
   /** Set if the partition could not be copied completely. Earlier backups may have records that this one lacks. */
   readonly isStale?: true
@@ -127,11 +127,11 @@ export interface UnfinishedCopy {
   readonly producerIdMax: number
   /** The lowest `delete.retention.ms` seen since the partition was last complete. */
   readonly tombstoneMs: number
-  /** The time from the partition's `timeMs` until the copy last hit a compaction gap, or -1 if it hit none. */
+  /** When the copy last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
   readonly holeAgeMs: number
   /** Whether compaction may have removed records in favour of newer values that are not saved yet. */
   readonly needsLaterValues: boolean
-  /** A hash of the copied batches' checksums and offsets. Null after the first complete copy. */
+  /** A hash of the copied batches' checksums and offsets. Null once the partition has been copied completely. */
   readonly digest: number | null
 }
 

@@ -23,7 +23,7 @@ export interface RunStart {
   readonly selection: SavedSelection
   /** The id of the backup on which the run builds, or null if the run copies everything. */
   readonly base: string | null
-  /** The `fullSequence` of the newest backup that covers the run's topics, or null if none does. */
+  /** The `fullSequence` field of the newest manifest that includes all of the run's topics, or null. */
   readonly fullSequence: number | null
   /** The interrupted run that this run continues, or null. */
   readonly parent: RunPrefix | null

@@ -78,7 +78,8 @@ async function lookBack(
   let chosen = newest
   let elsewhere: string | null = null
   let count = 0
-  // Never choose a backup older than an all-topics backup. Any extra topics in it have since been deleted.
+  // Once we have seen a backup of all topics, do not choose an older one. If the older backup has additional topics,
+  // they were deleted from the cluster in between.
   let hasSeenAll = false
   for await (const { name, manifest } of searchDepth(newest.manifest, wanted) === 0 ? [] : earlier) {
     if (++count > Math.min(searchDepth(chosen.manifest, wanted), hasSeenAll ? COMPARED_BACKUPS_MAX : Infinity)) break

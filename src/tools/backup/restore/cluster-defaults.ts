@@ -20,7 +20,8 @@ export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [
   const wanted = new Map(
     Object.entries(cluster).filter(([name, text]) => names.has(name) && (!isGiven(name) || hasValue(node, name, text))),
   )
-  // Restore min.insync.replicas as a cluster-wide default, because eligible leader replicas require that.
+  // Set min.insync.replicas cluster-wide, even if the old brokers set it individually. The eligible leader replicas
+  // feature (KIP-966) requires one value for all brokers.
   const minIsr = Number(
     isGiven(MIN_ISR) ? node.get(MIN_ISR) : (cluster[MIN_ISR] ?? ofFiles[MIN_ISR] ?? inheritedMinIsr),
   )

@@ -8,6 +8,8 @@
  *   partition A   ..a1 C1....a2 C2..|.......      C2 is lost in B, so it becomes ABORT in A
  *   partition B   ....b1 C1....b2...|.C2....      C1 is kept if it is older than a2 and b2
  *
+ * Here a1 and b1 are the records of transaction 1, C1 is its COMMIT marker, and | is the cut.
+ *
  * With transaction version 2, each transaction has its own producer epoch, which identifies its parts. Older clients
  * reuse their epoch, so we rely on timestamps and on the order within each partition.
  */
@@ -39,7 +41,7 @@ interface Track {
   open: { readonly epoch: number; readonly timestamp: number; readonly afterMs: number } | null
   readonly kept: Part[]
   hasForgotten: boolean
-  /** The first transaction whose COMMIT marker lies beyond the cut, or null. */
+  /** The first transaction whose COMMIT marker comes after the point in time being restored, or null. */
   lost: Part | null
 }
 

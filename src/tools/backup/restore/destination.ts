@@ -94,7 +94,8 @@ export class RestoreDirectories {
     const disk = this.#real
     for (const path of this.#outermost) this.#lock(path)
     this.expectNoData()
-    // An interrupted restore may have completed some directories. Mark them as unfinished before emptying any.
+    // An interrupted restore may have completed some directories. Mark those as unfinished again first, so that after
+    // another crash they are still recognized as leftovers.
     for (const path of this.#outermost) {
       const completed = restoringClusterId(disk, path) === null ? readMetaProperties(disk, path) : null
       if (completed !== null) markRestoring(disk, path, completed.clusterId!)
@@ -133,7 +134,7 @@ export class RestoreDirectories {
     this.#locks.push(lock)
   }
 
-  /** Throws unless the directory is empty or left over from a restore whose cluster id is in `unfinished`. */
+  /** Throws unless the directory is empty or holds only the leftovers of an unfinished restore. */
   #expectNoDataIn(path: string, unfinished: readonly string[]): void {
     const isLeftOver = restoringClusterId(this.#real, path) !== null || this.#isUnused(path, unfinished)
     for (const { name, isDirectory } of this.#entriesOf(path)) {

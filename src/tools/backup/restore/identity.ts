@@ -19,8 +19,8 @@ import type { Random } from '../../../runtime/ports.js'
 import type { RestoredTopic, RestorePlan } from './plan-types.js'
 
 /**
- * Returns the controller addresses to hash into the new ids. Without tiered storage the list is empty, so the nodes
- * need not spell the addresses identically.
+ * Returns the controller addresses to hash into the new ids, so that two restored clusters do not share tiered
+ * objects. Without tiered storage it returns none, so the nodes' configs may spell the addresses differently.
  */
 export function controllerAddresses(config: BrokerConfig): string[] {
   if (tieringSettingsOf(config) === null) return []

@@ -80,7 +80,7 @@ export class RestoredLogWriter {
     this.#abortOpenTransactions()
     for (const log of this.#logs) log.advanceStart(startOffset)
     await Promise.all(this.#logs.map(log => log.close()))
-    // Free the producer state, because the directory keeps closed logs in memory until it writes its checkpoints.
+    // Free the producer state to save memory. The directory holds on to closed logs until it writes its checkpoints.
     for (const log of this.#logs) log.state.forgetProducers()
   }
 
@@ -93,7 +93,7 @@ export class RestoredLogWriter {
     if (this.#logs.length === 0) this.#logs = this.#create(Math.min(firstOffset, this.#planned.startOffset))
   }
 
-  /** Finds the end position of the next append. Appends stop at empty batches and where a segment may roll. */
+  /** Chooses where the next append ends. Appends are kept small, because segments roll only between them. */
   #endOfAppend(batches: Buffer, start: number): number {
     const { segmentBytes, segmentMs } = this.#first.config
     const bytesMax = Math.min(APPEND_BYTES_MAX, segmentBytes / 4)

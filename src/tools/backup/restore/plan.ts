@@ -37,7 +37,7 @@ import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '
 export interface PlanChoices {
   /** All brokers of the new cluster. */
   readonly brokers: readonly RestoredBroker[]
-  /** A name that is unique to this restore. It seeds the new ids and the placement of replicas. */
+  /** An extra seed for topic ids only, so that the cluster id and replica placement still match a dry run. */
   readonly label: string
   /** An extra seed for topic ids. It leaves the cluster id and replica placement the same as in a dry run. */
   readonly salt?: string

@@ -25,7 +25,7 @@ export interface RestoreOptions extends BackupChoices, PlanChoices {
   readonly disk: Disk
   /** The nodes to restore. Planning uses the first node's config. */
   readonly nodes: readonly LocalNode[]
-  /** Whether several machines share a user-chosen label. If so, we check that it was not used before. */
+  /** Whether this restore runs on several machines with one `--label`. If so, we check that the label is new. */
   readonly sharesLabel?: boolean
   readonly folder?: ClusterFolder | undefined
   readonly signal?: AbortSignal | undefined

@@ -57,7 +57,7 @@ export function adaptTopicOptions(topic: SavedTopic, choices: TopicChoices, chan
   }
   if (!choices.keepsOldRecords || !cleanupPolicy.delete) return options
   for (const [name, limit] of Object.entries({ 'retention.ms': retentionMs, 'retention.bytes': retentionBytes })) {
-    // Set -1 even if there is no limit now, because the nodes may start with other defaults.
+    // Always set -1 (unlimited), even if that is the default now. The nodes may later start with another default.
     options.set(name, '-1')
     if (limit >= 0 && limit !== Infinity) note(`${name} is -1 instead of ${limit}, to keep old records`)
   }

@@ -100,7 +100,8 @@ function openNode(plan: RestorePlan, node: LocalNode, disk: Disk, opened: LogDir
       const { log } = directory.openMetadataLog({ ...names, config: defaultLogConfig, nowMs: plan.timeMs })
       expectNewLog(log)
       log.truncateFullyAndStartAt(SNAPSHOT_ID.endOffset)
-      // Start a new metadata history, so that no node mistakes this log for a continuation of its own.
+      // Record that the metadata log starts afresh here. Otherwise a node with older metadata could mistake the
+      // restored log for a continuation of its own log.
       const founding = { ...SNAPSHOT_ID, startOffset: 0, timeMs: plan.timeMs, isFromStart: false, lost: null }
       writeHistoryFile(log.io.disk, log.directoryPath, { spans: [founding], followsRecovery: false })
     }

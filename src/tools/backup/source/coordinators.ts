@@ -30,7 +30,8 @@ export class Coordinators {
     if (this.#doubtful.length === 0) return
     const client = this.#client
     const { brokers } = await client.metadata([])
-    // List the transactions of the `#doubtful` producers in any state, plus all open transactions.
+    // Ask for all open transactions, and for the state of each producer whose transaction boundary the previous
+    // snapshot attempt could not prove.
     const requests = [
       { stateFilters: [], producerIdFilters: this.#doubtful },
       { stateFilters: OPEN_STATES, producerIdFilters: [] },

@@ -43,7 +43,7 @@ export interface CopierParts {
 export class Copier {
   readonly #parts: CopierParts
   readonly #chunks: HeldChunks
-  /** The consecutive empty fetches per partition. A fetch counts only for its first partition. */
+  /** Counts each partition's consecutive empty fetches, but only those in which it was listed first. */
   readonly #emptyFetches = new WeakMap<LogCopy, number>()
   readonly #mismatches = new Map<LogCopy, number>()
   readonly #volatileTopics = new Set<string>()
@@ -235,7 +235,8 @@ export class Copier {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
     if (count < EMPTY_FETCHES_MAX) return null
-    // Treat empty responses as the log's end only in a compacted topic. Otherwise tiered storage may just be slow.
+    // In a compacted topic, repeated empty responses mean that compaction has removed the remaining records. In other
+    // topics the records must exist, and tiered storage may just be slow, so we retry.
     const policy = this.#parts.partitions.topicOf(log)
     const isCompacted = { ...policy?.inherited, ...policy?.options }['cleanup.policy']?.includes('compact')
     const isAtEnd = isCompacted && records.length === 0 && highWatermark >= log.target

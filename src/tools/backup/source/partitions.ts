@@ -78,7 +78,7 @@ export class Partitions {
     return new Set(this.#metadata.keys())
   }
 
-  /** Lists selected topics with undiscovered partitions. Checks `listed` and topics with metadata errors. */
+  /** Names the selected topics that `discover` missed in whole or in part. `listed` comes from other brokers. */
   findMissing(listed: readonly TopicMetadata[]): string[] {
     const failed = [...this.#metadata.values()].filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const missing = [...listed, ...failed].filter(one => {

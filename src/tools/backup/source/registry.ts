@@ -36,7 +36,7 @@ export async function saveRegistry(
     }),
   )
   const endOffset = records.length
-  // Here `crc` covers all batches, so that it detects any change of the registry.
+  // Unlike for a real partition, `crc` covers all batches. So an equal value means that the registry is unchanged.
   const lastBatch = endOffset === 0 ? null : { endOffset, leaderEpoch: 0, crc: checksumOf(bytes) }
   if (previous !== undefined && previous.partitions[0]?.lastBatch?.crc === lastBatch?.crc) return previous
   const log = newLogId()

@@ -84,7 +84,7 @@ async function applyStoredStates(client: Client, groups: readonly SavedGroup[], 
   }))
 }
 
-/** Reads the states with these keys by replaying `__share_group_state`. Uncertain states are left out. */
+/** Replays `__share_group_state` to get the given share partitions' states. Omits any it cannot rebuild. */
 async function readStates(client: Client, keys: ReadonlySet<string>, partitionCount: number, signal: AbortSignal) {
   const states = new Map<string, ShareSnapshot>()
   const numbers = unique([...keys].map(key => partitionOf(key, partitionCount)))
