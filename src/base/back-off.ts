@@ -21,7 +21,7 @@ export function backOffMs({ firstMs, factor, maxMs }: BackOffPolicy, earlierPaus
   return Math.min(firstMs * factor ** earlierPauses, maxMs)
 }
 
-/** Hands out the pauses of a policy, one after the other. */
+/** Produces the successive delays of a back-off policy. */
 export class BackOff {
   readonly #policy: BackOffPolicy
   #nextMs: Millis

@@ -9,7 +9,7 @@ export class FrameCounter {
     return this.#sizeBytes === 0
   }
 
-  /** The number of frames that have passed completely. */
+  /** The number of complete frames seen so far. */
   get completed(): number {
     return this.isBetweenFrames ? this.begun : this.begun - 1
   }

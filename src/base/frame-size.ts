@@ -6,7 +6,7 @@ export class FrameSizeReader {
   /** How many bytes of an incomplete size field have been read: 0 to 3. */
   #bytes = 0
 
-  /** Reads as much of the field as `buffer[at, end)` has, and returns the position after that. */
+  /** Consumes the size field's bytes that are available in `buffer[at, end)`. Returns the next position. */
   read(buffer: Buffer, at: number, end: number): number {
     if (this.#bytes === 0 && end - at >= 4) {
       this.size = (buffer[at]! << 24) | (buffer[at + 1]! << 16) | (buffer[at + 2]! << 8) | buffer[at + 3]!

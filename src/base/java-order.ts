@@ -1,17 +1,17 @@
 /**
- * Hashes and iteration orders of Java's collections, where clients of Kafka can see them. A hash determines which
- * partition coordinates a key. Responses list groups, topics and partitions in the order of hash maps. The order has no
- * meaning, but the same order makes responses comparable.
+ * Reproduces Java's hashes and collection iteration orders where Kafka clients can observe them. A hash determines a
+ * key's coordinator partition. Kafka's responses list groups, topics and partitions in hash map order. That order has
+ * no meaning, but matching it lets us compare our responses with Kafka's.
  */
 
-/** `String.hashCode`: over UTF-16 units, 32 bits, signed. */
+/** Computes Java's `String.hashCode`, a signed 32-bit hash of the UTF-16 code units. */
 export function javaHash(text: string): number {
   let hash = 0
   for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0
   return hash
 }
 
-/** The partition of an internal topic for a key: |hash| modulo the number of partitions, where |INT_MIN| is 0. */
+/** Maps a key to an internal topic's partition: `abs(hash) % partitions`. As in Kafka, `abs(INT_MIN)` is 0. */
 export function partitionOf(key: string, partitions: number): number {
   const hash = javaHash(key)
   return (hash === -2147483648 ? 0 : Math.abs(hash)) % partitions
@@ -30,7 +30,7 @@ export function partitionHash(topicHash: number, partition: number): number {
 const BASE64_URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 let digitValues: Int8Array | undefined
 
-/** The hash of Kafka's Uuid, given in base64: the exclusive or of its four 32-bit words. */
+/** Computes Kafka's `Uuid.hashCode` for a base64 id: the XOR of its four 32-bit words. */
 export function uuidHash(id: string): number {
   digitValues ??= Int8Array.from({ length: 128 }, (_, code) => BASE64_URL.indexOf(String.fromCharCode(code)))
   let hash = 0
@@ -39,7 +39,7 @@ export function uuidHash(id: string): number {
   return (hash >>> 4) | (hash << 28)
 }
 
-/** `Uuid.compareTo`: by two signed 64-bit halves. */
+/** Compares like Kafka's `Uuid.compareTo`, which treats a UUID as two signed 64-bit halves. */
 export function compareUuids(a: string, b: string): number {
   const [left, right] = [a, b].map(id =>
     Buffer.from(id, 'base64url').map((byte, i) => (i % 8 === 0 ? byte ^ 128 : byte)),

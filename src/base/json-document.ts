@@ -41,7 +41,7 @@ class DocumentChecker {
     this.#onValue = onValue
   }
 
-  /** After `scan`: the text with a string in place of each verbatim value. */
+  /** The input with each verbatim value turned into a JSON string. Valid only after `scan`. */
   get quotedText(): string {
     return this.#quoted + this.#scanner.text.slice(this.#quotedUntil)
   }

@@ -26,7 +26,7 @@ const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const SHORT_STRING_LENGTH_MAX = 64
 const PIECES_PER_JOIN = 4096
 
-/** Reads a JSON text token by token. It throws no errors, because each parser has its own messages and limits. */
+/** Reads JSON token by token. It never throws, because each parser that uses it has its own errors and limits. */
 export class JsonScanner {
   /** The offset of the next character to read. */
   at = 0
@@ -63,7 +63,7 @@ export class JsonScanner {
     return value
   }
 
-  /** Skips the number at the current offset, if there is one. `exponent` may allow fewer digits than JSON does. */
+  /** Skips the number at the current offset, if any. Pass a stricter `exponent` pattern to limit its digits. */
   takeNumber(exponent = EXPONENT): boolean {
     const { text } = this
     const start = codeAt(text, this.at) === MINUS ? this.at + 1 : this.at
@@ -92,7 +92,7 @@ export class JsonScanner {
     return this.text.slice(start, this.at)
   }
 
-  /** Skips the rest of a string from `at` on, if that is short and has no escapes. Otherwise it stops inside. */
+  /** Fast path for skipping a short string without escapes. For other strings, it stops midway and returns false. */
   #takeShortString(at: number): boolean {
     const { text } = this
     for (const limit = Math.min(text.length, at + SHORT_STRING_LENGTH_MAX); at < limit; at++) {

@@ -22,7 +22,7 @@ export class Place {
     return new Place([...this.#path, step], this.#locate)
   }
 
-  /** Like `at`, but messages show only the position of the step in the file, and not its name. */
+  /** Like `at`, but error messages omit the key's name and show only its position in the file. */
   unnamed(step: string): Place {
     const locate = this.#locate
     return new Place(this.#path, locate && (path => locate([...path, step])))
@@ -44,7 +44,7 @@ export class Place {
     return Object.entries(value as object)
   }
 
-  /** Checks that the value is an object with no other properties than `names`. */
+  /** Checks that the value is an object whose properties are all in `names`. */
   fields<Name extends string>(value: unknown, names: readonly Name[]): { readonly [N in Name]?: unknown } {
     if (kindOf(value) !== 'Object') throw this.error(`expected an object with ${names.join(', ') || 'no properties'}`)
     const unknown = Object.keys(value as object).find(name => !names.includes(name as Name))

@@ -8,11 +8,11 @@ export interface Tagged {
 }
 
 /**
- * A tagged field that Ottla adds to one of Kafka's messages. Its number is far above Kafka's own, and Kafka ignores it.
- * Spread `request` or the result of `write` into the message.
+ * A tagged field that Ottla adds to a Kafka message. Its tag number is far above those that Kafka uses, so Kafka
+ * ignores it. To add the field, spread `request` or the result of `write` into the message.
  */
 export interface PrivateTag<In, Out> {
-  /** The field without a value, with which a request asks for the field in its response. */
+  /** The tagged field with an empty value. A request includes it to ask for the field in the response. */
   readonly request: Tagged
   isIn(message: Tagged): boolean
   write(value: In): Tagged

@@ -1,4 +1,4 @@
-/** The retry loop of all clients. Each client describes its rules as a RetryPolicy. */
+/** The retry loop shared by all clients. Each client configures it with a RetryPolicy. */
 import { now, pause } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
@@ -36,9 +36,9 @@ export interface RetryPolicy {
   isTemporary(error: unknown): boolean
   /** The maximum number of attempts. By default, only the deadline limits them. */
   readonly attemptsMax?: number
-  /** Ends a pause early. No attempt starts after the abort. */
+  /** Aborting this signal ends the current pause and prevents further attempts. */
   readonly signal?: AbortSignal | undefined
-  /** Is called before each pause. */
+  /** Called before each back-off pause. */
   onRetry?(error: Error): void
   /** Creates the error to throw when time or attempts run out. By default, the last attempt's error is thrown. */
   giveUp?(last: Error): Error | Promise<Error>
@@ -89,7 +89,7 @@ export class Retry {
     await this.pause()
   }
 
-  /** Waits for the next pause of the back-off. */
+  /** Waits for the next back-off delay. */
   async pause(): Promise<void> {
     const { signal } = this.#policy
     const { clock } = this.deadline

@@ -11,9 +11,9 @@ export interface Slicing {
 }
 
 /**
- * Runs an iterator to its end. If that takes longer than one slice, the event loop runs between slices, and the result
- * is a promise. That resolves with the iterator's result, or with undefined if the work was aborted, and rejects with
- * errors of the iterator.
+ * Runs an iterator to completion in time slices. If one slice is enough, it returns the result synchronously. Otherwise
+ * it yields to the event loop between slices and returns a promise. The promise resolves with undefined if the work is
+ * aborted, and rejects if the iterator throws.
  */
 export function inSlices<T>(work: Iterator<void, T>, slicing: Slicing): T | Promise<T | undefined> {
   const first = slice(work, slicing)
@@ -42,10 +42,10 @@ function slice<T>(work: Iterator<void, T>, { clock, sliceMs }: Slicing): Iterato
   return step
 }
 
-/** Work that pauses often, so that `inSlices` can run it on an event loop that has other duties. */
+/** A generator that yields often, so that `inSlices` can run it without blocking the event loop. */
 export type Steps<Result = void> = Generator<void, Result>
 
-/** True for every 256th iteration, at which a loop with cheap iterations should yield. */
+/** Whether a loop with cheap iterations should yield now. True for every 256th iteration. */
 export function isPause(round: number): boolean {
   return (round & 255) === 0
 }

@@ -1,4 +1,4 @@
-/** Added to each power of two, so that a payload of a round size fits together with its headers. */
+/** Extra room added to each power-of-two buffer size, so that a 1 MiB payload, say, fits with its headers. */
 const SLACK_BYTES = 4096
 const SMALLEST_LOG2 = 14
 const LARGEST_LOG2 = 22
@@ -14,7 +14,7 @@ const KEPT_BYTES_MAX = 16 * 1024 * 1024
  */
 export class BufferPool {
   readonly #free: Buffer[][] = Array.from({ length: CLASSES }, () => [])
-  /** The smallest number of unused buffers in each class since the last `trim`. */
+  /** For each size class, the lowest count of free buffers since the last `trim`. */
   readonly #idle: number[] = new Array<number>(CLASSES).fill(0)
 
   /** Returns a buffer of at least `bytes` with arbitrary content. Give it back when it is no longer used. */

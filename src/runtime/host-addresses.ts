@@ -6,13 +6,13 @@ export type NameLookup = (host: string) => Promise<readonly string[]>
 /** An attempt to connect to a host. */
 export interface Attempt {
   isWaiting(): boolean
-  /** Called if the attempt is connecting to addresses that the host no longer has. */
+  /** Aborts the attempt. Called when a lookup shows that the addresses in use are out of date. */
   abort(reason: string): void
 }
 
 /** If a lookup takes longer than this, the last known addresses of the name are used. */
 const LOOKUP_WAIT_MS: Millis = 100
-/** A failed lookup is repeated after this time, as long as an attempt is connecting to the last known addresses. */
+/** The retry delay for a failed lookup, while a connection attempt is still using the last known addresses. */
 const REPEAT_MS: Millis = 500
 const NAMES_MAX = 1024
 
@@ -63,8 +63,8 @@ export class HostAddresses {
   }
 
   /**
-   * Aborts a connection attempt if the lookup shows that its addresses are outdated. Otherwise it would hang until its
-   * timeout. `isInUse` tells whether the attempt was given the old addresses.
+   * Aborts a connection attempt if the lookup shows that the attempt's addresses are outdated, so that it does not hang
+   * until its timeout. `isInUse` tells whether the attempt was given the old addresses.
    */
   #confirm(host: string, result: Lookup['result'], used: readonly string[], attempt: Attempt, isInUse = () => true) {
     const onFound = (found: readonly string[]): void => {
@@ -85,7 +85,7 @@ export class HostAddresses {
   #use(host: string): Name {
     const name = this.#names.get(host) ?? { known: null, lookup: null }
     this.#names.delete(host)
-    // Evict the oldest names, but none with a running lookup, because a second lookup could then start.
+    // Evict the oldest names. Keep those with a lookup in progress, or a duplicate lookup could start.
     for (const [oldest, { lookup }] of this.#names) {
       if (this.#names.size < NAMES_MAX) break
       if (lookup === null) this.#names.delete(oldest)

@@ -4,7 +4,7 @@ import type { Millis } from './ports.js'
 export interface Machine<Event, Effect> {
   /** Handles one event. Returns the effects in the order in which they must be performed. */
   step(event: Event, now: Millis): readonly Effect[]
-  /** When the next tick is due; Infinity if none is. */
+  /** When the next tick is due, or Infinity if no tick is scheduled. */
   readonly deadline: Millis
 }
 

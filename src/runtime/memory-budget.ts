@@ -1,15 +1,15 @@
 export interface MemoryWaiter {
-  /** Tells the waiter to try again, because memory may be free. Never called from within the waiter's own call. */
+  /** Tells the waiter to retry, because memory may be free. Never called from inside the waiter's call to us. */
   onMemory(): void
 }
 
-/** The share of the memory that responses to consumers cannot use, so slow consumers never block other clients. */
+/** The share of memory that is off limits to fetch responses, so that slow consumers never block other clients. */
 const SPARE_SHARE = 1 / 4
 
 /**
- * Limits the memory of all requests and responses in progress. `tryTake` respects the limit, and a caller that gets
- * nothing can wait. `take` is for small amounts that cannot wait, and may exceed the limit; no request starts until
- * usage is below it again.
+ * Limits the memory of all requests and responses in progress. `tryTake` fails at the limit, and the caller can then
+ * wait for memory. `take` may exceed the limit, and is for small amounts that cannot wait. No new request starts while
+ * usage is above the limit.
  *
  *   responses to consumers, while `leftForConsumers` > 0 | spare: requests and all other responses
  *   0                                          3/4 bytesMax                              bytesMax
@@ -75,7 +75,7 @@ export class MemoryBudget {
     this.#waiting.set(waiter, bytes)
   }
 
-  /** Waits for memory for a response to a consumer. All other waiters come first. */
+  /** Queues a waiter that needs memory for a fetch response. All other waiters have priority. */
   waitAsConsumer(waiter: MemoryWaiter): void {
     this.#consumers.add(waiter)
   }

@@ -11,8 +11,8 @@ export interface Parkable {
 }
 
 /**
- * Holds waiting requests in a heap, ordered by deadline, with one timer for all. Most fetches wait and are answered
- * before their deadline, and need no timer of their own.
+ * Holds waiting requests in a heap ordered by deadline. They share one timer, because most fetches complete before
+ * their deadline, and a timer for each would be wasted.
  */
 export class ParkingPlace {
   readonly #clock: Clock
@@ -35,7 +35,7 @@ export class ParkingPlace {
     return this.#heap.length >= this.#capacity
   }
 
-  /** Parks a request. Returns false if the place is full. */
+  /** Parks a request. Returns false if the maximum number of requests is already parked. */
   park(parkable: Parkable): boolean {
     if (parkable.parkedAt !== -1) throw new Error('already parked')
     if (this.isFull) return false
@@ -57,7 +57,7 @@ export class ParkingPlace {
     return true
   }
 
-  /** Removes all requests without calling them. */
+  /** Removes all parked requests without calling `onDeadline`. */
   close(): void {
     this.#timer?.cancel()
     this.#timer = null

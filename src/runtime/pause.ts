@@ -1,6 +1,6 @@
 import type { Clock, Millis, Timer } from './ports.js'
 
-/** A timer that fires this late shows that the whole process was blocked, ms. */
+/** If a timer fires more than this late, the whole process must have been blocked. */
 const LATE_MS: Millis = 100
 /** How many turns of the event loop a late timer waits, so that pending input is handled first. */
 const TURNS = 2

@@ -1,6 +1,6 @@
 /**
- * The ports are the only sources of non-determinism. Production uses those of Node.js (runtime/node), the simulator its
- * own. The storage layer declares `Disk` (storage/disk.ts).
+ * Ports are the interfaces to the outside world, and the only sources of non-determinism. runtime/node implements them
+ * for production, and the simulator has its own implementations. The `Disk` port is in storage/disk.ts.
  */
 
 import type { BatchJob, JobOutcome } from '#protocol/records/jobs.js'
@@ -41,8 +41,8 @@ export interface ConnectionHandler {
    */
   onSecure?(peerCertificate: Buffer | null): void
   /**
-   * Bytes arrived: `buffer` from `start` to `end`. All connections share the buffer, so copy bytes that are needed
-   * after this call. Return false to stop reading until `connection.resume()`.
+   * Called with received bytes: `buffer` from `start` to `end`. All connections share the buffer, so copy bytes that
+   * are needed after this call. Return false to stop reading until `connection.resume()`.
    */
   onData(buffer: Buffer, start: number, end: number): boolean
   /**
@@ -56,7 +56,7 @@ export interface ConnectionHandler {
   onClose(error: Error | null): void
 }
 
-/** Bytes of a file that a connection sends without copying them. Each method fails if the bytes no longer exist. */
+/** A file range that a connection can send with zero copy. Each method fails if the bytes no longer exist. */
 export interface FileRange {
   readonly length: number
   /** Sends as much as possible to a socket without blocking, starting at byte `from`. Returns the byte count. */
@@ -74,16 +74,16 @@ export interface Connection {
   /** Sets the handler and starts reading. */
   start(handler: ConnectionHandler): void
   /**
-   * Sends the chunks together, in order. They must not change until `done`, which is called once, also if the
-   * connection fails, and possibly before `write` returns. Returns false if too many bytes are waiting: then wait for
-   * `onDrain`.
+   * Sends the chunks together, in order. Do not modify them until `done` is called. `done` is called exactly once, even
+   * if the connection fails, and possibly before `write` returns. If the result is false, too many bytes are queued,
+   * and the caller should wait for `onDrain`.
    */
   write(chunks: readonly Uint8Array[], done?: () => void): boolean
   /** Whether `writeFiles` may be called now. That needs plain TCP, Linux, and an empty write queue. */
   takesFiles?(): boolean
-  /** Like `write`, with ranges of files among the chunks. If a range fails, the connection is destroyed. */
+  /** Like `write`, but the parts may include file ranges. If reading a range fails, the connection is destroyed. */
   writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
-  /** Hints that the peer will send a request right after the next response. Returns whether it has lately done so. */
+  /** Hints that a request will closely follow the next response. Returns whether the peer has been that quick. */
   expectRequest?(): boolean
   /** The number of written bytes that the operating system has not accepted yet. */
   readonly bytesWaiting: number
@@ -103,7 +103,7 @@ export interface ListenOptions {
   /** 0 for any free port. */
   readonly port: number
   readonly backlog: number
-  /** A connection could not be accepted, for example for lack of file descriptors. The listener continues. */
+  /** Called when accepting a connection fails, for example for lack of file descriptors. The listener continues. */
   readonly onAcceptError?: (error: Error) => void
 }
 
@@ -124,11 +124,11 @@ export interface ConnectOptions {
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 
-/** One side of TLS connections. Keys and certificates are PEM text. */
+/** The TLS settings of a client or a server. Keys and certificates are PEM text. */
 export interface TlsSettings {
   /** This side's private keys, at most one per algorithm. Each chain starts with the certificate of its key. */
   readonly identities: readonly { readonly key: string; readonly chain: string }[]
-  /** The peer's chain must lead to one of these certificates. Null for the public authorities. */
+  /** The trust store: the peer's chain must lead to one of these certificates. Null means the public CAs. */
   readonly trusted: readonly string[] | null
   readonly minVersion: TlsVersion
   readonly maxVersion: TlsVersion
@@ -161,7 +161,7 @@ export interface Network {
   connect(options: ConnectOptions): Promise<Connection>
   /** Resolves a host to an address, formatted like `remoteAddress`. Rejects if the host is unknown. */
   addressOf(host: string): Promise<string>
-  /** Loads TLS for the connections of this network. Simulated networks have none. */
+  /** Loads this network's TLS engine. Absent for simulated networks. */
   readonly loadTls?: (() => Promise<TlsEngine>) | undefined
 }
 
@@ -170,7 +170,7 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'
 export interface WebRequest {
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
-  /** By default POST with a body, and GET without. */
+  /** The HTTP method. The default is POST if there is a body, and otherwise GET. */
   readonly method?: string
   readonly body: string | null
   /** The TLS settings; null for the defaults of Node.js. */
@@ -187,7 +187,7 @@ export interface WebResponse {
   readonly body: Buffer
 }
 
-/** The port for requests to an OAuth provider. It does not follow redirects. */
+/** The HTTP client interface, used for requests to an OAuth provider. It does not follow redirects. */
 export interface Web {
   request(request: WebRequest): Promise<WebResponse>
   /** Waits before a retry; ends early if `signal` aborts. Unlike a `Clock` timer, it keeps the process alive. */
@@ -196,6 +196,6 @@ export interface Web {
 
 /** The interface to the worker threads that process record batches. */
 export interface BatchThreads {
-  /** Runs the steps of a job on a copy of its bytes. Rejects if the thread cannot start or has failed. */
+  /** Runs a job in a worker thread, on a copy of the job's bytes. Rejects if the thread cannot start or has failed. */
   attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>
 }

@@ -1,15 +1,15 @@
 import { startMicrotask } from './pause.js'
 
 /**
- * The stages at the end of each callback of the event loop (a read, a timer, a settled promise), in this order:
+ * These stages run in order at the end of each event loop callback (a read, a timer, a settled promise):
  *
  *   write      write gathered records to their logs, with one system call for each log
  *   response   send finished responses, with one system call for each connection
  *   wake       retry requests that waited for the written records
  *   input      continue with input that connections had to hold back
  *
- * They repeat while a stage requests more work. So a producer gets its response before the consumers that its records
- * wake, and both get theirs before the event loop sleeps.
+ * The stages repeat while any of them requests more work. So a producer gets its response first, then the consumers
+ * waiting for its records get theirs, all before the event loop sleeps.
  */
 export type TurnStage = 'write' | 'response' | 'wake' | 'input'
 
@@ -27,7 +27,7 @@ export class Turn {
   /** The current turn's sequence number. Callers use it to cache values, such as the time, for one turn. */
   number = 0
 
-  /** Adds a task to a stage. It must not throw. */
+  /** Adds a task to a stage. The task must not throw. */
   add(stage: TurnStage, task: () => void): void {
     this.#tasks[stage].push(task)
     this.#inOrder = STAGES.flatMap(each => this.#tasks[each])
@@ -44,7 +44,7 @@ export class Turn {
     else this.#depth--
   }
 
-  /** Requests the stages: at the end of this turn, or in a microtask outside of turns. */
+  /** Schedules the stages to run at the end of this turn, or in a microtask if no turn is in progress. */
   request(): void {
     this.#requested = true
     if (this.#depth > 0 || this.#scheduled) return

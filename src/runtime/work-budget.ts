@@ -1,6 +1,6 @@
 import type { Clock, Millis } from './ports.js'
 
-/** The CPU time for new requests in one round of the event loop. Deferred requests get the same amount again. */
+/** The CPU time for new requests per event loop round. Deferred requests have a separate budget of the same size. */
 const BUDGET_MS: Millis = 8
 /** Work shorter than this is not charged to its connection, and does not by itself schedule a new round. */
 const NOTED_MS: Millis = 1
@@ -14,12 +14,12 @@ interface Waiter {
 /**
  * Limits the CPU time that requests take in one round of the event loop, however many connections send them. A request
  * calls `admit` before each costly step, and `end` after its last one. If a step is not admitted, the request continues
- * with `later`. So a round takes at most twice the budget and two steps:
+ * with `later`. So a round takes at most twice the budget, plus two steps:
  *
  *   | new requests, until the budget is spent | waiting requests, with a budget of their own | timers, input | ...
  *
- * Waiting requests are served by start-time fair queueing. Work moves the virtual time of its connection forward, and
- * the request with the earliest one goes first. So a client that needs little overtakes those that have had much.
+ * Waiting requests are served by start-time fair queueing. Work advances its connection's virtual time, and the
+ * connection with the lowest virtual time goes first. So light clients overtake those that have used much CPU time.
  */
 export class WorkBudget {
   readonly #clock: Clock

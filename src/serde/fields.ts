@@ -1,4 +1,4 @@
-/** Single fields of a record, for the columns of the console and of CSV. Their paths are written as in a filter. */
+/** Extracts single fields from a record, for console and CSV columns. Field paths use the filter syntax. */
 
 import { closestName } from '../config/closest-name.js'
 import { dateOf } from '../runtime/node/real-time.js'
@@ -58,8 +58,8 @@ export function memberNamed<T>(members: ReadonlyMap<string, T>, name: string): T
 }
 
 /**
- * The field as JSON, in the form that `codec.content` shows, after `codec.load`. Null if the record has no such field.
- * Calls for the same record in a row decode it once.
+ * Returns a field as JSON, formatted as in `codec.content`, or null if the record lacks the field. Call `codec.load`
+ * first. Consecutive calls for the same record decode it only once.
  */
 export function fieldText(record: PlacedRecord, codec: RecordCodec, { root, steps }: FieldPath): string | null {
   let json: Json | undefined = decodeRoot(record, codec, root)
@@ -70,7 +70,7 @@ export function fieldText(record: PlacedRecord, codec: RecordCodec, { root, step
   return json === undefined ? null : printJson(json)
 }
 
-/** The paths of the fields in the key, the value and the headers, after `codec.load`. A list is one field. */
+/** Lists the field paths in the key, value and headers. Lists are not expanded. Call `codec.load` first. */
 export function listFieldPaths(record: PlacedRecord, codec: RecordCodec): string[] {
   const paths: string[] = []
   const visit = (path: string, json: Json): void => {

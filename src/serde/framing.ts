@@ -1,5 +1,5 @@
 /**
- * Confluent's serializers name the schema before the payload, or in a header with the same bytes:
+ * Confluent's serializers identify the schema with these bytes, placed before the payload or in a record header:
  *
  *   0, id (4 bytes)   or   1, GUID (16 bytes);   in Protobuf, the indexes of the message follow
  */

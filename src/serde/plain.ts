@@ -1,4 +1,4 @@
-/** Keys, values and headers without a schema. JSON stays text all the way, so numbers keep their digits. */
+/** Encodes and decodes schemaless keys, values and headers. JSON is kept as text, so numbers keep their digits. */
 
 import { isUtf8 } from 'node:buffer'
 import { unicodeProblem } from './formats/exact-values.js'
@@ -70,7 +70,7 @@ export function plainContent(bytes: Buffer, decoding: Decoding, length = Infinit
   )
 }
 
-/** Returns the text to search in. Unlike `plainContent`, it reads binary data as UTF-8 and validates no JSON. */
+/** Converts bytes to searchable text. Unlike `plainContent`, it reads binary data as UTF-8 and skips JSON checks. */
 export function plainText(bytes: Buffer, decoding: Decoding): string {
   const isCoded = isNumberFormat(decoding) || decoding === 'base64' || (decoding === 'auto' && guessNumberFormat(bytes))
   if (isCoded) return plainContent(bytes, decoding).text
@@ -84,7 +84,7 @@ function encodedContent(bytes: Buffer, format: 'bytes' | 'base64', length: numbe
   return { format, text, size, ...(size > shown && { isCut: true }) }
 }
 
-/** Replaces Unicode escapes in JSON, as Python writes them, by their characters. Invisible ones stay escaped. */
+/** Decodes Unicode escapes in JSON, which Python writes by default. Invisible characters stay escaped. */
 function unescaped(json: string): string {
   if (!json.includes('\\u')) return json
   return json.replace(/\\\\|\\u(d[89ab][\da-f]{2})\\u(d[c-f][\da-f]{2})|\\u([\da-f]{4})/gi, (all, high, low, code) => {
@@ -113,7 +113,7 @@ export class Undecodable {
 /** Decodes bytes to a typed value for filters. An object that has all of `fields` may be reduced to those fields. */
 export function plainValue(bytes: Buffer, decoding: Decoding, fields?: ReadonlySet<string>): Value | Undecodable {
   const first = bytes[0]
-  // Filters read mostly JSON, so it is parsed at once, without the checks of `plainContent`.
+  // Fast path for JSON, the most common input for filters: parse it without the checks in `plainContent`.
   if (decoding === 'json' || (decoding === 'auto' && (first === 0x7b || first === 0x5b))) {
     const text = bytes.toString()
     const value = text.includes('\ufffd') && !isUtf8(bytes) ? undefined : jsonValue(text, fields)

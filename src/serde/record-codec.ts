@@ -10,7 +10,7 @@ import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types
 /** The largest key or value that is decoded with a schema. This bounds the time and memory for one record. */
 export const PARSED_BYTES_MAX = 4 * 1024 * 1024
 const REASON_LENGTH_MAX = 400
-/** The size of a long or a double. Many of these numbers begin like a schema id. */
+/** The size of a serialized long or double. Such values are easily mistaken for a payload with a schema id. */
 const NUMBER_BYTES = 8
 /**
  * After this many unknown schema ids, only ids from the topic's own subjects are looked up. Otherwise arbitrary binary
@@ -24,13 +24,13 @@ const KEPT_SCHEMAS_MAX = 1000
 export interface PartChoice {
   /** The format for reading; 'auto' by default. For writing, each input names its own format. */
   readonly decoding?: Decoding | undefined
-  /** A schema from a file, which replaces the registry. Payloads with and without a schema id are read. */
+  /** A schema from a file, used instead of the registry. It decodes payloads with or without a schema id. */
   readonly schema?: ParsedSchema | undefined
   /** The schema id to write before payloads encoded with `schema`. If unset, no prefix is written. */
   readonly schemaId?: number | undefined
-  /** The subject, if it is not TOPIC-key or TOPIC-value. */
+  /** Overrides the default subject, TOPIC-key or TOPIC-value. */
   readonly subject?: string | undefined
-  /** The Protobuf message for inputs that name none, and for payloads without a schema id. */
+  /** The default Protobuf message type, for inputs that do not specify one and payloads without a schema id. */
   readonly message?: string | undefined
 }
 
@@ -48,7 +48,7 @@ interface Payload {
 
 /**
  * Converts the keys and values of one topic between bytes and the text that people read and write. Reading is
- * synchronous, so that a search creates no promise for a record:
+ * synchronous, so that a search does not allocate a promise per record:
  *
  *   const loading = codec.load(record)
  *   if (loading !== undefined) await loading
@@ -86,7 +86,7 @@ export class RecordCodec {
     return this.#choices[part].decoding ?? 'auto'
   }
 
-  /** Looks up the schemas of a record. Returns no promise if they are known. A failure becomes a `problem`. */
+  /** Loads a record's schemas. Returns undefined if they are cached. Errors show up as `problem` when decoding. */
   load(record: RecordBytes): Promise<unknown> | undefined {
     const key = this.#load(record, 'key')
     const value = this.#load(record, 'value')
@@ -149,7 +149,7 @@ export class RecordCodec {
     return this.#choices[part].subject ?? `${this.topic}-${part}`
   }
 
-  /** The schema with which an input without `subject` and `schemaId` is written. Null if the topic has none. */
+  /** Returns the default schema for input without `subject` or `schemaId`, or null if the topic has none. */
   async schemaOf(part: Part): Promise<ParsedSchema | null> {
     const { schema, subject } = this.#choices[part]
     if (schema !== undefined) return schema
@@ -173,7 +173,7 @@ export class RecordCodec {
     return this.#withoutSchema.has(part)
   }
 
-  /** The schema with which `content` decodes the key or value, after `load`. */
+  /** Returns the schema that `content` uses to decode the key or value. Call `load` first. */
   schemaIn(record: RecordBytes, part: Part): ParsedSchema | undefined {
     const found = this.#choices[part].schema ?? this.#schemas[part].get(this.#idOf(record, part) ?? -1)
     return typeof found === 'string' ? undefined : found

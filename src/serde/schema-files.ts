@@ -45,7 +45,7 @@ const FINDERS: Record<SchemaType, () => Promise<Finder>> = {
 const AVRO_TYPES = ['record', 'enum', 'fixed', 'error', 'map', 'int', 'long', 'float', 'double', 'bytes']
 const JSON_KEYWORDS = /^(\$(schema|id|ref|defs)|type|properties|items|enum|const|(all|any|one)Of|definitions|required)$/
 
-/** Reads and parses a schema file. Rejects with FormatError, whose message begins with the faulty file. */
+/** Reads and parses a schema file. Rejects with a FormatError that starts with the path of the faulty file. */
 export async function readSchemaFile(path: string, options: SchemaFileOptions = {}): Promise<SchemaFile> {
   const files = new SourceFiles()
   const root = await files.read(path)
@@ -80,7 +80,7 @@ async function readSource(root: SchemaSource, files: SourceFiles, options: Schem
   }
 }
 
-/** Adds all that `root` needs to `references`, and returns the names of its direct references. */
+/** Adds `root`'s transitive dependencies to `references`. Returns the names of its direct references. */
 function collect(root: SchemaSource, type: SchemaType, find: FindUses, references: FileReference[]): Promise<string[]> {
   const paths = new Map<string, string>()
   const visit = async (chain: readonly SchemaSource[]): Promise<string[]> => {

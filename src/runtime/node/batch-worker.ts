@@ -1,4 +1,4 @@
-/* The script of the threads in batch-threads.ts. An error that is not about the data ends the thread. */
+/** The worker script for batch-threads.ts. Any error other than invalid batch data terminates the thread. */
 import { readFileSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'

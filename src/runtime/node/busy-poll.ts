@@ -3,17 +3,17 @@ import { now as monotonicTime, soon } from './real-time.js'
 
 /** How long the event loop polls for a request before it sleeps. */
 const POLL_MS: Millis = 0.15
-/** A peer is quick if its next request arrives within this time, which includes the wake-ups of both processes. */
+/** A request counts as quick if it arrives this soon after the last response, including process wake-up times. */
 const QUICK_MS: Millis = 0.3
 /** Busy polling starts after this many quick requests in a row. */
 const QUICK_MIN = 8
 
 /**
- * Keeps the event loop awake for a moment if the next request is likely to arrive at once.
+ * Keeps the event loop awake briefly if the next request is likely to arrive immediately.
  *
- * A consumer that catches up sends its next fetch as soon as it has the last response. On the same machine that takes
- * less time than putting this process to sleep and waking it. While an immediate is scheduled, the event loop polls its
- * sockets without sleeping.
+ * A lagging consumer sends its next fetch as soon as it gets a response. On the same machine, that is faster than
+ * putting this process to sleep and waking it again. A pending `setImmediate` makes the event loop poll its sockets
+ * without sleeping.
  */
 export class BusyPoll {
   readonly #now: () => Millis
@@ -47,7 +47,7 @@ export class RequestPace {
   #answeredAt: Millis = -1
   #quick = 0
 
-  /** A response was sent. Returns whether the next request will probably arrive at once. */
+  /** Records that a response was sent. Returns whether the next request will probably arrive immediately. */
   answered(now: Millis): boolean {
     this.#answeredAt = now
     return this.isQuick

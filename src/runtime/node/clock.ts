@@ -1,7 +1,7 @@
 import type { Clock, Millis, Timer } from '../ports.js'
 import { now, soon, startTimer, wallTime } from './real-time.js'
 
-/** The longest delay of a Node.js timer, ms. */
+/** The longest delay that a Node.js timer supports. */
 const TIMER_MS_MAX = 0x7fffffff
 
 /** The clock of Node.js. Its timers do not keep the process alive. */

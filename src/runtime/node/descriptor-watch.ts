@@ -17,11 +17,11 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Reports, at most once a minute, that a server drops connections for lack of file descriptors. Returns a function
- * that stops the watch.
+ * Reports, at most once a minute, that a server is dropping connections for lack of file descriptors. Returns a
+ * function that stops watching.
  *
- * libuv accepts and closes such connections without an event. So this tries to open a file after each accepted
- * connection, which may have taken the last descriptor, and at intervals, because log segments take descriptors too.
+ * libuv drops such connections silently, so we probe by opening a file. The probe runs after each accepted connection,
+ * which may have taken the last descriptor. It also runs periodically, because log segments use descriptors too.
  */
 export function watchDescriptors(server: Server, onProblem: (error: Error) => void): () => void {
   // Windows has no per-process limit on file descriptors to watch.

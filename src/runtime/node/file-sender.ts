@@ -2,7 +2,7 @@ import type net from 'node:net'
 import type { LinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { FileRange } from '../ports.js'
 
-/** When the socket is full, this many bytes are written through Node.js, whose callback signals new room. */
+/** When the socket is full, this many bytes are written through Node.js, to get a callback once there is room. */
 const WAKING_BYTES = 16 * 1024
 /** Bytes that have left the page cache are read off the event loop in pieces of this size. */
 const COLD_BYTES = 128 * 1024
@@ -13,15 +13,15 @@ interface Write {
 }
 
 /**
- * Writes to a socket while ranges of files are among the waiting bytes. These go from the page cache to the descriptor
- * of the socket with sendfile, past Node.js. Two rules make that safe:
+ * Handles a socket's writes while its queue contains file ranges. The ranges go from the page cache straight to the
+ * socket's file descriptor with sendfile, bypassing Node.js. Two rules make that safe:
  *
  * - The descriptor is used only while Node.js has nothing queued for it, so the bytes keep their order.
- * - Its number is looked up before each call and never kept, so a closed socket's number cannot reach another peer.
+ * - The descriptor is looked up before each call, because a closed socket's number may be reused for another peer.
  *
- * A range that can no longer be read destroys the connection, because the peer has already received its size. That
- * includes the ranges of an unfinished write that are in the socket already. The socket only refers to their pages,
- * which a truncation changes, so the peer must not get the end of that write.
+ * If a range becomes unreadable, the connection is destroyed, because the peer has already received the range's size.
+ * This applies even to the ranges of an unfinished write that were already passed to the kernel. The kernel only refers
+ * to the file's pages, so a truncation may have corrupted them, and the peer must never see that write complete.
  */
 export class FileSender {
   /** The number of queued bytes that were not passed to Node.js or the kernel yet. */
@@ -33,7 +33,7 @@ export class FileSender {
   /** The progress of the first write: the index of its current part, and the position in that part. */
   #part = 0
   #from = 0
-  /** Chunks whose callback Node.js has not called yet. */
+  /** The number of chunks passed to Node.js whose write callback is still pending. */
   #unreported = 0
   #isReading = false
   #isSending = false
@@ -55,7 +55,7 @@ export class FileSender {
     this.#send()
   }
 
-  /** The socket is closed: calls `done` of all writes. */
+  /** Drops all queued writes and calls their `done` callbacks. Call this when the socket has closed. */
   abandon(): void {
     this.bytes = 0
     this.#part = 0

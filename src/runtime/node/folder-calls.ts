@@ -1,4 +1,4 @@
-/** The running system calls of folder object stores. They cannot be cancelled, and may outlive their store. */
+/** System calls in progress for folder-backed object stores. They cannot be cancelled, and may outlive the store. */
 const running = new Set<Promise<unknown>>()
 
 export function trackFolderCall<T>(call: Promise<T>): Promise<T> {
@@ -10,7 +10,7 @@ export function hasFolderCalls(): boolean {
   return running.size > 0
 }
 
-/** Resolves when the calls that have begun so far have ended. */
+/** Resolves when all system calls currently in progress have finished. */
 export async function folderCallsEnded(): Promise<void> {
   await Promise.allSettled(running)
 }

@@ -40,7 +40,7 @@ export class LookupProcess {
     const env = { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: POOL_THREADS }
     this.#child = spawn(process.execPath, ['-e', SCRIPT], { env, stdio: ['pipe', 'pipe', 'ignore'], windowsHide: true })
     this.#child.on('error', () => this.#end('failed')).on('exit', () => this.#end('failed'))
-    // The streams are missing if the process has no descriptors left.
+    // stdin and stdout are missing if the spawn failed for lack of file descriptors.
     this.#child.stdin?.on('error', () => this.#end('failed'))
     if (this.#child.stdout) createInterface({ input: this.#child.stdout }).on('line', line => this.#onLine(line))
     for (const stream of [this.#child.stdin, this.#child.stdout]) (stream as Socket | null)?.unref?.()

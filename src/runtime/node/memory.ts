@@ -7,7 +7,7 @@ const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB
 const FLIGHT_BYTES_MAX = 1024 * MIB
 const REQUEST_SHARE = 1 / 2
-/** Groups and transactions live inside the heap, so they get a share of the heap limit. */
+/** The share of the heap limit for group and transaction state, which lives on the heap. */
 const GROUP_SHARE = 1 / 2
 
 /** The memory limits of a broker, in bytes. `BrokerPorts` describes each limit. */
@@ -24,7 +24,7 @@ export function availableMemory(): number {
   return Math.min(totalmem(), ...limits.filter(limit => limit > 0))
 }
 
-/** How much memory of this machine, or of this container, the parts of a broker may use. */
+/** Computes a broker's memory limits from the memory of the machine or container. */
 export function memoryShares(): MemoryShares {
   const memory = availableMemory()
   const flight = memory * FLIGHT_SHARE

@@ -6,15 +6,15 @@ import { createNodeClock } from './clock.js'
 import type { LookupProcess } from './lookup-process.js'
 import { now, startTimer } from './real-time.js'
 
-/*
- * A lookup holds a thread of the pool until the name server answers, which may take half a minute, and it cannot be
- * cancelled. So lookups get only a share of the pool. If slow names hold all of that share, other names are looked up
- * in a child process. The pool belongs to the process, so all nodes and clients in it share this state.
+/**
+ * DNS lookups. Each one blocks a libuv pool thread until the name server answers, which may take half a minute and
+ * cannot be cancelled. So lookups may use only part of the pool. When slow lookups occupy all of those threads, further
+ * lookups run in a child process. The pool is process-wide, so all nodes and clients share this state.
  */
 
 /** A lookup waits this long for a thread before a child process is started for it. */
 const THREAD_WAIT_MS: Millis = 100
-/** A failed child process is not restarted until this long after its start. */
+/** The minimum time between two starts of the child process, if the first one failed. */
 const RESTART_MS: Millis = 60_000
 /** Matches runtimes that can run the lookup process. Electron cannot, and Deno would prompt for permission. */
 const RUNTIME = /(^|[\\/])(node|nodejs|bun)[\d.-]*(\.exe)?$/i
@@ -31,7 +31,7 @@ export interface FoundAddress {
   readonly family: number
 }
 
-/** Returns the option `lookup` for a connection. */
+/** Creates the `lookup` callback for a Node.js socket. */
 export function connectionLookup(attempt: Attempt): LookupFunction {
   forConnections ??= new HostAddresses(createNodeClock(), host => lookUp(host, true))
   return (host, options, callback) => {
@@ -68,7 +68,7 @@ async function lookUp(host: string, isForConnection: boolean): Promise<readonly 
   if (!(await takeThread())) {
     const addresses = await (await runningChild())?.lookUp(host, hints)
     if (addresses) return addresses
-    // No child process has answered, so exceed the pool share instead of waiting behind slow lookups.
+    // The child process is unavailable. Exceed the thread limit instead of waiting behind slow lookups.
     inPool++
   }
   try {

@@ -27,9 +27,9 @@ import { now, soon, startTimer } from './real-time.js'
  */
 const RECEIVE_BYTES = 256 * 1024
 
-/** A connection yields to other connections after this many bytes. libuv would read it up to 32 times in a row. */
+/** A connection yields to others after reading this many bytes. libuv would otherwise do up to 32 reads in a row. */
 const TURN_BYTES_MAX = 2 * 1024 * 1024
-/** If only one connection is reading, it yields only after this many times TURN_BYTES_MAX. */
+/** If only one connection is reading, it may read this multiple of TURN_BYTES_MAX before it yields. */
 const WINDOWS_ALONE_MAX = 4
 
 /** The queue of write callbacks is compacted when this many of its entries have been called. */
@@ -54,7 +54,7 @@ export interface NodeNetworkOptions {
 /** Shared by all connections of one network. */
 interface Shared {
   readonly buffer: Buffer
-  /** The connection with the last read. */
+  /** The connection that was read most recently. */
   lastReader: NodeConnection | null
   readonly poll: BusyPoll
   readonly keepAlive: boolean
@@ -124,7 +124,7 @@ async function startListener(
   }
 }
 
-/** Like Kafka, binds a name with several addresses to its IPv4 address. */
+/** Resolves the address to bind. Like Kafka, it prefers IPv4 if the host name has several addresses. */
 async function bindAddress(host: string): Promise<string> {
   // A shortcut for the most common name: the first call of `isIP` or `lookup` with a name takes 10 ms.
   if (host === 'localhost') return '127.0.0.1'
@@ -260,7 +260,7 @@ class NodeConnection implements Connection {
   #files: FileSender | null = null
   #endsAfterFiles = false
 
-  /** `usesData`: whether bytes arrive by the 'data' event instead of in the buffer of `aim`. */
+  /** With `usesData`, bytes arrive through 'data' events instead of in the buffer that `aim` returns. */
   constructor(socket: net.Socket, shared: Shared, usesData: boolean) {
     this.#socket = socket
     this.#shared = shared
@@ -405,7 +405,7 @@ class NodeConnection implements Connection {
     return this.#pace?.isQuick ?? false
   }
 
-  /** Sends the start of a large response early, to wake the peer while the rest is copied. Returns the rest. */
+  /** Sends a large response's first bytes early, so the peer wakes up while we copy the rest. Returns the rest. */
   #wake(chunk: Uint8Array): Uint8Array {
     if (!this.#expects || chunk.length < WAKING_BYTES_MIN || this.#pace?.isQuick !== true) return chunk
     this.#socket.write(chunk.subarray(0, WAKING_BYTES))
@@ -455,7 +455,7 @@ class NodeConnection implements Connection {
   }
 
   get bytesLeaving(): number {
-    // `writableLength` counts a write until it is complete. The queue of the handle shrinks while the peer reads.
+    // Use the handle's queue size, which shows partial progress. `writableLength` drops only when a write completes.
     const queued = (this.#socket as unknown as { _handle: Handle | null })._handle?.writeQueueSize
     return queued === undefined ? this.bytesWaiting : queued + (this.#files?.bytes ?? 0)
   }
@@ -463,7 +463,7 @@ class NodeConnection implements Connection {
   end(): void {
     if (this.#files?.isIdle === false) this.#endsAfterFiles = true
     else this.#socket.end()
-    // Discard further input, but notice the end of the connection.
+    // Keep reading and discarding input, to detect when the peer closes the connection.
     this.#socket.resume()
   }
 

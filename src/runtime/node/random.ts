@@ -22,7 +22,7 @@ export function createNodeRandom(): Random {
   return {
     below: bound => {
       if (!Number.isSafeInteger(bound) || bound <= 0) throw new RangeError(`invalid bound of random numbers: ${bound}`)
-      // Draw again above the last multiple of `bound`. Otherwise small numbers would be more frequent.
+      // Reject values from the last multiple of `bound` upward, to avoid modulo bias.
       const limit = TWO_53 - (TWO_53 % bound)
       let value = bits53()
       while (value >= limit) value = bits53()

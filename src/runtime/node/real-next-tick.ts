@@ -8,15 +8,15 @@ let users = 0
 let fake: NextTick
 
 /**
- * Sockets and streams of Node.js call `process.nextTick`, which Sinon replaces by default. Puts the real function back
- * until the returned function is called.
+ * Restores the real `process.nextTick` until the returned function is called. Node.js sockets and streams depend on it,
+ * and Sinon fakes it by default.
  */
 function useRealNextTick(): () => void {
   const real = realNextTick(process.nextTick)
   if (users === 0 && real === null) return () => {}
   if (users++ === 0) {
     fake = process.nextTick
-    // If the test restores its timers meanwhile, keep the restored function.
+    // If the test reassigns `process.nextTick` meanwhile, remember that function and install it afterwards.
     const set = (assigned: NextTick): void => void (fake = assigned)
     Object.defineProperty(process, 'nextTick', { configurable: true, enumerable: true, get: () => real, set })
   }

@@ -29,7 +29,7 @@ export let startTimer: (delayMs: Millis, wake: () => void) => () => void = isFak
       return () => clearTimeout(timer)
     }
 
-/** Calls `task` after the events that wait in the event loop now, in the order of the calls. */
+/** Calls `task` after the currently pending events. Tasks run in the order of scheduling. */
 export let soon: (task: () => void) => void = isFakeAtLoad ? startMessageTask : task => void setImmediate(task)
 
 /** Keeps the process alive until the returned function is called. */
@@ -78,7 +78,7 @@ function bunClocks(): Clocks {
     return (timer as unknown as { readonly _idleStart: Millis })._idleStart
   }
   const origin = coarse()
-  /** Converts `fine()` to the time since `origin`. It is measured at the first read without fake timers. */
+  /** Added to `fine()` to get the time since `origin`. Measured on the first read while timers are not faked. */
   let offset: Millis | null = null
   let latest = 0
   const read = (): Millis => {

@@ -32,7 +32,7 @@ export function processProperties(): SystemProperties {
   }
 }
 
-/** Reads the user's account, which Java prefers to `HOME`. Returns null if there is none, as in many containers. */
+/** Reads the OS user entry, which Java prefers over `HOME`. Returns null if there is none, as in many containers. */
 function account(): { readonly homedir: string; readonly username: string } | null {
   try {
     return userInfo()

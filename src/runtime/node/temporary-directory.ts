@@ -4,7 +4,7 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /*
- * Data of brokers that keep none:
+ * Temporary data directories, for brokers whose data is not meant to persist:
  *
  *   <tmpdir>/ottla-Xy12ab/owner.json   the process that uses the directory
  *                         data/        what the broker writes
@@ -32,7 +32,7 @@ interface Owner {
 /** This process's temporary directories. Any that remain are deleted at exit. */
 const directories = new Set<string>()
 
-/** Resolves when the directories of crashed processes are deleted. The first new directory starts that. */
+/** The cleanup of directories left by crashed processes. It starts when the first directory is created. */
 let cleaning: Promise<void> | null = null
 
 /**
@@ -82,7 +82,7 @@ async function removeAbandonedDirectories(): Promise<void> {
   await Promise.all(abandoned.map(root => rm(root, { recursive: true, force: true }).catch(() => {})))
 }
 
-/** Whether the directory is ours and its process has ended. When in doubt, the directory stays. */
+/** Whether the directory is ours and its owner process has exited. Returns false when in doubt. */
 function isAbandoned(root: string, pidSpace: string): boolean {
   try {
     const owner = JSON.parse(readFileSync(join(root, OWNER_FILE), 'utf8')) as Owner

@@ -1,9 +1,9 @@
 import tls from 'node:tls'
 import type { TlsSettings } from '../ports.js'
 
-/*
- * Bun and Deno have the module `node:tls`, but other libraries than OpenSSL behind it. They accept lists of cipher
- * suites that they do not apply, so a node would allow suites that its operator has excluded.
+/**
+ * Bun and Deno implement `node:tls` without OpenSSL, and can silently ignore a cipher suite list. This module detects
+ * that case, because the node would otherwise allow suites that its operator has excluded.
  */
 
 /** BoringSSL, the library of Bun, always offers these suites with TLS 1.3. */

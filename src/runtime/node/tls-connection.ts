@@ -37,7 +37,7 @@ export class TlsConnection implements Connection {
   #handler: ConnectionHandler | null = null
   #onHandshake: ((error: Error | null) => void) | null = null
   #error: Error | null = null
-  /** This side has called `end` or `destroy`. */
+  /** Whether `end` or `destroy` has been called locally. */
   #ends = false
   #closed = false
 
@@ -136,7 +136,7 @@ export class TlsConnection implements Connection {
     socket.uncork()
   }
 
-  /** Removes the first chunk from the queue, or its first `bytesMax` bytes. */
+  /** Dequeues up to `bytesMax` bytes from the first chunk. */
   #take(bytesMax: number): Uint8Array {
     const chunk = this.#first!
     const { bytes } = chunk

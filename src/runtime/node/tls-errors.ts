@@ -1,6 +1,6 @@
 import { CertificateRefusal } from '../x509/certificate.js'
 
-/** Reasons for operators, by the codes of Node.js and OpenSSL. The first match counts. */
+/** Maps Node.js and OpenSSL error codes to explanations for operators. The first match wins. */
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/, 'the peer does not use TLS; check security.protocol'],
   [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, 'the client sent no certificate, but ssl.client.auth is required'],

@@ -21,17 +21,17 @@ const KNOWN_PEERS_MAX = 1000
 const NAMES_LENGTH_MAX = 500
 
 /**
- * Decides whether the peer of a finished handshake is accepted. No data may be read or written before that.
+ * Verifies the peer after the TLS handshake. No data may be read or written until the peer is accepted.
  *
- * The handshake has proved that the peer owns the key of its certificate. OpenSSL has also judged the chain, but its
- * rules are not Java's, and it reports only the last of its objections, so that none can be waived safely. Therefore
- * this class verifies the whole chain itself. The verdict of OpenSSL counts in addition where `TrustStore` asks for it,
- * and it decides about the chains of public authorities.
+ * The handshake proves that the peer owns its certificate's key. OpenSSL also checks the chain, but its rules differ
+ * from Java's. We cannot safely override individual OpenSSL errors, because it reports only the last one. So this class
+ * verifies the whole chain itself. OpenSSL must also approve when `TrustStore` requires that, and chains to public CAs
+ * are left to OpenSSL.
  */
 export class PeerVerifier {
   readonly #settings: TlsSettings
   #store: TrustStore | null = null
-  /** The digests of chains that were verified before. They are not verified again while OpenSSL accepts them. */
+  /** Digests of already verified chains. Our own check is skipped for these, as long as OpenSSL accepts them. */
   readonly #known = new Set<string>()
 
   constructor(settings: TlsSettings) {
@@ -128,7 +128,7 @@ function readLinkedChain(socket: TLSSocket, certificate: Certificate): Certifica
   let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true)?.issuerCertificate
   for (; next?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX; next = next.issuerCertificate) {
     const raw = Buffer.from(next.raw)
-    // A root is its own issuer.
+    // Stop at a repeated certificate, because a root is its own issuer.
     if (chain.some(one => one.raw.equals(raw))) break
     chain.push(readCertificate(raw))
   }

@@ -2,19 +2,19 @@ import type { TLSSocket } from 'node:tls'
 import type { ConnectionHandler } from '../ports.js'
 import { soon } from './real-time.js'
 
-/** The most plaintext in one TLS record. */
+/** The maximum plaintext size of one TLS record. */
 const RECORD_BYTES = 16 * 1024
 const STAGE_BYTES = 256 * 1024
 
 /**
- * Shared by the TLS connections of one network.
+ * The read buffers shared by all TLS connections of one network.
  *
- * Node.js reports each record separately. A handler that got them one by one would append and respond for every 16 KiB.
- * So the records of one connection are staged, and handed over when the stage is full, when another connection reads,
- * or at the end of this turn of the event loop.
+ * Node.js delivers each TLS record separately, which would make the handler append and respond every 16 KiB. So one
+ * connection's records are collected in a staging buffer. That buffer is flushed to the handler when it is full, when
+ * another connection reads, or at the end of the event loop turn.
  */
 export class TlsReadBuffers {
-  /** Receives each decrypted record. Null to use the 'data' event, which allocates a buffer for each. */
+  /** The buffer that TLS records are decrypted into. If null, 'data' events allocate a buffer per record. */
   readonly record: Buffer | null
   readonly #stage = Buffer.allocUnsafeSlow(STAGE_BYTES)
   #stagedBytes = 0
@@ -61,7 +61,7 @@ export class TlsReader {
   #paused = true
   #resumes = false
   #discards = false
-  /** Records that arrived while paused: Node.js decrypts the rest of its last read, at most 64 KiB. */
+  /** TLS records received while paused. Even then, Node.js decrypts the rest of its last read (up to 64 KiB). */
   readonly #held: Buffer[] = []
   #onFinished: (() => void) | null = null
 
@@ -105,7 +105,7 @@ export class TlsReader {
     this.#socket.pause()
   }
 
-  /** Resumes reading asynchronously, so that the handler is never called from within its own call. */
+  /** Resumes reading asynchronously, so that the handler is never called reentrantly. */
   resume(): void {
     if (!this.#paused || this.#resumes || this.#handler === null) return
     this.#resumes = true
@@ -133,7 +133,7 @@ export class TlsReader {
     onFinished?.()
   }
 
-  /** Drops all further input, but reads on to notice the end of the connection. */
+  /** Discards all further input, but keeps reading to detect when the connection closes. */
   discard(): void {
     this.#discards = true
     this.#held.length = 0

@@ -21,7 +21,7 @@ export function buildTlsOptions(settings: TlsSettings): tls.SecureContextOptions
     minVersion,
     maxVersion,
     honorCipherOrder: true,
-    // Without tickets no session is resumed, so every connection shows a certificate that is valid now.
+    // Disable session tickets, so that no session is resumed and every connection needs a currently valid certificate.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
     sessionIdContext: 'ottla',
   }
@@ -51,7 +51,7 @@ export function connectVerified(
   })
 }
 
-/** TLS of Node.js. `sharedBuffer`: whether records are decrypted into one buffer instead of a new one each. */
+/** Creates the Node.js TLS engine. With `sharedBuffer`, all TLS records are decrypted into one reused buffer. */
 export function createTlsEngine(socketOf: (connection: Connection) => net.Socket, sharedBuffer: boolean): TlsEngine {
   const buffers = new TlsReadBuffers(sharedBuffer)
   return {

@@ -12,7 +12,7 @@ export function startSocketTimer(delayMs: Millis, wake: () => void): () => void 
 const tasks: (() => void)[] = []
 let ports: { readonly port1: MessagePort; readonly port2: MessagePort } | null = null
 
-/** Replaces `setImmediate` with messages from this thread to itself. */
+/** Emulates `setImmediate` by posting a message to this same thread. */
 export function startMessageTask(task: () => void): void {
   ports ??= openPorts()
   if (tasks.push(task) === 1) ports.port2.ref()

@@ -106,7 +106,7 @@ export function extensionOf({ extensions }: Certificate, oid: string): DerElemen
   return found === undefined ? null : readElement(found.bytes)
 }
 
-/** The entries of an extension that is a list. A missing extension has none. */
+/** Returns the entries of a list-valued extension, or an empty list if the extension is missing. */
 export function entriesOf(certificate: Certificate, oid: string): DerElement[] {
   const value = extensionOf(certificate, oid)
   return value === null ? [] : childrenOf(value)

@@ -1,4 +1,4 @@
-/** Reads and writes ASN.1, the encoding of certificates and key stores. Writes DER; also reads BER's open lengths. */
+/** Reads and writes ASN.1 DER, the encoding of certificates and key stores. Also reads BER's indefinite lengths. */
 
 export const TAG = {
   boolean: 0x01,
@@ -13,7 +13,7 @@ export const TAG = {
   generalizedTime: 0x18,
   sequence: 0x30,
   set: 0x31,
-  /** The tags of context-specific fields. Add the number of the field to them. */
+  /** The base tags for context-specific fields. A field's tag is the base plus the field number. */
   implicit: 0x80,
   explicit: 0xa0,
 } as const
@@ -70,7 +70,7 @@ export function octetsOf(element: DerElement | undefined): Buffer {
   return Buffer.concat(childrenOf(element).map(part => part.content))
 }
 
-/** An integer that is not negative and has at most 48 bits. */
+/** Reads a non-negative integer of at most 48 bits. */
 export function integerOf(element: DerElement | undefined, tag: number = TAG.integer): number {
   if (element?.tag !== tag || element.content.length < 1 || element.content.length > 6) damaged()
   return element.content.readUIntBE(0, element.content.length)

@@ -39,7 +39,7 @@ function attributeText(attribute: DerElement): string {
   return `${keyword}=${text}`
 }
 
-/** Normalizes a name for comparison as Java does: case, extra spaces and the usual string types do not matter. */
+/** Normalizes a name for comparison as Java does, ignoring case, extra spaces and the common ASN.1 string types. */
 export function canonicalName(name: DerElement): string {
   return canonicalParts(name).join()
 }

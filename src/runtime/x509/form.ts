@@ -1,6 +1,6 @@
 /**
- * Refuses certificates that Java's parser refuses. OpenSSL parses extensions only when it needs them, and the readers
- * in this folder skip what they do not need, so neither would notice.
+ * Rejects the malformed certificates that Java's parser rejects. Nothing else would catch them, because OpenSSL and our
+ * own readers parse only the extensions that they need.
  */
 import { type Certificate, CertificateRefusal, EXTENSION, nameOf } from './certificate.js'
 import { childrenOf, type DerElement, readElement, TAG } from './der.js'
@@ -8,7 +8,7 @@ import { childrenOf, type DerElement, readElement, TAG } from './der.js'
 /** Checks the ASN.1 structure of an element. For a mismatch, it returns false or throws. */
 type Form = (element: DerElement) => boolean
 
-/** The tags of the kinds of GeneralName. */
+/** The ASN.1 tag for each kind of GeneralName. */
 export const NAME = { other: 0xa0, mail: 0x81, dns: 0x82, directory: 0xa4, uri: 0x86, ip: 0x87, id: 0x88 } as const
 
 const URI_PART = String.raw`([\w.~!$&'()*+,;=:@/?-]|%[\da-f]{2})`
@@ -86,7 +86,7 @@ const FORMS: Readonly<Record<string, Form>> = {
   [EXTENSION.inhibitAnyPolicy]: count(TAG.integer),
 }
 
-/** The extensions that may be malformed if they are not critical. Java tolerates that in all extensions. */
+/** The extensions that we accept even if malformed, unless they are critical. Java allows that for any extension. */
 const TOLERATED: readonly string[] = [EXTENSION.subjectKeyId, EXTENSION.authorityKeyId, EXTENSION.alternativeNames]
 
 export function isMalformed({ extensions }: Certificate, id: string): boolean {

@@ -2,9 +2,9 @@ import { type Certificate, EXTENSION, entriesOf } from './certificate.js'
 import { childOf, childrenOf, oidOf } from './der.js'
 import { isMalformed, NAME } from './form.js'
 
-/*
- * Java's rules for the host in a server's certificate. Those of Node.js differ: it wants two labels after a wildcard,
- * which rules out `*.kafka-headless`, and it tries every common name instead of the last one.
+/**
+ * Host name verification by Java's rules. Node.js differs in two ways: it requires two labels after a wildcard, which
+ * rules out `*.kafka-headless`, and it tries every common name instead of only the last one.
  */
 
 const COMMON_NAME = '2.5.4.3'
@@ -23,8 +23,8 @@ export function addressBytes(host: string): Buffer | null {
 }
 
 /**
- * Whether the certificate is valid for a host. An IP address must be one of its alternative names. The common name
- * counts only if no alternative name is a DNS name.
+ * Whether the certificate is valid for a host. An IP address must appear in the subject alternative names (SANs). The
+ * common name is used only if there is no DNS SAN.
  */
 export function coversHost(certificate: Certificate, host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '')
@@ -63,7 +63,7 @@ function alternativeNames(certificate: Certificate, kind: number): Buffer[] {
     .map(({ content }) => content)
 }
 
-/** Matches a host against a certificate's name. Only the first of two or more labels may have wildcards. */
+/** Matches a host against a certificate name. Wildcards work only in the first label of a multi-label name. */
 function matches(host: string, pattern: string): boolean {
   if (host.includes('*') || ![host, pattern].every(name => name.split('.').every(label => LABEL.test(label)))) {
     return false
@@ -72,7 +72,7 @@ function matches(host: string, pattern: string): boolean {
   const [patternLabel = '', ...patternDomain] = pattern.toLowerCase().split('.')
   if (domain.join('.') !== patternDomain.join('.')) return false
   if (!patternLabel.includes('*')) return label === patternLabel
-  // A partial wildcard such as `x*` never matches a Punycode label (`xn--`), whose letters are only an encoding.
+  // A partial wildcard such as `x*` never matches a Punycode label (`xn--`), since its letters are encoded text.
   return domain.length > 0 && (patternLabel === '*' || (!label.startsWith('xn--') && matchesParts(label, patternLabel)))
 }
 

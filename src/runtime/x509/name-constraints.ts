@@ -1,6 +1,6 @@
 /**
- * Name constraints by Java's rules. OpenSSL must approve them too, but that alone is not enough: it skips most common
- * names, and its verdict may be about another path.
+ * Checks name constraints by Java's rules, in addition to OpenSSL's own check. OpenSSL alone is not enough: it skips
+ * most common names (CNs), and it may have checked a different certificate path.
  */
 import { type Certificate, CertificateRefusal, EXTENSION, entriesOf, isSelfIssued, nameOf } from './certificate.js'
 import { childOf, childrenOf, type DerElement, oidOf, readElement, TAG } from './der.js'
@@ -71,7 +71,7 @@ function isSubtree({ tag, content }: Name, outer: Name): boolean {
   return hasLongerMask && isWithin({ tag, content: content.subarray(0, half) }, outer) === true
 }
 
-/** `field` is 0 for the permitted subtrees, and 1 for the excluded ones. */
+/** Reads a CA's name constraints. `field` is 0 for the permitted subtrees, and 1 for the excluded ones. */
 function readSubtrees(authority: Certificate, field: number): Name[] {
   return entriesOf(authority, EXTENSION.nameConstraints)
     .filter(({ tag }) => tag === TAG.explicit + field)

@@ -31,12 +31,12 @@ const UNDERSTOOD: readonly string[] = [
 ]
 
 /**
- * Checks a path whose signatures are verified. It starts with the peer's certificate and ends with a trusted one.
- * Throws a CertificateRefusal if a rule is broken. Returns false if the path has something that OpenSSL must judge too:
- * name constraints, or an algorithm that is neither weak nor known to be strong.
+ * Validates a certificate path whose signatures are already verified, from the peer's certificate to a trusted one.
+ * Throws a CertificateRefusal if a rule is broken. Returns false if OpenSSL must also approve the path, because it has
+ * name constraints or an algorithm that is neither weak nor known to be strong.
  *
- * The rules are Java's, with one exception. Java takes only the name and the key from a trusted certificate. Here its
- * dates and its constraints count too.
+ * The rules are Java's, except that we also check the trusted certificate's dates and constraints. Java uses only its
+ * name and key.
  */
 export function checkPath(path: readonly Certificate[], now: Millis): boolean {
   let isDecided = true
@@ -55,7 +55,7 @@ export function checkPath(path: readonly Certificate[], now: Millis): boolean {
   throw new CertificateRefusal('NO_EXPLICIT_POLICY', problem)
 }
 
-/** Checks the form, dates and strength of one certificate. Throws and returns like `checkPath`. */
+/** Checks one certificate's structure, dates and strength, or throws. Returns false if OpenSSL must also approve. */
 export function checkCertificate(certificate: Certificate, isTrusted: boolean, now: Millis): boolean {
   checkForm(certificate)
   checkDates(certificate, isTrusted, now)
@@ -89,7 +89,7 @@ function checkAuthority(authority: Certificate, isTrusted: boolean, below: reado
     throw new CertificateRefusal(code, `the issuer ${nameOf(authority)} ${problem}`)
   }
   const [isAuthority, lengthMax] = entriesOf(authority, EXTENSION.basicConstraints)
-  // Certificates before version 3 cannot say whether they are a CA, so only trusted roots among them may issue.
+  // Before version 3, certificates have no CA flag. Such a certificate may issue others only if it is a trusted root.
   const mayIssue = authority.version === 3 ? isTrue(isAuthority) : isTrusted && isSelfIssued(authority)
   if (!mayIssue) refuse('INVALID_CA', 'is not a certificate authority: its basic constraints lack CA:TRUE')
   if (!allowsBit(authority, EXTENSION.keyUsage, KEY_USAGE.keyCertSign)) {

@@ -4,11 +4,11 @@ import { childOf, childrenOf, integerOf, oidOf, TAG } from './der.js'
 const ANY_POLICY = '2.5.29.32.0'
 
 /**
- * Checks the certificate policies of a path (RFC 5280, section 6.1), as Java does and Node.js does not. `path` starts
- * below the trusted certificate and ends with the peer's certificate.
+ * Checks the certificate policies of a path (RFC 5280, section 6.1). Java makes this check, but Node.js does not.
+ * `path` runs from just below the trusted certificate to the peer's certificate.
  *
- * Any policy is acceptable, so the set `expected` replaces the RFC's policy tree. The three counters are the RFC's
- * explicit_policy, policy_mapping and inhibit_anyPolicy.
+ * We require no particular policy, so the set `expected` can replace the RFC's policy tree. The three counters are the
+ * RFC's explicit_policy, policy_mapping and inhibit_anyPolicy.
  */
 export function satisfiesPolicies(path: readonly Certificate[]): boolean {
   let expected = new Set([ANY_POLICY])
@@ -20,7 +20,7 @@ export function satisfiesPolicies(path: readonly Certificate[]): boolean {
     const listed = entries.map(([id]) => oidOf(id))
     const common = listed.filter(oid => oid !== ANY_POLICY && (expected.has(oid) || expected.has(ANY_POLICY)))
     if (listed.includes(ANY_POLICY) && (withAnyPolicy > 0 || !counts)) common.push(...expected)
-    // Java refuses a critical policy with a qualifier, such as a notice for the user, because nobody would read it.
+    // Like Java, refuse a critical policy that has a qualifier such as a user notice, because we cannot act on it.
     const isCritical = certificate.extensions.get(EXTENSION.policies)?.isCritical === true
     if (isCritical && expected.size > 0 && entries.some(entry => entry.length > 1)) return false
     const mappings = isLast ? [] : entriesOf(certificate, EXTENSION.policyMappings).flatMap(childrenOf)

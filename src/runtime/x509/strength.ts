@@ -2,9 +2,9 @@ import type { KeyObject } from 'node:crypto'
 import { type Certificate, CertificateRefusal, nameOf } from './certificate.js'
 import { childOf, childrenOf, oidOf, TAG } from './der.js'
 
-/*
- * Signatures and keys are weak, strong, or in between. For those in between, such as RSA with 1024 bits or SHA-224, the
- * security level of OpenSSL decides, which depends on the version of Node.js. What Java does not support is refused.
+/**
+ * Checks the strength of signatures and keys. Weak ones, and those that Java does not support, are refused. Borderline
+ * ones, such as 1024-bit RSA or SHA-224, are left to OpenSSL's security level, which varies by Node.js version.
  */
 
 const RSA_PSS = '1.2.840.113549.1.1.10'

@@ -59,8 +59,9 @@ export class TrustStore {
   }
 
   /**
-   * Throws a CertificateRefusal unless a valid path leads from the first certificate of `chain`, through any of the
-   * others, into the store. Returns false if each such path also needs the approval of OpenSSL: see `checkPath`.
+   * Verifies that `chain[0]` has a valid path to a trusted certificate, using the rest of `chain` as intermediates.
+   * Throws a CertificateRefusal if not. Returns false if every valid path also needs OpenSSL's approval (see
+   * `checkPath`).
    */
   verify(chain: readonly Certificate[], now: Millis): boolean {
     const peer = chain[0]!
@@ -80,8 +81,8 @@ export class TrustStore {
   }
 
   /**
-   * Returns the sent certificates whose signatures lead to a trusted certificate. The search starts at the store, so it
-   * never verifies with an untrusted key, which an attacker could craft to be very slow.
+   * Returns the peer's certificates that chain to a trusted certificate. The search starts from the trust store, so it
+   * never verifies a signature with an untrusted key. An attacker could craft such a key to be very slow.
    */
   #linked(sent: readonly Certificate[]): Set<Certificate> {
     const others = sent.filter(one => !this.has(one))
@@ -92,7 +93,7 @@ export class TrustStore {
     return new Set(others.filter(one => linked.has(one)))
   }
 
-  /** Yields the paths from `start` into the store. Each certificate of `unused` is tried once, to bound the work. */
+  /** Yields the paths from `start` to a trusted certificate. Each of `unused` is tried only once, to bound the work. */
   *#pathsFrom(start: readonly Certificate[], unused: Set<Certificate>): Iterable<Certificate[]> {
     const last = start.at(-1)!
     for (const issuer of this.#issuersOf(last)) yield [...start, issuer]
@@ -125,7 +126,7 @@ function isSignedBy(certificate: Certificate, issuer: Certificate): boolean {
   }
 }
 
-/** Whether `issuer` matches the key id and serial number that the certificate gives for its issuer, if any. */
+/** Whether `issuer` matches the key id and serial number in the certificate's authority key identifier, if any. */
 function fitsKeyId(certificate: Certificate, issuer: Certificate): boolean {
   const fields = entriesOf(certificate, EXTENSION.authorityKeyId)
   const [keyId, serialNumber] = [0, 2].map(field => fields.find(({ tag }) => tag === TAG.implicit + field)?.content)

@@ -1,7 +1,7 @@
 import type { Millis } from '../ports.js'
 import { type DerElement, encode, TAG } from './der.js'
 
-/* The times in certificates. Test libraries replace the global date class, so this module has its own calendar. */
+/** Certificate validity dates. This module does its own date arithmetic, because test libraries fake the date class. */
 
 export const DAY_MS: Millis = 86_400_000
 

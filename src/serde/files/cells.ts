@@ -1,10 +1,10 @@
 /**
- * The cells of an exported CSV file. A spreadsheet neither runs nor converts them, and `unescapeCell` gives the exact
- * text again. Both marks are part of the cell, because a spreadsheet drops the quotes of CSV when it saves a file.
+ * Escapes exported CSV cells, so that a spreadsheet neither runs nor converts them. `unescapeCell` restores the exact
+ * text. The ' and " below are part of the cell's content, because spreadsheets drop CSV's own quoting when they save.
  *
  *   (empty)     null
  *   '007        text that could pass for a formula, a number or a date
- *   "a\nb"      a JSON string: for text that is empty, has control characters, or begins with one of the two marks
+ *   "a\nb"      a JSON string: for text that is empty, has control characters, or begins with ' or "
  */
 
 import { printable } from '../../runtime/text.js'
@@ -35,7 +35,7 @@ export function escapeCell(text: string | null): string {
   return TEXT_START.test(text) && !TRUTH.test(text) && !DATE_OR_AMOUNT.test(text) ? text : `'${text}`
 }
 
-/** The reverse of `escapeCell`, even if a spreadsheet has dropped the apostrophe. Throws FormatError. */
+/** Decodes a cell from `escapeCell`, even if a spreadsheet has dropped the leading apostrophe. Throws FormatError. */
 export function unescapeCell(cell: string): string | null {
   if (cell === '') return null
   if (cell[0] !== '"') return cell[0] === "'" ? cell.slice(1) : cell

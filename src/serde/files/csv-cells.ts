@@ -23,8 +23,8 @@ function isPlainNumber(cell: string, mark: DecimalMark): boolean {
 }
 
 /**
- * Whether the filled cells of a column without a type are all numbers. Groups of digits alone do not count, because
- * addresses and telephone numbers have them too.
+ * Whether all non-empty cells of an untyped column are numbers. Grouped digits such as 192.168.100.200 count only if
+ * some cell clearly has a fraction, because they could be IP addresses or phone numbers.
  */
 export function areNumbers(cells: readonly string[]): boolean {
   const hasFraction = cells.some(cell => provenMark(cell) !== undefined)
@@ -56,7 +56,7 @@ export function untypedReader(sample: readonly string[], mark: DecimalMark | und
   }
 }
 
-/** Creates the reader of a column with a schema type. An invalid cell stays text, for the encoder to report. */
+/** Creates a cell reader for a column typed by the schema. Invalid cells stay text, so the encoder reports them. */
 export function typedReader({ kind, isNullable }: FieldType, mark: DecimalMark | undefined): CellReader {
   return given => {
     const cell = given.trim()

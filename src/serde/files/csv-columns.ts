@@ -1,4 +1,4 @@
-/** Turns the rows of a CSV file into records. Its columns are the fields of the value, or name parts of the record. */
+/** Converts CSV rows to records. Columns are either value fields (`amount`) or record paths (`key`, `value.amount`). */
 import { listed, shown, suggestion } from '../../base/place.js'
 import { parseFieldPath } from '../fields.js'
 import { type FieldType, FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
@@ -50,7 +50,7 @@ interface Branch {
 const TIMESTAMP_MIN = 1e11
 const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
-/** Returns a function that converts a row to a record. Both functions throw FormatError for invalid input. */
+/** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */
 export function rowReader(table: Table, options: ColumnOptions): (cells: readonly string[]) => RecordInput {
   const { keyColumn, timestampColumn, textColumns = [] } = options
   const { names } = table

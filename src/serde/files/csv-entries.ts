@@ -1,4 +1,4 @@
-/** Input in CSV with a header: a table of any origin, or an export. */
+/** Reads CSV input with a header row: either one of our exports or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
 import { type ColumnOptions, rowReader } from './csv-columns.js'
@@ -126,7 +126,7 @@ class CsvReader {
       throw new FormatError(isWide ? `${counts}. A cell with the delimiter needs quotes. ${OTHER_HEADER}` : counts)
     }
     const unnamed = names.findIndex((name, at) => name === '' && cells[at]!.trim() !== '')
-    // pandas and R put the numbers of the rows into a first column without a name.
+    // Allow an unnamed first column in an export, because pandas and R add one for the row numbers.
     if (unnamed >= 0 && !(this.#isExport && unnamed === 0)) {
       throw new FormatError(`column ${unnamed + 1} has no name in the header on line ${this.#headerLine}`)
     }

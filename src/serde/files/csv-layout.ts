@@ -19,7 +19,7 @@ export interface SampleRow extends CsvRow {
 
 export interface CsvLayout {
   readonly delimiter: string
-  /** The rows above the header that have text. */
+  /** The non-blank rows above the header. */
   readonly titles: readonly SampleRow[]
   /** The header row, or undefined if the file is blank. */
   readonly header: SampleRow | undefined
@@ -56,7 +56,7 @@ export function isBlank(cells: readonly string[]): boolean {
   return cells.every(cell => cell.trim() === '' || cell === '\x1a')
 }
 
-/** Finds the header row. It skips comments, and titles: rows with one filled cell above a wider table. */
+/** Finds the header row, skipping comments and titles. A title is a single-cell row above a wider table. */
 function headerIndex(rows: readonly SampleRow[]): number {
   const isWide = ({ cells }: SampleRow) => cells.filter(cell => cell.trim() !== '').length > 1
   const isComment = ({ cells }: SampleRow) =>
@@ -70,7 +70,7 @@ function headerIndex(rows: readonly SampleRow[]): number {
   )
 }
 
-/** Rates a delimiter by the most rows of equal width. It adds half a point if the header has that width. */
+/** Scores a delimiter: the number of rows with the most common cell count, plus 0.5 if the header is one of them. */
 function rateLayout({ header, rows }: CsvLayout): number {
   if (header === undefined || header.cells.length < 2) return 0
   const widths = [header, ...rows].map(({ cells }) => cells.length).filter(width => width > 1)

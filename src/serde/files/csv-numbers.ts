@@ -10,7 +10,7 @@ const PATTERNS: Readonly<Record<DecimalMark, RegExp>> = {
 /** Matches text such as 1.23457E+18, which Excel saves for an integer of twelve or more digits. */
 const ROUNDED = /^-?\d([.,]\d{1,5})?E\+(1[1-9]|[2-9]\d)$/
 
-/** Converts a cell with this decimal mark to a JSON number. Returns undefined if the cell is no number. */
+/** Converts a cell to a JSON number, using the given decimal mark. Returns undefined if it is not a number. */
 export function numberWith(mark: DecimalMark, cell: string): string | undefined {
   const [, sign, whole = '', fraction, exponent = ''] = PATTERNS[mark].exec(cell) ?? []
   if (whole === '' && fraction === undefined) return undefined
@@ -25,8 +25,8 @@ export function provenMark(cell: string): DecimalMark | undefined {
 }
 
 /**
- * Converts a cell to a JSON number, or returns undefined if it is no number. Throws FormatError if the cell uses
- * another decimal mark than `mark`, or if `mark` is unknown and the cell is ambiguous.
+ * Converts a cell to a JSON number, or returns undefined if it is not a number. Throws FormatError if the cell's
+ * decimal mark differs from `mark`, or if `mark` is unknown and the cell is ambiguous.
  */
 export function parseNumber(cell: string, mark: DecimalMark | undefined): string | undefined {
   const own = mark && numberWith(mark, cell)

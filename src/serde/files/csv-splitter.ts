@@ -12,12 +12,12 @@ export interface CsvRow {
   readonly lastLine: number
 }
 
-/** The position in a cell. 'closed' is after a quote that ends the cell, unless a second quote follows. */
+/** The parser's state within a cell. 'closed' follows a closing quote, which may still turn out to start `""`. */
 type State = 'start' | 'plain' | 'quoted' | 'closed'
 
-/** Cuts a stream into the rows of RFC 4180. Lines end with LF, CRLF or CR. A quote in a plain cell is text. */
+/** Splits a stream into RFC 4180 rows. Lines end with LF, CRLF or CR. A quote in an unquoted cell is literal. */
 export class CsvSplitter {
-  /** The first line of the row that is not complete yet. */
+  /** The line number at which the current, incomplete row starts. */
   firstLine = 1
   readonly pending = new Pending()
   readonly #delimiter: number

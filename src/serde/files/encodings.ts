@@ -1,4 +1,4 @@
-/** Converts input to UTF-8. Invalid UTF-8 is passed on: a reader accepts it as binary, or reports its line. */
+/** Converts input to UTF-8. Invalid UTF-8 is passed through, for the format's reader to accept or report. */
 import { isUtf8 } from 'node:buffer'
 import { FormatError } from '../formats/format.js'
 import type { Chunks } from './entries.js'

@@ -7,7 +7,7 @@ export const ENTRY_BYTES_MAX = 64 * 1024 * 1024
 export const TOO_LARGE = 'the record is larger than 64 MiB'
 
 export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>
-/** Tells the user about a choice that a reader has made, or about input that may be a mistake. */
+/** Callback that tells the user what an input reader has guessed, or warns of suspicious input. */
 export type Note = (message: string) => void
 
 /** The lines of one record in the input. They are parsed on demand, so that an import can skip invalid lines. */
@@ -42,7 +42,7 @@ export class Pending {
     this.length += part.length
   }
 
-  /** Returns the collected bytes followed by `last`, and begins anew. */
+  /** Returns the collected bytes followed by `last`, and clears the collection. */
   take(last: Buffer = Buffer.alloc(0)): Buffer {
     if (this.length === 0) return last
     const bytes = Buffer.concat([...this.#parts, last])

@@ -35,7 +35,7 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
   const schema = codec.schemaIn(record, part)!
   const stored = { schema, message, schemaId, header: idHeaderOf(record.headers, part) }
   const isNamed = schemaId !== undefined || stored.header !== undefined
-  // Fall back to Base64 if the payload begins with a GUID or the record has two ids. Files cannot express that.
+  // An export cannot express a GUID prefix, or ids in both the prefix and a header. Fall back to Base64 for those.
   if (isNamed ? schemaId !== undefined && stored.header !== undefined : !codec.choiceOf(part).schema) return undefined
   const text = printable(compact(content.text))
   const marks: JsonMember[] = [
@@ -55,7 +55,7 @@ function asPlain(record: RecordBytes, codec: RecordCodec, part: Part, content: C
   const { format } = toInput(content)
   const isGuess = codec.decodingOf(part) === 'auto'
   if (format === 'schema' || (format === 'bytes' && (isGuess || content.problem !== undefined))) return undefined
-  // Omit the format of text and JSON, unless an import into the same topic would then apply a schema.
+  // Text and JSON need no format field, unless a re-import would otherwise encode them with the topic's schema.
   const isObvious =
     isGuess && (format === 'text' || format === 'json') && codec.lacksSchema(part) && !idHeaderOf(record.headers, part)
   const marks: JsonMember[] = isObvious ? [] : [[`${part}Format`, `"${format}"`]]

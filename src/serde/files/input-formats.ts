@@ -14,7 +14,7 @@ export interface InputOptions extends LineOptions, CsvOptions {
 
 const EXPORT_START = new RegExp(`^${RECORD_COLUMNS}[\\r\\n]`)
 
-/** Reads the input as entries. Throws FormatError for errors of the whole input, such as its encoding. */
+/** Reads the input as entries. Throws FormatError for problems that affect the whole input, such as its encoding. */
 export function readEntries(input: Chunks, options: InputOptions): Entries {
   const { format } = options
   const chunks = asUtf8(input, options.encoding, format !== 'lines')

@@ -13,7 +13,7 @@ export function formatOfFile(name: string): InputFormat | undefined {
   return EXTENSIONS.find(([extension]) => extension.test(name))?.[1]
 }
 
-/** The usual name of an encoding, or undefined if this runtime does not know it. */
+/** Returns an encoding's canonical name, or undefined if this runtime does not support the encoding. */
 export function encodingNamed(label: string): string | undefined {
   try {
     return new TextDecoder(label).encoding

@@ -66,7 +66,7 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
 
 function valueIn(piece: JsonPiece): RecordInput {
   const text = checked(utf8Text(piece.bytes), piece)
-  // A value on a line of its own is kept unchanged. Other values lose their white space.
+  // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
   const isLine = piece.line === piece.lastLine && !piece.isInList
   return { key: null, value: { kind: 'json', text: isLine ? text : compact(text) }, headers: NO_HEADERS }
 }

@@ -37,7 +37,7 @@ const NOT_A_RECORD =
 const INT32_MAX = 2 ** 31 - 1
 const NO_HEADERS: readonly Header[] = []
 
-/** Whether an object has the fields with which `consume --json` and `kcat -J` print each record. */
+/** Whether an object has the fields of a record printed by `consume --json` or `kcat -J`. */
 export function isExportedRecord(members: Members): boolean {
   const isKnown = (name: string) => FIELDS.has(name) || KCAT_FIELDS.has(name)
   return ['topic', 'partition', 'offset'].every(name => members.has(name)) && [...members.keys()].every(isKnown)

@@ -11,7 +11,7 @@ const BACKSLASH = 0x5c
 const LIST_CLOSE = 0x5d
 const OPEN = 0x7b
 const CLOSE = 0x7d
-/** White space, the bytes of a byte-order mark between joined files, and the Ctrl-Z with which DOS ends a file. */
+/** Bytes ignored between values: white space, byte-order marks (from concatenated files), and DOS's final Ctrl-Z. */
 const BETWEEN_VALUES = new Set([SPACE, 0x09, LF, CR, 0xef, 0xbb, 0xbf, 0x1a])
 
 /** The text of one value. It may be invalid. */
@@ -72,14 +72,14 @@ export class JsonSplitter {
     return pieces
   }
 
-  /** Ends the input and returns the last value. In an unclosed list it is dropped, because it may be truncated. */
+  /** Ends the input and returns the last value. An unclosed list's last value is dropped, as it may be truncated. */
   end(): JsonPiece[] {
     return this.firstLine === 0 || this.isInList ? [] : [this.#piece(Buffer.alloc(0))]
   }
 
   #begins(byte: number): boolean {
     if (BETWEEN_VALUES.has(byte)) return false
-    // Skip commas in a list, and also after an object, because it may have been copied from a list.
+    // Skip commas between list items. Also skip one after a top-level object, which may be pasted from a list.
     if (byte === COMMA && (this.isInList || this.#token === CLOSE)) return false
     if (this.isInList ? byte === LIST_CLOSE : byte === LIST_OPEN && this.#opensLists) {
       this.isInList = !this.isInList

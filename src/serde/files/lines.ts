@@ -1,4 +1,4 @@
-/** Input in which each line is a value, or a key and a value. Lines need not be text. */
+/** Reads line-based input, where each line is a value or a key and a value. Lines may be binary. */
 import { isUtf8 } from 'node:buffer'
 import { FormatError, unlessInvalid } from '../formats/format.js'
 import type { Part } from '../types.js'
@@ -21,7 +21,7 @@ export interface LineOptions {
   /** Whether the user has chosen the format. If so, no other format is suggested. */
   readonly isChosen?: boolean
   readonly note: Note
-  /** Whether keys or values are written as they are. Otherwise they must be text. */
+  /** Whether keys or values are written as raw bytes. If not, they must be valid text. */
   readonly isVerbatim: (part: Part) => boolean
 }
 
@@ -52,7 +52,7 @@ export async function* lineEntries(input: Chunks, { keySeparator, note, isVerbat
         note(`line ${line} is not UTF-8 text, and is written as it is. If the input is text, ${NAME_THE_ENCODING}`)
       }
       if (bytes.length > ENTRY_BYTES_MAX) entries.push(brokenEntry(line, TOO_LARGE))
-      // A blank line is a record only if lines are plain values.
+      // Skip blank lines, unless lines are written as plain values.
       else if (hasPlainValues ? separator === null || bytes.length > 0 : !isBlank(bytes, separator))
         entries.push({ line, lastLine: line, read: () => recordOf(bytes) })
     }
@@ -60,7 +60,7 @@ export async function* lineEntries(input: Chunks, { keySeparator, note, isVerbat
   }
 }
 
-/** Whether a line is blank. A line with the key separator is not, even if the separator is a tab or a space. */
+/** Whether a line is blank. A line that contains the key separator is never blank, even if that is a tab or space. */
 function isBlank(line: Buffer, separator: Buffer | null): boolean {
   return line.every(byte => byte === 0x20 || byte === 0x09) && !(separator !== null && line.includes(separator))
 }
@@ -100,7 +100,7 @@ async function* readLines(input: Chunks, bytesMax: number): AsyncGenerator<Buffe
   if (pending.length > 0) yield [pending.take()]
 }
 
-/** Converts the line ends of input whose lines end with CR. */
+/** Converts CR line endings to LF, if the input uses CR-only line endings. */
 async function* withLineFeeds(input: Chunks): AsyncGenerator<Buffer> {
   let head: Pending | null = new Pending()
   let isCrOnly = false

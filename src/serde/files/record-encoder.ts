@@ -18,21 +18,21 @@ const WITHOUT_ID = {
 const CONTAINER_START = /^\s*[[{]/
 
 /**
- * Encodes the records of a file for one topic. The first of these decides how a key or value is written:
+ * Encodes a file's records for one topic. The first item that applies decides how a key or value is written:
  *
- *   1. a chosen subject, or the chosen format 'schema': everything is encoded anew, with the latest version
- *   2. the record's own format without a schema, or its bytes
- *   3. a chosen format without a schema
+ *   1. the user's subject option, or the format option 'schema': everything is re-encoded with the latest version
+ *   2. the record's own schemaless format, or its raw bytes
+ *   3. the user's format option, if it is a schemaless format
  *   4. the record's own schema id or subject
- *   5. a chosen schema file, or else the subject of the topic
- *   6. the text as it is
+ *   5. the user's schema file, or else the topic's subject
+ *   6. the unchanged text
  */
 export class RecordEncoder {
   readonly #codec: RecordCodec
   readonly #defaults: Readonly<Record<Part, ParsedSchema | null>>
   readonly #warn: (message: string) => void
   readonly #warned = new Set<string>()
-  /** The ids that exported schemas have in this registry, keyed by `part/hash`. */
+  /** Maps an exported schema, keyed by `part/hash`, to its id in the target registry. */
   readonly #movedIds = new Map<string, Promise<number | undefined>>()
 
   private constructor(codec: RecordCodec, defaults: Record<Part, ParsedSchema | null>, warn: (text: string) => void) {
@@ -233,7 +233,7 @@ function chosenFormat(codec: RecordCodec, part: Part): PlainFormat | undefined {
 }
 
 function plain({ kind, text, format: own, original }: TextInput, format: PlainFormat): Uint8Array {
-  // If the record itself names the format 'json', a string is written as a JSON string, with its quotes.
+  // If the record explicitly sets the format 'json', keep a string's JSON quotes.
   const content = kind === 'string' && own === 'json' ? JSON.stringify(text) : text
   const bytes = plainBytes(content, format)
   if (original === undefined || (format !== 'json' && format !== 'text')) return bytes

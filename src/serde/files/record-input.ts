@@ -1,4 +1,4 @@
-/** A record as a file gives it, before its key and value are encoded. */
+/** A record read from a file, before its key and value are encoded. */
 import { dateOf } from '../../runtime/node/real-time.js'
 import { FormatError } from '../formats/format.js'
 import type { ContentInput, RecordBytes } from '../types.js'

@@ -70,7 +70,7 @@ function equalMembers<Key>(
   return unknown ?? true
 }
 
-/** Compares bytes with a string as hexadecimal, Base64 or UTF-8, or with a number as Kafka serializes it. */
+/** Whether bytes equal a string (read as hex, Base64 or UTF-8) or a number (in Kafka's serialization). */
 function equalBytes(bytes: Buffer, other: Operand, scope: Scope): boolean | undefined {
   scope.spend(20 + bytes.length / CHARACTERS_PER_STEP)
   if (typeof other === 'string') {

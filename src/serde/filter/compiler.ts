@@ -137,7 +137,7 @@ export class Compiler {
     return evaluate
   }
 
-  /** Evaluates a node now if its operands are constants. */
+  /** Constant folding: evaluates a node at compile time if all its operands are constants. */
   #folded(node: ASTNode, operands: readonly Evaluate[], evaluate: Evaluate): Evaluate {
     if (!operands.every(operand => this.#constants.has(operand))) return evaluate
     const result = evaluate()

@@ -1,6 +1,6 @@
 /**
- * The numbers of a filter. Integers, decimals and doubles are one type, without overflow and rounding. A double counts
- * as the decimal that is shown for it, so 0.1 equals 0.1 whatever the type of its field.
+ * Arithmetic for filters. Integers, decimals and doubles act as one type, without overflow or binary rounding. A double
+ * is treated as its displayed decimal value, so a field shown as 0.1 always equals the literal 0.1.
  */
 import { plainDecimal } from '../formats/java-numbers.js'
 import { ExactDecimal } from '../formats/values.js'
@@ -9,7 +9,7 @@ import type { Operand } from './operands.js'
 export type Numeric = bigint | number | ExactDecimal
 export type Arithmetic = '+' | '-' | '*' | '/' | '%'
 
-/** The limit for the digits and for the exponent of a number, which bounds the time of each operation. */
+/** The limit on a number's digit count and exponent. It bounds the time of each operation. */
 export const DIGITS_MAX = 1000
 /** Division keeps this many decimal places, plus one for each digit of the divisor. */
 const QUOTIENT_DIGITS = 40

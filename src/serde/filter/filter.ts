@@ -8,7 +8,7 @@ import { FilterPatterns } from './patterns.js'
 import { Scope } from './scope.js'
 import { Syntax } from './syntax.js'
 
-/** The most hints that a filter computes and caches. There is one for each pair of topic and error. */
+/** The maximum number of error hints that a filter computes and caches, one per topic and error. */
 const HINTS_MAX = 100
 
 export interface RecordFilter {

@@ -80,7 +80,7 @@ function ofTexts(work: (text: string, other: string) => Operand, charactersPerSt
     const [text, other] = [shownText(scope, first), shownText(scope, second)]
     if (text instanceof Unknown) return text
     if (other instanceof Unknown) return other
-    // At worst, a search compares the other text at each position.
+    // Charge for the worst case, in which `other` is compared at every position of `text`.
     scope.spend((text.length / charactersPerStep) * Math.max(1, other.length / 64))
     return work(text, other)
   }

@@ -1,4 +1,4 @@
-/** CEL's loops over the items of a list or the keys of a map. */
+/** CEL macros such as `all` and `exists`, which iterate over a list's items or a map's keys. */
 import { type Operand, type Result, Unknown, worse } from './operands.js'
 
 export type Condition = (item: Operand) => boolean | Unknown
@@ -12,7 +12,7 @@ export const MACROS: ReadonlyMap<string, Macro> = new Map<string, Macro>([
   ['map', collect],
 ])
 
-/** Evaluates `exists` or `all`. One item whose condition equals `decisive` decides, even if others are unknown. */
+/** Evaluates `exists` (`decisive` is true) or `all` (false). One decisive item outweighs any unknown items. */
 function search(items: Iterable<Operand>, condition: Condition, decisive: boolean): Result {
   let unknown: Unknown | undefined
   for (const item of items) {
@@ -28,7 +28,7 @@ function existsOne(items: Iterable<Operand>, condition: Condition): Result {
   return found instanceof Unknown ? found : found.length === 1
 }
 
-/** Evaluates `filter` or `map`. If a null makes a condition or result unknown, it counts as false or null. */
+/** Evaluates `filter` or `map`. An Unknown caused by null counts as false in a condition, and as null in a result. */
 function collect(items: Iterable<Operand>, condition: Condition, transform: (item: Operand) => Result) {
   const results: Operand[] = []
   for (const item of items) {

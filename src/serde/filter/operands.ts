@@ -17,7 +17,7 @@ export type Operand = Value | Duration | Operand[] | Map<string, Operand>
  * decoding ten records.
  */
 export class Unknown {
-  /** The error message. It is null if the cause is a null value, such as a tombstone, which is not reported. */
+  /** The error message, or null if the cause is a null value such as a tombstone. That case is not reported. */
   readonly reason: string | null
   /** Computes advice to append to `reason`. It is lazy because it is too slow to run for each record. */
   readonly hint: (() => string) | undefined

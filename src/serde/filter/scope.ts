@@ -7,7 +7,7 @@ import { type Numeric, parseDecimal } from './decimals.js'
 import { type Duration, type Operand, type Result, Unknown } from './operands.js'
 import { NANOS_PER_MS, parseTime, readDuration } from './times.js'
 
-/** The budget for one record, some tens of milliseconds. One step is about one operator. */
+/** The step limit per record, equal to tens of milliseconds. One operator costs about one step. */
 const STEPS_MAX = 1_000_000
 export const CHARACTERS_PER_STEP = 8
 const MEANING_STEPS = 40
@@ -18,7 +18,7 @@ export type Meaning = Numeric | Instant | Duration | undefined
 export class Scope {
   /** The values of the macro variables in scope, such as `x` in `list.all(x, …)`, outermost first. */
   readonly locals: Operand[] = []
-  /** The top-level fields of the value that the filter reads. Undefined if it needs the whole value. */
+  /** The top-level value fields that the filter uses, or undefined if the filter needs the whole value. */
   valueFields: Set<string> | undefined = new Set()
   record!: PlacedRecord
   #codec!: RecordCodec
@@ -37,7 +37,7 @@ export class Scope {
     this.#key = this.#value = this.#headers = undefined
   }
 
-  /** Throws FormatError when the steps for this record are used up. */
+  /** Charges `steps` to this record's budget. Throws FormatError when the budget is exhausted. */
   spend(steps: number): void {
     this.#stepsLeft -= steps
     if (this.#stepsLeft < 0) throw new FormatError(`the filter takes more than ${STEPS_MAX} steps`)

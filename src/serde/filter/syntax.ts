@@ -24,7 +24,7 @@ const SPELLINGS = new Map([
 const FIELD_HINT = 'Write a name with other characters in brackets: value["unit-price"]'
 const REGEX_HINT = 'For a regular expression, write value.name.matches("^a.*z$")'
 
-/** The first pattern that matches the text at a mistake gives the hint. */
+/** Hints for syntax errors. The first pattern that matches the text at the error position is used. */
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^[“”„‘’`]/, 'Use straight quotes: "text"'],
   [/^\\/, 'Write a backslash twice, or use a raw text: r"\\d+"'],
@@ -56,7 +56,7 @@ export class Syntax {
     this.root = this.#parse()
   }
 
-  /** The node as the user wrote it. */
+  /** Returns a syntax node's source text as the user wrote it. */
   textOf({ start, end }: ASTNode): string {
     const text = balanced(this.#source.slice(this.#positions[start], this.#positions[end])).replace(/\s+/g, ' ')
     return text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text
@@ -67,7 +67,7 @@ export class Syntax {
     return this.#cel.slice(start, end)
   }
 
-  /** Whether the node directly follows this character. */
+  /** Whether `character` comes directly before the syntax node in the source. */
   follows({ start }: ASTNode, character: string): boolean {
     return this.#cel[start - 1] === character
   }
@@ -98,7 +98,7 @@ export class Syntax {
     try {
       return new Environment({ limits: LIMITS }).parse(this.#cel).ast
     } catch (error) {
-      // The parser does not count a long row of ! or - as nesting, so its stack overflows.
+      // A long run of `!` or `-` bypasses the parser's nesting limit and overflows the stack.
       if (error instanceof RangeError) throw new FormatError('the filter is nested too deeply')
       if (!(error instanceof ParseError)) throw error
       const pos = error.range?.start ?? 0
@@ -118,7 +118,7 @@ export class Syntax {
 function spellingOf(token: string, at: number): string {
   // Refuse a date without quotes, because CEL would read 2025-01-31 as a subtraction.
   if (/^\d{4}-/.test(token)) throw mistakeAt(at, 'a day or time needs quotes', `Write "${token}"`)
-  // `not` is refused instead of translated to `!`, which in CEL binds more tightly than `==`.
+  // Reject `not` instead of translating it: in CEL, `!a == b` means `(!a) == b`.
   if (/^not$/i.test(token)) throw mistakeAt(at, `unexpected '${token}'`, 'Write !(condition), or use !=')
   if (token.includes('~') && /^[!<>=~]/.test(token)) throw mistakeAt(at, `unexpected '${token}'`, REGEX_HINT)
   // Text that is copied from a web page may have no-break spaces.
@@ -132,7 +132,7 @@ function escapedBytes(bytes: Buffer): string {
   return bytes.toString('hex').replace(/../g, '\\x$&')
 }
 
-/** Adds the outer parentheses that the source range of a node lacks, as in `a + b) * c`. */
+/** Balances the parentheses in a syntax node's source text: `a + b) * c` becomes `(a + b) * c`. */
 function balanced(text: string): string {
   let depth = 0
   let lowest = 0

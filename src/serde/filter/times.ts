@@ -1,4 +1,4 @@
-/** Times and durations in the texts and numbers of a filter. */
+/** Converts strings and numbers in a filter to times and durations. */
 import { BILLION, billionthsOf, isExact, parseTerms, TIME_UNITS, type Units } from '../../config/amounts.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { timeCount } from '../formats/readable/times.js'
@@ -22,7 +22,7 @@ export function isDay(text: string): boolean {
   return text.length === 10
 }
 
-/** Parses an ISO 8601 time; a space may replace the T. The defaults are UTC and midnight. */
+/** Parses an ISO 8601 time; a space may replace the T. The zone defaults to UTC, and the time of day to midnight. */
 export function parseTime(text: string): Instant | undefined {
   if (text[4] !== '-') return undefined
   const zoned = timeCount({ name: 'timestamp', digits: 9 }, text)

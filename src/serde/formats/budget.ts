@@ -1,4 +1,4 @@
-/** Limits the work on one input. Types can be shared and recursive, so the size of a text does not bound it. */
+/** Limits the work spent on one input. A size limit is not enough, because types can be shared and recursive. */
 import { FormatError } from './format.js'
 
 const DEPTH_MAX = 500

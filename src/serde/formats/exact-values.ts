@@ -7,7 +7,7 @@ import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
 const FLOAT_DIGITS_MAX = 101
 export const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
 
-/** The number in a text such as "12.50", "+007" or ".5e3". */
+/** Parses a number such as "12.50", "+007" or ".5e3". */
 export function numberInText(text: string): JsonNumber | undefined {
   const [, sign, whole = '', fraction = '', exponent = ''] = /^([+-]?)(\d*)(?:\.(\d*))?([eE].*)?$/.exec(text) ?? []
   if (whole === '' && fraction === '') return undefined

@@ -18,14 +18,14 @@ export interface ResolvedReference {
 export interface ParseOptions {
   /** All direct and indirect references, in dependency order and without duplicates. */
   readonly references?: readonly ResolvedReference[]
-  /** Adds the checks that Confluent makes only for a new schema with `normalize`, such as that of Avro defaults. */
+  /** Enables extra checks, such as of Avro defaults. Confluent makes them only when it normalizes a new schema. */
   readonly strict?: boolean
   /** Relaxes the checks, for stored and imported schemas. A JSON schema is then validated only when it is used. */
   readonly lenient?: boolean
 }
 
 export interface DecodedPayload {
-  /** Compact JSON. Integers keep all their digits, so `JSON.parse` may round them. */
+  /** The payload as compact JSON. It may contain large integers that `JSON.parse` would round. */
   readonly json: string
   /** Protobuf: the full name of the message that the payload's indexes select. */
   readonly message?: string
@@ -74,7 +74,7 @@ export interface ParsedSchema {
   withTags(changes: readonly TagChange[]): string
   /** Lists why this schema cannot read `writer`'s data, in Confluent's wording. Empty if they are compatible. */
   incompatibilities(writer: ParsedSchema, roles: SchemaRoles): string[]
-  /** Decodes the bytes after the schema id to JSON. In Protobuf, they start with the message indexes. */
+  /** Decodes the payload (the bytes after the schema id) to JSON. Protobuf payloads start with message indexes. */
   decode(payload: Uint8Array): DecodedPayload
   /** Decodes a payload to a typed value. If all top-level `fields` exist, the other fields may be omitted. */
   read(payload: Uint8Array, fields?: ReadonlySet<string>): Value
@@ -82,7 +82,7 @@ export interface ParsedSchema {
   encode(json: string, message?: string): Uint8Array
   /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */
   fieldType(path: readonly string[], message?: string): FieldType | undefined
-  /** Protobuf: the indexes with which a payload of this message begins. */
+  /** Protobuf: returns the message index bytes that precede a payload of this message. */
   indexesOf?(message?: string): Uint8Array
   /** JSON that `encode` accepts, with an example value in each field, for people to fill in. */
   template(message?: string): string

@@ -5,7 +5,7 @@ import { type Json, memberOf } from './json-text.js'
 
 const TAGS = 'confluent:tags'
 
-/** Adds and removes tags in `properties`, which belongs to the record or field at the path of the change. */
+/** Applies a tag change to `properties`, the JSON object of the record or field that the change targets. */
 export function changeTags(properties: Json | undefined, change: TagChange, budget: Budget): void {
   if (!(properties instanceof Map)) throw new FormatError(`No matching path '${change.entityPath}' found in the schema`)
   const before = properties.get(TAGS)

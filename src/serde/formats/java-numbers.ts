@@ -36,7 +36,7 @@ export function shortestFloat(value: number): number {
   return float
 }
 
-/** Formats a number of an Avro schema. With a fraction or an exponent, it is printed as a Java double. */
+/** Formats a number in an Avro schema. A number with a fraction or an exponent is printed like a Java double. */
 export function spellAsDouble(number: JsonNumber): string {
   if (number.isInteger) return number.text === '-0' ? '0' : number.text
   return Number.isFinite(number.value) ? doubleText(number.value) : `"${number.value}"`

@@ -1,4 +1,4 @@
-/** The work of the registry on schemas, as jobs that can be sent to another thread. */
+/** The registry's schema operations, packaged as jobs that can run on a worker thread. */
 import { briefly, NOT_BRIEF } from './budget.js'
 import {
   type Format,

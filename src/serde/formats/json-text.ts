@@ -20,7 +20,7 @@ export class JsonNumber {
     return /^-?\d+$/.test(this.text)
   }
 
-  /** Whether it is a signed integer of this width. */
+  /** Whether the number fits in a signed integer with this many bits. */
   fits(bits: 32 | 64): boolean {
     if (this.text.length > 20 || !this.isInteger) return false
     return this.text.length < 10 || BigInt.asIntN(bits, BigInt(this.text)) === BigInt(this.text)
@@ -132,7 +132,7 @@ export function printJson(root: Json, spell = (number: JsonNumber) => number.tex
     if (typeof value === 'string') return quote(value)
     if (value instanceof JsonNumber) return spell(value)
     if (value === null || typeof value === 'boolean') return String(value)
-    // Unlike join, concatenation does not copy the text again at each level.
+    // Concatenate instead of using `join`, which would copy the text again at each nesting level.
     let members = ''
     for (const [key, member] of value.entries()) {
       members += `${members === '' ? '' : ','}${typeof key === 'string' ? `${quote(key)}:` : ''}${print(member)}`
@@ -166,7 +166,7 @@ export function textOf(value: Json | undefined, key: string): string | undefined
   return typeof member === 'string' ? member : undefined
 }
 
-/** The start of a value, for error messages. */
+/** Returns the beginning of a value's JSON text, for error messages. */
 export function excerpt(value: Json): string {
   const text = printJson(value)
   return text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}...` : text

@@ -1,4 +1,4 @@
-/** The content of a payload with the types of its schema, which JSON text does not keep. Filters compare these. */
+/** Typed values that filters compare. Unlike JSON text, they keep schema types such as decimals and timestamps. */
 
 /** The number `unscaled / 10 ** scale`. */
 export class ExactDecimal {

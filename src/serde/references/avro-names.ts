@@ -1,4 +1,4 @@
-/** Avro has no imports, so types that a file uses but does not define are searched in nearby `.avsc` files. */
+/** Finds the Avro types that a file uses but does not define. Avro has no imports, so it scans nearby `.avsc` files. */
 
 import { basename, dirname } from 'node:path'
 import { PRIMITIVES } from '../formats/avro/types.js'
@@ -19,14 +19,14 @@ const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']
 interface Names {
   /** The full names of the types that the file defines. */
   readonly defined: Set<string>
-  /** The full name of the file's own type, unless that is a union or has no name. */
+  /** The full name of the file's top-level type. Undefined for a union or another unnamed type. */
   readonly top: string | undefined
   /** For each name that the file uses, the full names that it may mean. */
   readonly used: (readonly string[])[]
 }
 
 export function avroNames(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
-  /** The file for each type that is defined so far. A type must not come from a second file. */
+  /** Maps each type found so far to its defining file, so that no type is loaded from two files. */
   const known = new Map<string, Use>()
   const namespace = findNames(jsonIn(root)).top?.replace(/\.?[^.]*$/, '') ?? ''
   const folders = [...new Set([...importPaths, dirname(root.path), ...packageRoot(dirname(root.path), namespace)])]

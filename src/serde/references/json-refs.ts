@@ -1,4 +1,4 @@
-/** Finds the files that the `$ref`s of a JSON schema name. A URL is never fetched: a file must have it as its `$id`. */
+/** Resolves a JSON schema's `$ref`s to files. A URL is never fetched; it must match the `$id` of a local file. */
 import { dirname, join } from 'node:path'
 import { unescape as percentDecoded } from 'node:querystring'
 import { FormatError } from '../formats/format.js'
@@ -13,7 +13,7 @@ const NAMING_KEYWORDS = ['properties', 'patternProperties', 'definitions', '$def
 
 export function jsonRefs(root: SchemaSource, importPaths: readonly string[], files: SourceFiles): FindUses {
   const rootBase = resolveUrl(idOf(jsonIn(root)) ?? '', BASE)
-  /** The file for each resolved URL. It detects collisions: `a.json` and `../a.json` may resolve to one URL. */
+  /** Maps each resolved URL to its file, to detect collisions: `a.json` and `../a.json` may give the same URL. */
   const byUrl = new Map<string, SchemaSource>()
 
   const withId = async (url: string, folders: readonly string[]) => {
@@ -49,7 +49,7 @@ export function jsonRefs(root: SchemaSource, importPaths: readonly string[], fil
   }
 }
 
-/** The URLs of the schemas in a file, and the names in its `$ref`s with their URLs. */
+/** Collects a file's resolved `$id` URLs, and maps each `$ref` target to its resolved URL. */
 function findLinks(root: Json): { ids: Set<string>; refs: Map<string, string> } {
   const ids = new Set<string>()
   const refs = new Map<string, string>()

@@ -113,7 +113,7 @@ export function jsonIn(file: SchemaSource): Json {
   return inFile(file, () => parseJson(file.text, { comments: true }))
 }
 
-/** Puts the path of the file before the message of a FormatError. */
+/** Runs `work`, and prefixes the message of any FormatError with the file's path. */
 export function inFile<T>({ path }: SchemaSource, work: () => T): T {
   try {
     return work()

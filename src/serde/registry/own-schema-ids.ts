@@ -10,8 +10,8 @@ const CURRENT_MS: Millis = 5000
 const VERSIONS_MAX = 200
 
 /**
- * The ids of the schemas that are registered for the keys or the values of one topic. They are listed from the
- * subjects, because a topic with long keys would otherwise ask the registry for a new id at almost each record.
+ * The schema ids registered for one topic's keys or values, collected from the topic's subjects. 64-bit integer keys
+ * look like schema ids, so without this list almost every record could cause a registry lookup.
  */
 export class OwnSchemaIds {
   /** Why the last attempt to list the ids has failed. */
@@ -53,11 +53,11 @@ export class OwnSchemaIds {
       if (!(error instanceof HttpError || error instanceof FormatError)) throw error
       this.failure = error.message
     }
-    // If new ids were found, more may follow soon. So pause lookups only after a failure or an unchanged list.
+    // Throttle lookups after a failure or an unchanged list. Do not throttle after new ids, as more may follow soon.
     if (this.failure !== undefined || this.ids.size === known) this.#currentUntil = now() + CURRENT_MS
   }
 
-  /** Lists the topic's subjects, including TOPIC-RECORDNAME. A further hyphen indicates another topic. */
+  /** Lists the topic's subjects, including TOPIC-RECORDNAME. TOPIC-a-b is skipped, as it belongs to topic TOPIC-a. */
   async #subjects(): Promise<string[]> {
     const prefix = `${this.#topic}-`
     const listed = await this.#lookup.subjectsWith(prefix)

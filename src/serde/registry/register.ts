@@ -37,8 +37,8 @@ export interface Step {
 }
 
 /**
- * Registers the references of a schema and then the schema. As with Confluent's serializers, the subject of a reference
- * is its name. Rejects with HttpError, whose message names the subject of a reference that was refused.
+ * Registers a schema's references, and then the schema. Like Confluent's serializers, it uses each reference's name as
+ * the subject. Rejects with HttpError; if a reference was refused, the message names it.
  */
 export async function registerSchema(
   registry: RegistryAccess,
@@ -114,7 +114,7 @@ export async function register(registry: RegistryAccess, subject: string, versio
   return { id: registered.id, version: found?.version ?? null }
 }
 
-/** Returns the query string. Without `normalize=true`, the subject's configuration decides. */
+/** Builds the query string. Without `normalize=true`, the subject's config decides whether to normalize. */
 export function optionsOf({ normalize }: NewVersion): string {
   return normalize ? 'normalize=true' : ''
 }

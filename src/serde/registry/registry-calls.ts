@@ -60,14 +60,14 @@ export function segment(subject: string): string {
   return encodeURIComponent(subject)
 }
 
-/** Qualifies the subject of a reference with the context of `parent`, unless it names a context itself. */
+/** Qualifies a referenced subject with `parent`'s context, unless the subject is already qualified. */
 export function inContextOf(parent: string, subject: string): string {
   return subject.startsWith(':.') ? subject : (/^:\.[^:]+:/.exec(parent)?.[0] ?? '') + subject
 }
 
-/** Confluent's REST API of a schema registry, in this process or elsewhere, with the permissions of one user. */
+/** A client for a local or remote registry's Confluent REST API. It acts with one user's permissions. */
 export interface RegistryAccess {
-  /** Sends a request to an encoded `path` with any query. Rejects with HttpError only if no JSON comes back. */
+  /** Sends a request. `path` is URL-encoded and may have a query. Rejects with HttpError only without a JSON reply. */
   request(method: Method, path: string, body?: unknown): Promise<RegistryResponse>
 }
 

@@ -25,7 +25,7 @@ const LOOKED_UP_LENGTH_MAX = 16 * 1024 * 1024
 const CACHED_MAX = 200
 const CACHED_LENGTH_MAX = 4 * 1024 * 1024
 
-/** Caches parsed schemas by their text. Users can share the cache, because a lookup requires the text. */
+/** Caches parsed schemas by text. Sharing it between users leaks nothing, since a caller must already have the text. */
 export class SchemaCache {
   /** The cache entries, least recently used first. */
   readonly #entries = new Map<string, { readonly schema: ParsedSchema; readonly length: number }>()
@@ -48,8 +48,8 @@ export class SchemaCache {
 }
 
 /**
- * The schemas of one HTTP request. Each request asks the registry again with its user's permissions, so a removed ACL
- * or a reused id takes effect at once. Methods reject with HttpError or FormatError.
+ * Looks up and caches schemas for one HTTP request. Each request queries the registry with its own user's permissions,
+ * so a removed ACL or a reused id takes effect at once. Methods reject with HttpError or FormatError.
  */
 export class SchemaLookup {
   readonly #registry: RegistryAccess | null
@@ -70,7 +70,7 @@ export class SchemaLookup {
     return this.#failure
   }
 
-  /** Clears the cached responses, the failure and the counters for the limits. */
+  /** Resets the response cache, the recorded failure and the lookup counters. */
   renew(): void {
     this.#responses.clear()
     this.#lookups = 0
@@ -88,7 +88,7 @@ export class SchemaLookup {
   /** Lists the subjects with a prefix, including deleted ones. Empty if the user may not list them. */
   async subjectsWith(prefix: string): Promise<string[]> {
     const names = await this.#list(`/subjects?deleted=true&subjectPrefix=${segment(prefix)}`)
-    // Some registries ignore the prefix.
+    // Filter again, because some registries ignore `subjectPrefix`.
     return names.map(String).filter(name => name.startsWith(prefix))
   }
 

@@ -1,4 +1,4 @@
-/** Reads subjects with calls that all Confluent-compatible registries have. */
+/** Reads subjects, using only endpoints that every Confluent-compatible registry supports. */
 import { allFinished } from '../../base/concurrency.js'
 import type { RegistryAccess } from './registry-calls.js'
 import { callRegistry, getList, getSchema, inContextOf, nullFor, segment, unexpected } from './registry-calls.js'

@@ -13,7 +13,7 @@ export interface AccessRules {
   readonly token?: string | null
 }
 
-/** Throws HttpError unless the request may use a route that is not public. */
+/** Authorizes a request to a non-public route. Throws HttpError if access is denied. */
 export function checkAccess(request: Pick<HttpRequest, 'header'>, rules: AccessRules): void {
   if (rules.token) {
     const given = /^Bearer +(\S+)$/i.exec(request.header('authorization') ?? '')?.[1] ?? ''
@@ -25,10 +25,10 @@ export function checkAccess(request: Pick<HttpRequest, 'header'>, rules: AccessR
 }
 
 /**
- * Throws HttpError if the request may come from the page of another site. `remedy` allows other names for loopback.
+ * Throws HttpError for a possible cross-site request. `remedy` is advice to include in the error message.
  *
- * Without a token, a web page in the user's browser could reach the server: directly, or by pointing its own host name
- * at this machine. Browsers name the page in the headers Origin and Host.
+ * Without a token, any web page in the user's browser could call the server, directly or through DNS rebinding. The
+ * Origin and Host headers reveal both cases.
  */
 export function checkOrigin(request: Pick<HttpRequest, 'header'>, boundHost: string, remedy: string): void {
   const host = request.header('host') ?? 'localhost'

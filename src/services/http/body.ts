@@ -6,7 +6,7 @@ import { countOutsideStrings } from '../../base/json-scanner.js'
 import { decodeText } from '../../config/text-file.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 
-/** The most JSON values in a body, to bound the parsing time. The console's largest request has 600,000. */
+/** The limit on JSON values per body, which bounds parsing time. The console sends at most 600,000. */
 const VALUES_MAX = 1_000_000
 /** Higher limits for a body with records. Lists and objects have their own limit, as they take 10x the memory. */
 const RECORDS_BODY_VALUES_MAX = 10_000_000
@@ -90,7 +90,7 @@ export function parseRecordsBody(bytes: Buffer, isVerbatim: IsVerbatim): unknown
   }
 }
 
-/** Each value in a list or an object follows one of these characters, so their count bounds the number of values. */
+/** Whether a list or object value can follow this character. Counting these bounds the number of values. */
 function precedesValue(character: string): boolean {
   return character === ',' || character === '[' || character === '{'
 }

@@ -6,7 +6,7 @@ import { oauthClient } from '../../security/sasl/oauth/exchange.js'
 import { plainClient } from '../../security/sasl/plain.js'
 import { scramClient } from '../../security/sasl/scram/client.js'
 
-/** Reads the header Authorization. Null unless it is Basic or Bearer. */
+/** Parses a Basic or Bearer Authorization header. Returns null for anything else. */
 export function parseCredentials(header = ''): Credentials | null {
   const [, scheme, value = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(header) ?? []
   if (scheme === undefined) return null

@@ -6,10 +6,10 @@ import { printable } from '../../runtime/text.js'
 import { listenerSslValues } from '../../security/tls/ssl-values.js'
 import type { ServerTls } from './secure-server.js'
 
-/** The protections of listeners, the weakest first. The word after SSL is the value of `ssl.client.auth`. */
+/** Listener security levels, weakest first. The word after SSL is the value of `ssl.client.auth`. */
 const PROTECTIONS = ['PLAINTEXT', 'SSL none', 'SSL requested', 'SSL required', 'SASL_PLAINTEXT', 'SASL_SSL']
 
-/** The Kafka listener whose TLS and logins the registry and the console use. */
+/** The Kafka listener that supplies TLS and authentication for the registry and the console. */
 export interface LoginListener extends Endpoint {
   readonly hasSasl: boolean
   /** The TLS settings, or null if the listener has no TLS. */
@@ -36,9 +36,9 @@ function chosenEndpoint(config: BrokerConfig): Endpoint {
     const names = brokerListeners.map(({ name }) => name).join(', ')
     throw new Error(`http.login.listener.name=${printable(given)}: allowed are ${names}`)
   }
-  // The most protected listener is chosen, so that HTTP is no way around a login. Among equals, the listener for
-  // clients wins, because it knows the users. With PLAINTEXT there are no users, and the listener for brokers wins,
-  // because this node certainly reaches it.
+  // Choose the most secure listener, so that HTTP cannot be used to bypass authentication. On a tie, prefer a client
+  // listener, because it knows the users. PLAINTEXT has no users, so there prefer the inter-broker listener, which this
+  // node can always reach.
   const rank = ({ name, securityProtocol: protocol }: Endpoint): number => {
     const isPreferred = (name === interBrokerListenerName) === (protocol === 'PLAINTEXT')
     const clientAuth = protocol === 'SSL' ? ` ${listenerSslValues(config, name, protocol)['ssl.client.auth']}` : ''

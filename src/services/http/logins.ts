@@ -67,7 +67,7 @@ export class Logins {
     return { principal, permissions: authorizer?.permissionsOf(session, 'SchemaRegistry') ?? ALL_PERMISSIONS }
   }
 
-  /** Checks credentials. Returns null if they are wrong, and rejects with HttpError if it cannot check them now. */
+  /** Checks credentials. Returns null if they are wrong. Rejects with HttpError if they cannot be checked now. */
   async logIn(credentials: Credentials, clientAddress: string): Promise<HttpLogin | null> {
     const parts = this.#parts()
     const known = this.#knownLogins(parts)
@@ -103,12 +103,12 @@ export class Logins {
     const mechanisms = this.#mechanisms(parts)
     const reasons: string[] = []
     const attempt = () => firstLogin(mechanisms, credentials, reasons)
-    // One password at a time: SCRAM derives its keys in the threads that also sync the logs.
+    // Check one password at a time, because SCRAM's key derivation shares the thread pool with log syncs.
     const check = 'token' in credentials ? attempt() : this.#lastPasswordCheck.then(attempt)
     if ('password' in credentials) this.#lastPasswordCheck = check
     const login = await check
     if (login !== null) return login
-    // For a password, the reason is not logged. It quotes the user name, where people often type a secret by mistake.
+    // Log the reason only for tokens. For passwords it quotes the user name, which may be a misplaced secret.
     const reason = 'token' in credentials && reasons.length > 0 ? `: ${reasons[0]}` : ''
     this.#log.warn({}, `failed HTTP authentication from ${clientAddress}${reason}`)
     await pause(parts.config().get('connection.failed.authentication.delay.ms'))
@@ -149,7 +149,7 @@ function loginCacheKey(credentials: Credentials, { image }: NodeParts): string {
   return hash.digest('base64')
 }
 
-/** Tries each enabled SASL mechanism, because HTTP names none. Adds the reason of each failure to `reasons`. */
+/** Tries each enabled SASL mechanism, since HTTP credentials do not specify one. Collects failures in `reasons`. */
 async function firstLogin(
   mechanisms: ListenerMechanisms,
   credentials: Credentials,
@@ -188,7 +188,7 @@ async function exchange(
 /** The user who sent an HTTP request, with the permissions from the broker's ACLs. */
 export interface Caller {
   readonly principal: Principal
-  /** ALL_PERMISSIONS on a node without an authorizer. */
+  /** The user's permissions. Without an authorizer, this is ALL_PERMISSIONS. */
   readonly permissions: Permissions
 }
 

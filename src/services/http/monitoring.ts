@@ -14,7 +14,7 @@ export interface MonitoringOptions extends ServiceOptions {
   readonly routes?: readonly Route[] | undefined
 }
 
-/** The HTTP server and the export of metrics. They start before their node and end after it. */
+/** The monitoring HTTP server and the metrics export. Both start before the node and stop after it. */
 export interface Monitoring {
   /** The URL of the HTTP server, or null if none is running. */
   readonly url: string | null

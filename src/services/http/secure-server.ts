@@ -31,7 +31,7 @@ export function createSecureServer(
   let applied: { readonly settings: TlsSettings; readonly verifier: PeerVerifier } | null = null
   const accepts = (socket: TLSSocket): boolean => {
     if (clientAuth === 'none' || accepted.has(socket)) return true
-    // Node.js still parses the requests that it has read before the socket was destroyed.
+    // Reject buffered requests, which Node.js still delivers after the socket is destroyed.
     if (socket.destroyed) return false
     try {
       if (applied === null) throw new Error('the stores are not open yet')

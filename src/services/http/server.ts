@@ -19,7 +19,7 @@ const CONNECTIONS_MAX = 1000
 const PIPELINED_MAX = 16
 /** The size limit for the bodies of all requests in progress together. */
 const BODY_BYTES_MAX = 64 * 1024 * 1024
-/** The limit for responses that clients have not read. Beyond it, the connections of the oldest ones are closed. */
+/** The total size limit for unsent responses. Above it, the connections with the oldest responses are closed. */
 const UNSENT_BYTES_MAX = 64 * 1024 * 1024
 /** The timeout for a client that sends no request or reads nothing. It must exceed a typical scrape interval. */
 const IDLE_MS: Millis = 75_000
@@ -102,8 +102,8 @@ class Exchanges {
       this.#forget(outgoing)
       gone.abort()
     })
-    // On an idle timeout, close the connection only if the client is not reading. A route may take as long as it needs:
-    // Node.js leaves the connection open if the event 'timeout' has a listener.
+    // On an idle timeout, close the connection only if the client has stopped reading, so a slow route is never cut
+    // off. Having a 'timeout' listener stops Node.js from closing the connection by itself.
     outgoing.on('timeout', () => (outgoing.writableEnded || outgoing.writableNeedDrain) && socket.destroy())
     const body = new RequestBody(incoming, this.#bodies)
     const response = await this.#respond(incoming, body, gone.signal)

@@ -14,7 +14,7 @@ export interface ServiceOptions {
   readonly logger: Logger
   /** Returns the running node, or null if there is none. */
   readonly broker: () => Broker | null
-  /** Whether this is the container image. There, a port without a host binds to the host of the Kafka listeners. */
+  /** Whether we run in the container image. If so, the default bind host is the Kafka listeners' host. */
   readonly isImage?: boolean | undefined
 }
 

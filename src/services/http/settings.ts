@@ -1,10 +1,10 @@
-/** Reads the options of HTTP and metrics. All functions throw errors with a message for the user. */
+/** Reads the HTTP and metrics options. For an invalid option, each function throws a user-facing error. */
 import { createHash } from 'node:crypto'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { printable } from '../../runtime/text.js'
 import { type HttpAddress, isLoopback, parseAddress } from './address.js'
 
-/** The usual port of the JMX exporter. */
+/** The default monitoring port in the container image. It matches the JMX exporter's usual port. */
 const IMAGE_PORT = 9404
 /** The header in which health responses identify their node: see `nodeTagOf`. */
 export const NODE_HEADER = 'ottla-node'

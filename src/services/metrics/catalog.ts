@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { printable } from '../../runtime/text.js'
 /**
- * All metrics. Those that end with `_total` are counters, and those that end with `_seconds_bucket`, `_seconds_sum` and
- * `_seconds_count` form a histogram. The others are gauges. Names with `kafka_` are those of the JMX exporter's example
- * rules for Kafka, or of kafka_exporter for groups.
+ * The catalog of all metrics. Names ending in `_total` are counters. Names ending in `_seconds_bucket`, `_seconds_sum`
+ * and `_seconds_count` form a histogram. The rest are gauges. The `kafka_` names match the JMX exporter's example rules
+ * for Kafka, or kafka_exporter in the case of group metrics.
  */
 export const METRICS = {
   // The node
@@ -251,7 +251,7 @@ export function isCounter(name: string): boolean {
   return name.endsWith('_total') || histogramOf(name) !== undefined
 }
 
-/** The histogram of which a metric is a part. */
+/** Returns the histogram's name for a `_bucket`, `_sum` or `_count` metric, and otherwise undefined. */
 export function histogramOf(name: string): string | undefined {
   return name.startsWith('ottla_') ? /^(.*_seconds)_(?:bucket|sum|count)$/.exec(name)?.[1] : undefined
 }
@@ -263,10 +263,7 @@ function metric(help: string, ...labels: readonly string[]) {
 const LABEL_LENGTH_MAX = 255
 const HASH_LENGTH = 12
 
-/**
- * A name that a user chose, as the value of a label. A name that has to be escaped or shortened ends with its hash,
- * because two series must not have the same labels.
- */
+/** Converts a user-chosen name to a label value. An escaped or shortened name gets a hash suffix, to stay unique. */
 export function toLabel(name: string): string {
   if (name.length <= LABEL_LENGTH_MAX && printable(name) === name) return name
   const start = printable(name.slice(0, LABEL_LENGTH_MAX)).slice(0, LABEL_LENGTH_MAX - HASH_LENGTH - 1)

@@ -15,9 +15,9 @@ import { reportReplicas, reportTraffic } from './replica-metrics.js'
 import { RequestMetrics } from './request-metrics.js'
 import { SharePositions } from './share-positions.js'
 
-/** A metric reports at most this many series that name a topic or a group. */
+/** The maximum number of series per metric, counting those with a topic or group label. */
 export const SERIES_MAX = 50_000
-/** The labels whose values are names that users chose. */
+/** The labels that contain user-chosen names. */
 const NAMES = ['topic', 'consumergroup', 'backup']
 /** After this much work on metrics, the collector pauses so that the node can handle requests. */
 const SLICE_MS: Millis = 3
@@ -32,7 +32,7 @@ export interface CollectorParts {
   readonly clock: Clock
 }
 
-/** Reads the metrics of a node in short slices. It changes nothing in the node. */
+/** Collects a node's metrics in short time slices, without changing the node's state. */
 export class Collector {
   readonly #parts: CollectorParts
   readonly #eventLoop: EventLoopDelay
@@ -118,7 +118,7 @@ export class Collector {
   }
 }
 
-/** The metrics that clients have pushed (KIP-714). */
+/** Reports the metrics that clients have pushed (KIP-714). */
 export function* reportClients(series: Iterable<ClientSeries>, target: SeriesTarget): Scrape {
   for (const { name, labels, value } of series) {
     const metric = { name, help: 'Pushed by a client.', labels: labels.map(([key]) => key) }

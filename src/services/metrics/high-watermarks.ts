@@ -39,7 +39,7 @@ export class HighWatermarks {
     this.#byLeader.set(leader, wanted)
   }
 
-  /** Fetches the wanted high watermarks. It skips the brokers in `late`, which have not answered an earlier scrape. */
+  /** Fetches the high watermarks requested with `want`. Skips `late` brokers, which still owe an earlier response. */
   async askLeaders(clock: Clock, late: Set<number>): Promise<void> {
     const deadline = clock.now() + WAIT_MS_MAX
     const waiting = new Set([...this.#byLeader.keys()].filter(leader => !late.has(leader)))

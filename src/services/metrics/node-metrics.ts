@@ -13,7 +13,7 @@ const BROKER_STATES: Readonly<Record<LifecycleState, number>> = {
   stopped: 7,
 }
 
-/** The state, memory and disks of a node. */
+/** Reports a node's state, memory and disk metrics. */
 export function reportNode(parts: NodeParts, report: ReportSeries): void {
   const { broker, budget, pool, server, quorum, publisher } = parts
   report('kafka_server_raft_metrics_current_leader', quorum.leaderPlace.leaderId)

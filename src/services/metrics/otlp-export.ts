@@ -92,7 +92,7 @@ export class OtlpExport {
 }
 
 function createExporter(url: URL, signal: AbortSignal): OTLPMetricExporter {
-  // Called before each attempt. A retry after the abort must not open a socket: its error would be uncaught.
+  // The exporter calls this before each attempt. Throw after an abort, because a new socket's error would be uncaught.
   const headers = async () => {
     signal.throwIfAborted()
     return {}

@@ -8,7 +8,7 @@ const DESCRIPTORS = '/proc/self/fd'
 /** The start time of the process. It is calculated once, because a changed value would look like a restart. */
 const START_SECONDS = Math.round(wallTime() / 1000 - process.uptime())
 
-/** CPU time, memory and files of the whole process. */
+/** Reports the process's CPU time, memory and open files. */
 export async function reportProcess(report: ReportSeries): Promise<void> {
   const { user, system } = process.cpuUsage()
   const heap = getHeapStatistics()

@@ -1,11 +1,11 @@
 import type { Millis } from '../../runtime/ports.js'
 
-/** Each bucket ends 9 % above the previous one. They reach from 0.01 ms to 45 minutes. */
+/** Each bucket's upper bound is 9% above the previous one. The buckets cover 0.01 ms to 45 minutes. */
 const BUCKETS_PER_DOUBLING = 8
 const SMALLEST_MS: Millis = 0.01
 const BUCKETS = 28 * BUCKETS_PER_DOUBLING
 
-/** Counts the durations of the current and the previous period, for their quantiles. */
+/** A histogram of the durations in the current and the previous period, used to compute quantiles. */
 export class RecentTimes {
   /** The total number of durations ever recorded. */
   count = 0
@@ -24,7 +24,7 @@ export class RecentTimes {
     this.#current = emptied
   }
 
-  /** Returns a quantile of the recent durations, such as 0.99, or 0 if there are none. */
+  /** Returns a quantile of the recent durations (`share` is 0.99 for p99), or 0 if there are none. */
   quantile(share: number): Millis {
     const counts = this.#current.map((count, bucket) => count + this.#previous[bucket]!)
     let left = share * counts.reduce((sum, count) => sum + count, 0)

@@ -16,7 +16,7 @@ class Counts {
   lagMax = 0
 }
 
-/** Reports the replicas of a broker. Each is read in a single step, because they may move between steps. */
+/** Reports a broker's replicas. Each replica is read without yielding, because it could move during a pause. */
 export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: ReportSeries): Scrape {
   const counts = new Counts()
   const { cluster } = replicas
@@ -84,7 +84,7 @@ const BY_TOPIC: readonly (readonly [MetricName, keyof TopicTraffic])[] = [
   ['kafka_server_brokertopicmetrics_failedfetchrequests_total', 'failedFetches'],
 ]
 
-/** Reports traffic as Kafka does: one series for each topic, and one without a topic for the whole broker. */
+/** Reports traffic as Kafka does: per topic, plus a broker-wide total without a topic label. */
 export function* reportTraffic(topics: TopicIndex, report: ReportSeries): Scrape {
   const total = { ...topics.removedTraffic }
   for (const { name, traffic, hosted } of [...topics.all()]) {

@@ -7,7 +7,7 @@ import { RecentTimes } from './recent-times.js'
 /** The quantiles, spelled as the JMX exporter writes them. */
 const QUANTILES = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999']
 
-/** Reports the requests and connections of a running node. Creating it starts the timing of requests. */
+/** Reports a running node's request and connection metrics. The constructor turns on request timing. */
 export class RequestMetrics {
   readonly parts: NodeParts
   /** The counters by API name. An API has two if both broker and controller listeners serve it. */

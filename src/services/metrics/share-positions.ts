@@ -16,7 +16,7 @@ export class SharePositions {
   readonly #client: Pick<ShareStateClient, 'readSummary'>
   readonly #pending: Set<string>
 
-  /** `pending` holds the share partitions with an unanswered read from any scrape. They are not read again. */
+  /** `pending` holds the share partitions with a read in flight from any scrape. Those partitions are skipped. */
   constructor(client: Pick<ShareStateClient, 'readSummary'>, pending: Set<string>) {
     this.#client = client
     this.#pending = pending

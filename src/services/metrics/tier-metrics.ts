@@ -45,7 +45,7 @@ class Gauges {
   }
 }
 
-/** Reports tiered storage, with one series for each topic and one without a topic for the whole broker. */
+/** Reports tiered storage metrics per topic, plus a broker-wide total without a topic label. */
 export function* reportTier(replicas: ReplicaManager, tier: Tier, report: ReportSeries): Scrape {
   const total = new Gauges()
   const waiting = new Map<LogDirectory, number>(replicas.directories.map(directory => [directory, 0]))

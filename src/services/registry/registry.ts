@@ -25,7 +25,7 @@ export interface Registry {
   close(): void
 }
 
-/** All registries of the process share the thread for large schemas. It starts with its first job. */
+/** The worker thread for large schemas, shared by all registries in the process. It starts with its first job. */
 let thread: SchemaThread | undefined
 
 export function openRegistry({ broker, identify }: RegistryOptions): Registry {

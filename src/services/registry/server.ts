@@ -32,7 +32,8 @@ export class RegistryServer {
         tls: listener.tls,
         // Collapse repeated slashes, which a client sends if its base URL ends with a slash.
         routes: { find: (method, path) => this.#router().find(method, path.replace(/\/{2,}/g, '/')) },
-        // The origin is checked even with logins: a browser that was given a password sends it on behalf of any page.
+        // Check the origin even with authentication, because a browser sends its cached password for any page's
+        // request.
         guard: request =>
           checkOrigin(request, listener.hasSasl || listener.tls ? '' : address.host, 'change registry.listener'),
         errorOf,

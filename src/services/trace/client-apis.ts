@@ -9,7 +9,7 @@ export const CLIENT_APIS: ReadonlyMap<string, Api> = new Map(
   brokerHandlers.filter(({ api }) => !ONLY_FOR_NODES.test(api.name)).map(({ api }) => [api.name, api]),
 )
 
-/** The APIs with which a connection begins. */
+/** The APIs used during connection setup. */
 export const OPENING_APIS: ReadonlySet<string> = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate'])
 
 const FOLLOWER = /^broker-\d+-fetcher-\d+$/

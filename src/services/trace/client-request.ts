@@ -25,13 +25,13 @@ const SESSIONS_FROM = 7
 const sessionEpochAt = (version: number): number => (version < 15 ? 21 : 17)
 
 const CLIENT_ID_AT = 10
-/** The limits of the dispatcher for array elements in a request. */
+/** The limits on array elements in a request. They match the dispatcher's limits. */
 const ELEMENTS_MAX = 500_000
 const LOGIN_ELEMENTS_MAX = 100
 
 const BY_KEY = new Map([...CLIENT_APIS.values()].map(api => [api.key, api]))
 
-/** Reads the header of a frame without size prefix. Returns null for requests of nodes and unsupported ones. */
+/** Reads a request header; `frame` has no size prefix. Returns null for inter-node or unsupported requests. */
 export function readClientRequest(nodeId: number, frame: Buffer): ClientRequest | null {
   if (frame.length < CLIENT_ID_AT) return null
   const api = BY_KEY.get(frame.readInt16BE(0))
@@ -91,7 +91,7 @@ function unlessMalformed<T>(read: () => T): T | null {
   }
 }
 
-/** The filters that faults and traces share. Undefined matches everything. */
+/** A request filter, used by both fault injection and tracing. An undefined field matches everything. */
 export interface RequestFilter {
   readonly apis: ReadonlySet<string> | undefined
   readonly topic: string | undefined

@@ -20,7 +20,7 @@ export type TimelineClock = Pick<Clock, 'now' | 'wallTime' | 'at'>
 /** Completes an entry with the response frame (without its size prefix), or null if the connection has closed. */
 export type Completion = (frame: Buffer | null) => void
 
-/** The latest requests with one client id. */
+/** Records the most recent requests of one client id. */
 export class ClientTimeline {
   readonly #clock: TimelineClock
   readonly #nameOf: TopicNames

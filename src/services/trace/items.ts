@@ -1,12 +1,12 @@
-/** Finds, removes and fails the groups, topics and partitions in messages of any API. */
+/** Finds the groups, topics and partitions in any API's messages, and can remove them or mark them as failed. */
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { ApiBody } from './client-request.js'
 import type { ApiLayout, ListLevel, ListPath } from './layouts.js'
 
-/** One thing that a message names, such as a partition of a topic, with its group if the message has one. */
+/** A group, topic, partition or config resource that a request or response refers to. */
 export interface ApiItem {
   readonly group?: string | undefined
-  /** The name, or the id if no topic has it. */
+  /** The topic name, or the topic id if the name is unknown. */
   readonly topic?: string | undefined
   readonly topicId?: string | undefined
   readonly partition?: number | undefined
@@ -26,7 +26,7 @@ export function itemKey({ group, topic, partition, resourceType, resourceName }:
   return JSON.stringify([group, topic, partition, resourceType, resourceName])
 }
 
-/** Returns the item that the top-level fields of a request name. */
+/** Returns the group named in a request's top-level fields, if any, as an ApiItem. */
 export function rootOf(request: ApiBody): ApiItem {
   return { group: request.groupId || (request.keyType === 0 && request.key) || undefined }
 }
@@ -70,7 +70,7 @@ export function visitItems(
   for (const element of list) visitItems(element, deeper, within(item, step![1], element, nameOf), nameOf, visit)
 }
 
-/** The innermost items of a request; at least one, which may be empty. */
+/** Lists a request's innermost items, such as its partitions. A request that names nothing gives one empty item. */
 export function listItems(request: ApiBody, { request: path }: ApiLayout, nameOf: TopicNames): ApiItem[] {
   // A FindCoordinator request with a nonzero key type names no groups.
   if (request.keyType) return [{}]
@@ -133,7 +133,7 @@ export function addFailures(
   return response
 }
 
-/** Builds a list element for an item, with the field names of all APIs. A codec ignores unknown names. */
+/** Builds a list element for an item. It sets every API's field names, because codecs ignore unknown fields. */
 function elementOf(item: ApiItem): ApiBody {
   const { group, topic, partition } = item
   const ofPartition = { index: partition, partitionIndex: partition, partitionId: partition }

@@ -1,22 +1,22 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Api } from '#protocol/schema.js'
 
-/** The kind of the elements of a list. A resource is a topic, group or node in a request about configs. */
+/** What a list's elements represent. 'resource' is a config resource: a topic, group or node. */
 export type ListLevel = 'group' | 'topic' | 'partition' | 'resource' | 'directory'
 
 /** A path through a message's nested lists, outermost first. Each step is a field name and its element kind. */
 export type ListPath = readonly (readonly [field: string, level: ListLevel])[]
 
-/** Where the messages of an API name groups, topics and partitions. */
+/** Describes where groups, topics and partitions appear in an API's requests and responses. */
 export interface ApiLayout {
   readonly request: ListPath
-  /** The lists of the response that have error codes. Empty if the request can only fail as a whole. */
+  /** The response lists whose elements have error codes. Empty if the request can only fail as a whole. */
   readonly response: ListPath
   /** Field values for a response element that has an error, where Kafka's values differ from the defaults. */
   readonly failed?: object
   /** An outer level with its own error code. It gets the error when the filter selects a whole group or topic. */
   readonly outerErrors?: 'group' | 'topic'
-  /** Whether clients expect this error at topics or partitions, although the response has a code for the whole. */
+  /** Whether clients expect this error per topic or partition, instead of in the top-level error code. */
   readonly isInnerError?: (code: number) => boolean
 }
 

@@ -7,7 +7,7 @@ import { layoutOf } from './layouts.js'
 
 export type MessageSide = 'request' | 'response'
 
-/** A request or a response as plain data, without records and credentials. */
+/** A request or response as plain data, with records and credentials removed. */
 export interface MessageSummary {
   readonly message: ApiBody | null
   readonly topics: readonly string[]

@@ -1,4 +1,4 @@
-/** A request of a watched client. It has names and numbers, but no other part of the messages. */
+/** One request from a watched client. It holds only names and numbers, not the full messages. */
 export interface TimelineEntry {
   /** The sequence number of this entry in the timeline. */
   readonly number: number

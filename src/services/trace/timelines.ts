@@ -73,7 +73,7 @@ export class Timelines {
     for (const { stopObserving } of this.#waiting.values()) stopObserving()
   }
 
-  /** Runs `record`. If it throws, all timelines are dropped, so that the failure does not affect the client. */
+  /** Calls `record`, and shields the client from any exception. After an exception, all timelines are dropped. */
   #guarded(record: () => void): void {
     try {
       record()

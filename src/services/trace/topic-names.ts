@@ -19,7 +19,7 @@ export class TracedTopicNames {
     return this.#deleted.get(topicId)
   }
 
-  /** Remembers the name for the id of a topic that a client asks a node to delete. */
+  /** Remembers a topic's id and name before the topic is deleted, so that the id can still be resolved. */
   keep(nodeId: number, name: string): void {
     const topic = this.#images.get(nodeId)?.().topics.byName(name)
     if (topic === undefined) return

@@ -10,10 +10,10 @@ export const ENTRIES_MAX = 10_000
 /** Size limits in characters: one for the whole trace, and one for a single message as JSON. */
 export const SIZE_MAX = 8 * 1024 * 1024
 const MESSAGE_SIZE_MAX = 256 * 1024
-/** Most traces are never read. So a frame up to this size is only copied, and decoded on demand. */
+/** Frames up to this size are stored raw and decoded on demand, because most traces are never read. */
 const COPIED_BYTES_MAX = 2048
 
-/** A frame in Latin-1, or its summary as JSON. A string is used because a small Buffer keeps its pool alive. */
+/** A frame as Latin-1, or its summary as JSON. Strings are used because a small Buffer would pin its whole slab. */
 interface Stored {
   readonly isFrame: boolean
   readonly text: string

@@ -1,6 +1,6 @@
 /** Selects a part of the trace. An entry must match all filters that are set. */
 export interface TraceOptions {
-  /** The name of an API, such as 'Produce', or several. */
+  /** One or more API names, such as 'Produce'. */
   readonly api?: string | readonly string[] | undefined
   readonly topic?: string | undefined
   readonly group?: string | undefined
@@ -53,11 +53,11 @@ export interface Trace {
   readonly rebalances: readonly TracedRebalance[]
   /** The number of older entries that are no longer kept, whether or not they match the options. */
   readonly dropped: number
-  /** Requests and rebalances as lines for people. The format may change. */
+  /** The requests and rebalances as human-readable lines. The format may change. */
   readonly text: string
 }
 
 export interface TraceControls {
-  /** The latest requests of clients with their responses, and the rebalances of groups. */
+  /** Returns the most recent client requests with their responses, and the most recent group rebalances. */
   trace(options?: TraceOptions): Trace
 }

@@ -68,7 +68,7 @@ function tagged({ root, referenced, defined }: AvroSchema, changes: readonly Tag
   return printAvro(root, referenced, 'stored')
 }
 
-/** Lists the tags of the records that the schema itself defines. It cannot change the tags of its references. */
+/** Lists the tags of the records defined in this schema. Referenced schemas are excluded, as they are read-only. */
 function tagsOf(defined: AvroSchema['defined']): TagChange[] {
   const budget = new Budget('The list of tags')
   return defined

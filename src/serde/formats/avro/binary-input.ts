@@ -1,12 +1,12 @@
 /**
- * The forms in which bytes are given:
+ * Parses the JSON notations for Avro bytes:
  *
  *   {"hex": "04e2"}     any bytes
  *   {"text": "Müller"}  the UTF-8 of a text
  *   "\u0004â"           Avro's own JSON encoding, with one character for each byte
  *
- * In Avro's encoding, "5" stands for 0.53 at the scale 2. People mean the number, so a type whose bytes stand for
- * numbers takes that encoding only if it cannot have been meant as text, such as "12,50" or "n/a".
+ * In Avro's encoding, "5" is the byte 53, or 0.53 as a decimal with scale 2. But a user means the number 5. So numeric
+ * types do not apply Avro's encoding to strings that look hand-typed, such as "5", "12,50" or "n/a".
  */
 
 import { labelledBytes, numberOf } from '../exact-values.js'
@@ -25,7 +25,7 @@ export const EXPECTED_UUID = `expected a UUID such as "${UUID_EXAMPLE}"`
 /** The parsed bytes, an error message, or undefined if the parser does not recognize the notation. */
 type Outcome = Buffer | string | undefined
 
-/** Parses Avro's JSON encoding of bytes, and decimals. A union tries these notations first. */
+/** Parses bytes given in Avro's JSON encoding or as a decimal number. Unions try these notations first. */
 export function strictBytes({ logical, size }: AvroLayout, value: Json, isDefault: boolean): Outcome {
   const isLatin1 = typeof value === 'string' && !/[\u0100-\uffff]/.test(value)
   if (logical === undefined) return isLatin1 ? Buffer.from(value, 'latin1') : undefined

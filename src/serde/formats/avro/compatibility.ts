@@ -103,7 +103,7 @@ class Resolution {
   }
 
   #named(reader: NamedType, writer: NamedType, path: string): readonly Reason[] {
-    // Mark the pair as compatible while it is compared, so that recursive types end.
+    // Assume that the pair is compatible during its comparison, to stop infinite recursion on recursive types.
     this.#results.set(reader, writer, [])
     const reasons: Reason[] = []
     if (reader.name !== writer.name && !reader.aliases.has(writer.fullName)) {
@@ -137,7 +137,7 @@ class Resolution {
     if (second !== undefined) return [{ type: 'AMBIGUOUS_FIELD', path, detail: field.name }]
     if (written !== undefined) return this.reasons(field.type, written.type, `${path}/type`)
     if (field.default !== undefined) return []
-    // An enum's default is no default for the field. Java reports this case as a type mismatch, and so do we.
+    // An enum's default symbol is not a field default. Like Java, report this case as a type mismatch.
     if (field.type.kind === 'enum' && field.type.default !== undefined)
       return this.reasons(field.type, writer, `${path}/type`)
     return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, detail: field.name }]

@@ -1,4 +1,4 @@
-/** The parts of decimals that are specific to Avro. The scale is in the schema, or in the bytes of each value. */
+/** Avro's decimal types. `decimal` has its scale in the schema; the other types store the scale in each value. */
 import { scaledInteger } from '../exact-values.js'
 import type { JsonNumber } from '../json-text.js'
 import { DECIMAL_DIGITS_MAX, readDecimal } from '../readable/decimals.js'

@@ -21,7 +21,7 @@ export interface FieldSubset {
   readonly isSelected: readonly boolean[]
 }
 
-/** Selects fields by name. Returns undefined if one is missing, so that an error can list all fields. */
+/** Selects the fields to decode. If a name is unknown, returns undefined, so the error can list every field. */
 export function selectFields(
   { kind, logical, members }: AvroLayout,
   names: ReadonlySet<string>,

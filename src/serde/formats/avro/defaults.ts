@@ -1,4 +1,4 @@
-/** The defaults of fields. Confluent checks and rewrites them only when it normalizes a schema. */
+/** Validates and normalizes field defaults. Confluent does both only when it normalizes a schema. */
 
 import { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
@@ -55,7 +55,10 @@ function all<T>(items: Iterable<T>, holds: (item: T) => boolean, budget: Budget)
   })
 }
 
-/** Sorts keys and writes numbers as their type. Confluent drops a scalar that does not suit the first branch. */
+/**
+ * Normalizes a field default: sorts object keys, and formats numbers for their Avro type. Like Confluent, it drops a
+ * string or number that does not fit the type (for a union, the first branch).
+ */
 export function normalizedDefault(value: Json | undefined, declared: AvroType | undefined): Json | undefined {
   if (value === undefined || value === null || typeof value === 'boolean') return value
   const type = declared?.kind === 'union' ? declared.branches[0] : declared

@@ -19,7 +19,7 @@ import { WireWriter } from './wire.js'
 interface Mismatch {
   readonly path: string
   readonly problem: string
-  /** The value is of the right kind, so reporting `problem` helps more than listing the branches of a union. */
+  /** Whether the value has the right kind but invalid content. A union then reports `problem`, not its branch list. */
   readonly isUnfit?: boolean
 }
 
@@ -48,7 +48,7 @@ export function encodeAvro(layout: AvroLayout, json: string): Uint8Array {
   }
 }
 
-/** The payload of a field's default, or undefined if that does not suit the type. */
+/** Encodes a field's default. Returns undefined if the default does not fit the type. */
 export function encodeDefault(layout: AvroLayout, value: Json, budget: Budget): Uint8Array | undefined {
   try {
     return new AvroEncoder(budget, true).payload(layout, value) === undefined ? wire.take(0) : undefined
@@ -62,8 +62,8 @@ class AvroEncoder {
   /** Whether the value being encoded comes from a default in the schema. */
   #isInDefault: boolean
   /**
-   * A union first looks for a branch that takes the value without a conversion, so that "5" and "2025-01-31" are
-   * strings if it has a string. During that search, only Avro's JSON encoding and decimals are accepted.
+   * True during the first pass over a union's branches, which accepts only Avro's JSON encoding and decimals. So "5"
+   * and "2025-01-31" stay strings if the union has a string branch.
    */
   #isStrict = false
 
@@ -275,8 +275,8 @@ function numberLengthOf(value: Json): number {
 }
 
 /**
- * Lists the ways to read a value as a branch of a union. The form that decode.ts writes comes first, so that a decoded
- * value is encoded with the same branch again. A default in a schema has no wrapper.
+ * Lists the union branches to try for a value, with and without a wrapper. The form that decode.ts prints comes first,
+ * so that a round trip keeps the branch. Schema defaults never have a wrapper.
  */
 function listAttempts(
   { members, isOptional }: AvroLayout,
@@ -289,7 +289,7 @@ function listAttempts(
   if (isOptional) return wrapped === undefined ? plain : [...plain, wrapped]
   const number = isDefault ? undefined : numberOf(value)
   if (number !== undefined) {
-    // Try exact branches first, then a double that would round the number, then such a float.
+    // Prefer branches that hold the number exactly. Among the lossy ones, prefer double to float.
     const losses = members.map(({ layout: { kind } }) => {
       if ((kind !== 'float' && kind !== 'double') || keepsDigits(number, kind)) return 0
       return kind === 'double' ? 1 : 2

@@ -5,14 +5,14 @@ import { type AvroType, branchName, isOptional } from './types.js'
 export interface AvroMember {
   /** The name of the field or the branch. It is empty for an element. */
   readonly name: string
-  /** The name as a key of JSON, with the colon. */
+  /** The JSON-quoted name, followed by a colon. */
   readonly key: string
   readonly layout: AvroLayout
 }
 
 /**
- * The facts about a type that encoding and decoding need, computed once instead of for each value. All layouts have the
- * same properties, which keeps the code that walks them fast.
+ * Precomputed information for encoding and decoding one Avro type. All layouts have the same properties, which keeps
+ * the code that traverses them monomorphic and fast.
  */
 export class AvroLayout {
   readonly type: AvroType

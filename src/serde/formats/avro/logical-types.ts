@@ -7,7 +7,7 @@ import { type AvroType, type Decimal, decimalType } from './types.js'
 
 export interface DecimalType extends Decimal {
   readonly name: 'decimal'
-  /** The magnitude of an unscaled value is below this. */
+  /** The exclusive upper bound for the magnitude of an unscaled value. */
   readonly limit: bigint
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads Avro schemas by the rules of Apache Avro 1.11 for Java, which Confluent uses. avsc cannot do this:
- * it refuses letters outside ASCII, hyphens in namespaces and wrong defaults, and it drops properties.
+ * Parses Avro schemas like Apache Avro 1.11 for Java, which Confluent uses. The avsc library is unsuitable: it rejects
+ * non-ASCII letters, hyphens in namespaces and invalid defaults, and it drops custom properties.
  */
 import { Budget } from '../budget.js'
 import { FormatError, type ParseOptions } from '../format.js'
@@ -24,14 +24,14 @@ export interface AvroSchema {
   readonly root: AvroType
   /** The top-level types of the referenced schemas. The stored text refers to them by name only. */
   readonly referenced: readonly AvroType[]
-  /** The named types that the text itself defines. */
+  /** The named types defined in this schema, excluding those that come from its references. */
   readonly defined: readonly NamedType[]
 }
 
 const TYPE_KEYS = ['type', 'name', 'namespace', 'doc', 'aliases', 'fields', 'symbols', 'size', 'items', 'values']
 const FIELD_KEYS = ['name', 'type', 'doc', 'default', 'order', 'aliases']
 const ORDERS = ['ascending', 'descending', 'ignore']
-/** The budget steps for one type, which costs much more time and memory than a JSON value. */
+/** The budget cost of parsing one type. A type takes much more time and memory than a plain JSON value. */
 const TYPE_STEPS = 8
 const NAME_LENGTH_MAX = 4096
 
@@ -46,7 +46,7 @@ export function parseAvro(text: string, { references = [], strict = false }: Par
 class Parser {
   readonly named = new Map<string, NamedType>()
   readonly #roots = new Set<AvroType>()
-  /** Maps each type that the current text defines to the type of the same name in a reference, if there is one. */
+  /** Maps each type defined in the current schema to the same-named type from a referenced schema, if any. */
   readonly #defined = new Map<NamedType, NamedType | undefined>()
   readonly #budget = new Budget('The schema')
 

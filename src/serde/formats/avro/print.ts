@@ -1,4 +1,4 @@
-/** The text of an Avro schema, byte for byte as Confluent stores it. A named type is defined where it is first used. */
+/** Prints an Avro schema exactly as Confluent stores it. A named type is defined at its first use. */
 import { Budget } from '../budget.js'
 import { spellAsDouble } from '../java-numbers.js'
 import { type Json, type JsonMap, JsonNumber, printJson, sortedKeys, textOf } from '../json-text.js'
@@ -45,7 +45,7 @@ class Printer {
     this.#style = style
   }
 
-  /** Converts a type to JSON. Each level of nesting is counted, so that the result stays within the parser's limit. */
+  /** Converts a type to JSON. It limits the nesting depth, so that our parser can read the result back. */
   type(type: AvroType, namespace: string): Json {
     if (isNamed(type) && this.#known.has(type.fullName)) return relativeName(type, namespace)
     if (isNamed(type)) return this.#budget.nested(() => this.#definition(type, namespace))

@@ -30,7 +30,7 @@ export function avroTemplate(layout: AvroLayout): string {
 
 class Examples {
   readonly #budget = new Budget('The template')
-  /** The records that enclose the current value. They are not expanded again, so that recursive types end. */
+  /** The records currently being expanded. They are not expanded again, to stop infinite recursion. */
   readonly #open = new Set<AvroLayout>()
   #count = 0
 

@@ -86,7 +86,7 @@ export interface Decimal {
   readonly scale: number
 }
 
-/** The parameters of the logical type `decimal`. Avro ignores a logical type whose parameters are invalid. */
+/** Reads a decimal's precision and scale. Returns undefined if they are invalid, as Avro then ignores the type. */
 export function decimalType(type: AvroType): Decimal | undefined {
   if (type.kind !== 'bytes' && type.kind !== 'fixed') return undefined
   if (textOf(type.properties, 'logicalType') !== 'decimal') return undefined

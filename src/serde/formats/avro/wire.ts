@@ -1,6 +1,6 @@
 /**
- * The binary form of single values. An int or a long is a zig-zag number in groups of seven bits, the lowest first.
- * Strings and bytes follow their length. Floating-point numbers are little-endian.
+ * Avro's binary encoding of primitives. Ints and longs are zigzag varints. Strings and bytes are length-prefixed.
+ * Floating-point numbers are little-endian.
  */
 
 import { isUtf8 } from 'node:buffer'
@@ -91,7 +91,7 @@ export class WireReader {
     return text.includes('\ufffd') && !isUtf8(this.since(start)) ? this.since(start) : text
   }
 
-  /** Returns the offset of the skipped bytes. */
+  /** Skips `size` bytes, and returns the offset at which they start. */
   skip(size: number): number {
     if (size < 0) this.fail('a length is negative')
     if (size > this.bytes.length - this.at) this.fail('it ends inside a value')

@@ -23,7 +23,7 @@ class Comparison implements Comparer {
   readonly patterns: Patterns
   readonly #budget: Budget
   readonly #results = new PairMap<SchemaShape, { reasons: Reasons; wasUsed: boolean }>()
-  /** The pairs that were found compatible, in that order. */
+  /** The pairs found compatible so far, oldest first. */
   readonly #accepted: [SchemaShape, SchemaShape][] = []
 
   constructor(budget: Budget) {
@@ -32,8 +32,8 @@ class Comparison implements Comparer {
   }
 
   /**
-   * While a pair is being compared, recursive uses assume that it is compatible. If it is not, the pairs that were
-   * accepted in the meantime may depend on that assumption and are forgotten.
+   * Lists why `declaredReader` cannot read `declaredWriter`. Recursive references to a pair under comparison assume
+   * that it is compatible. If that proves wrong, the pairs accepted in the meantime are removed from the cache.
    */
   reasons(declaredReader: SchemaShape, declaredWriter: SchemaShape): Reasons {
     const reader = declaredReader.resolved()
@@ -73,7 +73,7 @@ class Comparison implements Comparer {
     return reasons.concat(stricterValues(reader, writer)).slice(0, REASONS_MAX)
   }
 
-  /** Compares a combination (allOf, anyOf, oneOf) with a plain schema, where one compatible member is enough. */
+  /** Whether a single member of an allOf, anyOf or oneOf makes it compatible with the other, plain schema. */
   #oneMemberSuffices(reader: SchemaShape, writer: SchemaShape): boolean {
     if (reader.isCombined && (reader.kind !== 'allOf' || isSingle(reader))) {
       return reader.alternatives().some(member => this.#reads(member, writer))
@@ -106,7 +106,7 @@ class Comparison implements Comparer {
     ]
   }
 
-  /** Whether each member of `fewer` can have its own member of `more`: a bipartite matching by augmenting paths. */
+  /** Whether each member of `fewer` can be paired with a distinct member of `more` (bipartite matching). */
   #pairsAll(
     fewer: SchemaShape,
     more: SchemaShape,

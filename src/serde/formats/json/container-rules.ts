@@ -75,7 +75,7 @@ function contentOf(container: SchemaShape, keyword: string): Content {
   return container.shapes.of(schema)
 }
 
-/** Returns the content model for an undeclared property. For Confluent, `patternProperties` rules out 'open'. */
+/** Returns an undeclared property's content model. As in Confluent, `patternProperties` turns 'open' into 'closed'. */
 function contentFor(name: string, object: SchemaShape, patterns: Patterns): Content {
   const byPattern = object.entries('patternProperties')
   for (const [pattern, schema] of byPattern) if (patterns.test(pattern, name)) return object.shapes.of(schema)

@@ -15,7 +15,7 @@ const META_SCHEMA = /^https?:\/\/json-schema\.org\//
 interface Scope {
   readonly base: string
   readonly draft: JsonDraft
-  /** The schema that `#` stands for. The base does not identify it, because files may have the same `$id`. */
+  /** The schema that `$ref: "#"` points to. `base` cannot identify it, because files may share an `$id`. */
   readonly resource: Json
   readonly file: Json
 }
@@ -43,7 +43,7 @@ export class SchemaDocument {
     }
     // Confluent treats a root that is a number, a string or an array as a schema that allows everything.
     if (root === null || root instanceof Map) this.#used.set(root, '#')
-    // The loop also visits the entries that it adds.
+    // `#check` adds subschemas to `#used`, and this loop visits those too.
     for (const [schema, path] of this.#used) this.#check(schema, path)
   }
 
@@ -60,7 +60,7 @@ export class SchemaDocument {
     return this.#targets.get(schema)
   }
 
-  /** The keywords of `schema` that its draft defines. Up to draft 7, `$ref` disables the keywords next to it. */
+  /** Returns the schema's keywords that are valid in its draft. Up to draft 7, `$ref` disables sibling keywords. */
   keywords(schema: JsonMap) {
     const draft = this.draftAt(schema)
     const id = idKeyword(draft)
@@ -68,7 +68,7 @@ export class SchemaDocument {
     return [...schema].flatMap(([name, value]) => {
       const keyword = KEYWORDS[draft].get(name)
       if (keyword === undefined || (onlyRefers && keyword.group !== 'meta')) return []
-      // Confluent ignores an id that was put among the properties by mistake.
+      // Like Confluent, ignore a schema id that was mistakenly placed inside `properties`.
       if (name === 'properties' && draft <= 7 && value instanceof Map && textOf(value, id) !== undefined) {
         value = new Map([...value].filter(([key]) => key !== id))
       }
@@ -85,7 +85,7 @@ export class SchemaDocument {
     if (!this.#resources.has(url)) this.#resources.set(url, json)
   }
 
-  /** Finds ids and anchors. It visits all objects, because a pointer can make any of them a schema. */
+  /** Indexes ids and anchors. It visits every object, because a JSON pointer can use any object as a schema. */
   #index(json: Json, scope: Scope): void {
     this.#budget.spend()
     if (json instanceof Map) {
@@ -168,7 +168,7 @@ export class SchemaDocument {
     const fragment = reference.slice(name.length + 1)
     this.#budget.spend((base.length + name.length) / 16)
     if (name === '') return { name, url: base, fragment }
-    // A relative name stays as it is under a base without a path, such as a URN.
+    // Keep the name unchanged if it cannot be resolved against the base, for example because the base is a URN.
     return { name, url: URL.canParse(name, base) ? new URL(name, base).href : name, fragment }
   }
 }

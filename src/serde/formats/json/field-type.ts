@@ -2,7 +2,7 @@ import type { FieldType } from '../format.js'
 import { type Json, JsonNumber, memberOf } from '../json-text.js'
 import type { SchemaDocument } from './document.js'
 
-/** The kind of field for each set of JSON types. A key lists the types in sorted order, without null. */
+/** Maps a set of JSON types to a field kind. Each key lists the types in sorted order, without null. */
 const KINDS: Readonly<Partial<Record<string, FieldType['kind']>>> = {
   string: 'text',
   integer: 'integer',
@@ -29,10 +29,10 @@ export function jsonFieldType(document: SchemaDocument, path: readonly string[])
   return kind && { kind: kind === 'text' && hasForm ? 'symbol' : kind, isNullable }
 }
 
-/** Returns the schemas together with all that they reach through `$ref`, allOf, anyOf and oneOf. */
+/** Returns the schemas, plus every schema reachable from them through `$ref`, allOf, anyOf and oneOf. */
 function withParts(document: SchemaDocument, schemas: readonly Json[]): Json[] {
   const all = new Set(schemas)
-  // The loop also visits the entries that it adds.
+  // Entries added during the iteration are visited too.
   for (const schema of all) {
     const combined = ['allOf', 'anyOf', 'oneOf'].flatMap(keyword => memberOf(schema, keyword) ?? [])
     for (const part of [document.target(schema) ?? true, ...combined]) all.add(part)

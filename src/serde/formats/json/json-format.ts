@@ -41,7 +41,7 @@ function parse(source: string, { references = [], lenient = false }: ParseOption
       writer.type === 'JSON'
         ? jsonIncompatibilities(document(), (writer as ParsedJson).document(), roles)
         : [DIFFERENT_TYPE],
-    // Serializers do not validate by default, so a payload that breaks its schema is still shown.
+    // Decode without validating. Serializers do not validate by default, so stored payloads may violate the schema.
     decode: payload => ({ json: printJson(parseJson(payloadText(payload))) }),
     read(payload, fields) {
       const value = parseJsonValue(payloadText(payload), fields)

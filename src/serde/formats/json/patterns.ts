@@ -28,7 +28,7 @@ function isRegExp(pattern: string): boolean {
 
 /** Compiles and caches the regular expressions for one operation, such as a compatibility check. */
 export class Patterns {
-  /** The size of the largest program so far. A match takes at most this many steps for each character. */
+  /** The size of the largest compiled pattern so far. A match takes at most this many steps per character. */
   largestProgram = 0
   readonly #compiled = new Map<string, RE2JS | undefined>()
   readonly #budget: Budget

@@ -1,6 +1,6 @@
 /**
- * Confluent's verdicts and tag paths treat each schema as being of one kind. A schema with keywords of several kinds is
- * the `allOf` of its parts, and one with several types is their `anyOf`:
+ * A shape is a schema of exactly one kind, as Confluent's compatibility rules and tag paths require. A schema that
+ * mixes kinds of keywords becomes an `allOf` of shapes, and a schema with several types becomes an `anyOf`:
  *
  *   { type: ['string', 'null'], maxLength: 3, enum: […] }   →   allOf(enum, anyOf(string with maxLength, null))
  */
@@ -16,12 +16,12 @@ export class SchemaShape {
   readonly kind: ShapeKind
   /** The schema from which this shape was derived. One schema can be split into several shapes. */
   readonly source: Json
-  /** The keywords of `source` that its draft defines. */
+  /** The keywords in `source` that are valid in its JSON Schema draft. */
   readonly keywords: JsonMap
   readonly shapes: Shapes
   /** The JSON type that this shape represents, such as 'string'. */
   readonly type: string | undefined
-  /** The members of an implied combination, such as the anyOf that a list of types stands for. */
+  /** The members of an implicit allOf or anyOf. For example, `type: ['string', 'null']` is an anyOf of two parts. */
   readonly parts: readonly SchemaShape[] | undefined
   #members: ReadonlyMap<string, SchemaShape> | undefined
 
@@ -47,7 +47,7 @@ export class SchemaShape {
     return this.source instanceof Map && this.shapes.document.draftAt(this.source) === 2020
   }
 
-  /** The distinct members of a combination, keyed by their canonical text. */
+  /** The distinct members of an allOf, anyOf or oneOf, keyed by their canonical text. */
   get members(): ReadonlyMap<string, SchemaShape> {
     if (this.#members === undefined) {
       const { budget } = this.shapes
@@ -73,7 +73,7 @@ export class SchemaShape {
     return new Map(own.map(({ name, value }) => [name, value]))
   }
 
-  /** All members of a combination. */
+  /** Returns all members of an allOf, anyOf or oneOf. */
   alternatives(): readonly SchemaShape[] {
     const members = this.parts ?? this.list(this.kind).map(schema => this.shapes.of(schema))
     // From draft 2019-09 on, Confluent flattens a member that is an implied allOf.

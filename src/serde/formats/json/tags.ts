@@ -36,14 +36,14 @@ export function changeJsonTags(document: SchemaDocument, changes: readonly TagCh
   const steps = new Map<SchemaShape, ReadonlyMap<string, SchemaShape>>()
   const find = (shape: SchemaShape, path: string, isRecord: boolean): Json | undefined => {
     if (path === 'object' && isRecord) return shape.source
-    // A path may leave out the combinations that are only implied.
+    // A path may skip an implicit allOf or anyOf, so include the steps from the shape's parts too.
     if (!steps.has(shape)) {
       const all = withParts(shape).flatMap(stepsFrom)
       steps.set(shape, new Map(all.map(step => [step.path, step.shape])))
     }
     const inner = steps.get(shape)!
     if (inner.has(path) && path.startsWith('object.')) return inner.get(path)!.source
-    // The name of a property may contain dots.
+    // Try splitting at every dot, because a property name may itself contain dots.
     for (let dot = path.indexOf('.'); dot >= 0; dot = path.indexOf('.', dot + 1)) {
       const next = inner.get(budget.text(path.slice(0, dot)))
       const found = next && budget.nested(() => find(next, budget.text(path.slice(dot + 1)), isRecord))

@@ -68,7 +68,7 @@ class Examples {
   /** Whether to use the schema's `examples` and `default`, which may be invalid. */
   readonly #usesSamples: boolean
   readonly #budget = new Budget('The template')
-  /** The targets of `$ref` that enclose the current value. They are not expanded again, so that recursion ends. */
+  /** The `$ref` targets currently being expanded. They are not expanded again, to stop infinite recursion. */
   readonly #open = new Set<Json>()
   #count = 0
   #depth = 0
@@ -90,7 +90,7 @@ class Examples {
     const rules = new Rules()
     const targets: Json[] = []
     const all = new Set(schemas)
-    // The loop also visits the entries that it adds.
+    // Entries added during the iteration are visited too.
     for (const schema of all) {
       if (schema === false) return undefined
       if (!(schema instanceof Map)) continue
@@ -211,7 +211,7 @@ class Examples {
   }
 }
 
-/** Zero, or the allowed number that is nearest to it. */
+/** Generates an example number: zero if allowed, and otherwise the allowed number closest to zero. */
 function numberExample(rules: Rules, isInteger: boolean, variant: number): JsonNumber {
   const [minimums, maximums] = [rules.numbers('minimum'), rules.numbers('maximum')]
   // In draft 4, `exclusiveMinimum: true` makes `minimum` exclusive, and likewise for the maximum.

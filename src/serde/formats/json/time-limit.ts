@@ -11,7 +11,7 @@ export function tooSlow(subject: string): FormatError {
   return new FormatError(`${subject} takes longer than ${TIME_MS_MAX} ms`)
 }
 
-/** Runs `work` with a timeout. V8 may stop it at any point, so it must not change state that outlives the call. */
+/** Runs `work` with a timeout. `work` must not change shared state, because V8 may terminate it at any point. */
 export function withinTimeLimit<T>(subject: string, work: () => T): T {
   leaveBriefWork()
   context ??= createContext()

@@ -1,6 +1,7 @@
 /**
- * Validates a value with Ajv. Ajv gets one schema of draft 2020-12 with only known keywords and checked values, and
- * generated names in place of ids and references. So drafts can be mixed, and Ajv's own keywords stay out of reach.
+ * Validates a value with Ajv. The schema and its references are first rewritten as a single draft 2020-12 schema, with
+ * only known keywords, checked values and generated names for ids and references. This lets schemas mix drafts, and
+ * stops them from using Ajv's non-standard keywords.
  */
 import { Ajv2020, type ErrorObject, type ValidateFunction } from 'ajv/dist/2020.js'
 import { now } from '../../../runtime/node/real-time.js'
@@ -17,7 +18,7 @@ import { isMultiple } from './value-rules.js'
 const SUBJECT = 'The validation of the value'
 const ALTERNATIVES_MAX = 5
 const DETAIL_LENGTH_MAX = 200
-/** The most work (schema size times value length) that runs without `withinTimeLimit`: under a second. */
+/** Validations up to this cost (schema size times value length) take under a second, so they skip the time limit. */
 const BRIEF_WORK_MAX = 50_000_000
 /** The weight of one re2js instruction in `Validator.size`, where one schema character weighs 1. */
 const PATTERN_STEP_COST = 4
@@ -25,10 +26,10 @@ const DEADLINE_KEYWORD = 'checksDeadline'
 
 interface Validator {
   readonly check: ValidateFunction
-  /** The length of the schema, and the size of the programs of its patterns. */
+  /** A cost estimate: the schema's text length plus the weighted size of its compiled patterns. */
   readonly size: number
   readonly comparesItems: boolean
-  /** Each `$ref` checks this deadline. */
+  /** The validation's deadline, checked each time a `$ref` is followed. */
   readonly clock: { deadline: Millis }
 }
 
@@ -133,7 +134,7 @@ function createAjv(patterns: Patterns): Ajv2020 {
     logger: false,
     code: { optimize: false, regExp: Object.assign(regExp, { code: 'regExp' }) },
   })
-  // Ajv divides doubles, and so refuses 19.99 as a multiple of 0.01.
+  // Replace Ajv's `multipleOf`, which divides doubles and so rejects 19.99 as a multiple of 0.01.
   return ajv.removeKeyword('multipleOf').addKeyword({
     keyword: 'multipleOf',
     type: 'number',
@@ -184,7 +185,7 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
     ['$ref', refer(document.root)],
     ['$defs', definitions],
   ])
-  // The loop also visits the entries that it adds.
+  // Entries added during the iteration are visited too.
   for (const [schema, name] of names) {
     const converted = convert(schema)
     definitions.set(name, converted instanceof Map ? converted.set(DEADLINE_KEYWORD, true) : converted)

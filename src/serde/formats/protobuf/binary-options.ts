@@ -1,6 +1,6 @@
 /**
- * Converts options between the syntax tree and their bytes in a descriptor. The schema and its references declare the
- * custom options. An option without a declaration has no number or no name, so it is left out.
+ * Converts options between the syntax tree and their bytes in a descriptor. Custom options must be declared in the
+ * schema or its references. Undeclared options are dropped, because their name cannot be mapped to a number or back.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { groupBy } from '../../../base/lists.js'
@@ -31,11 +31,11 @@ interface Member {
   readonly field: FieldNode
   /** The message or enum type of the member. Undefined for scalars. */
   readonly type: ProtoType | undefined
-  /** The position of the member in the order of the text. */
+  /** The member's sort position when options are printed. */
   readonly rank: number
 }
 
-/** The reader and the writer have a method for each scalar type, with the name of that type. */
+/** Scalar type names. They are also the method names of BinaryReader and BinaryWriter. */
 type NumberType = 'int32' | 'uint32' | 'sint32' | 'fixed32' | 'sfixed32' | 'float' | 'double'
 type BigIntType = 'int64' | 'uint64' | 'sint64' | 'fixed64' | 'sfixed64'
 
@@ -185,7 +185,7 @@ export class BinaryOptions {
     }
   }
 
-  /** Writes the value of an option. Invalid values are skipped, because registration accepts them. */
+  /** Writes an option's value. An invalid value is skipped, since schemas with such values can be registered. */
   #writeScalar(writer: BinaryWriter, { type, field }: Member, text: string): void {
     const name = type === undefined ? field.type : 'int32'
     const tagged = () => writer.tag(field.number, wireTypeOf(SCALARS.get(name)!))
@@ -211,7 +211,7 @@ function isRepeated({ field }: Member): boolean {
   return field.label === 'repeated' || field.mapKey !== undefined
 }
 
-/** Confluent stores the two parameters of a decimal with the value before the key. */
+/** Puts `value` before `key` in a decimal's precision and scale parameters, to match Confluent's stored text. */
 function inStoredOrder(parameter: OptionValue): OptionValue {
   if (!(parameter instanceof Map)) return parameter
   const key = parameter.get('key')

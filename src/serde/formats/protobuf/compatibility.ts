@@ -77,7 +77,7 @@ class Comparison {
     this.#writer = writer
   }
 
-  /** Runs each check once, then propagates failures to the checks that depend on them. This handles cycles. */
+  /** Runs each check once, then propagates failures to dependent checks. Two passes allow for cyclic dependencies. */
   run(): Finding[] {
     this.#check('', () => this.#files())
     const failed = new Set<Check>()
@@ -173,7 +173,7 @@ class Comparison {
     const [now, before] = [read.type, written.type]
     if (now === undefined || before === undefined) return read.name === written.name ? [] : [changed]
     if (pathOf(now) !== pathOf(before)) return [changed]
-    // Messages that the two main files declare are already compared by `#files`.
+    // Skip messages that are not imported, because `#files` already compares them.
     if (now.file === this.#reader.file && before.file === this.#writer.file) return []
     const ifFailed = this.#check(`${now.scope.fullName} ${before.scope.fullName}`, () => this.#messages(now, before))
     return [{ ...changed, ifFailed }]

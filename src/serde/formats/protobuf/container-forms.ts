@@ -79,7 +79,7 @@ const any: JsonForm = {
       return display.output.map(display.members(inner, members))
     } catch (error) {
       if (!(error instanceof FormatError)) throw error
-      // If the budget is used up, this throws again. Other errors fall back to the raw fields.
+      // `spend(0)` rethrows if the budget is exhausted. After any other error, fall back to the raw fields.
       display.spend(0)
       return undefined
     } finally {

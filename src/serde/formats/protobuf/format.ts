@@ -29,7 +29,7 @@ const FILE_NAME = 'default'
 
 export const protobufFormat: Format = {
   parse(text, { references = [], lenient = false } = {}) {
-    // The stored text can have a few more tokens than the text that was registered, and must still be readable.
+    // Allow stored schemas more tokens, because the stored text can be slightly longer than the submitted text.
     const spend = budget(lenient ? 2 * TOKENS_MAX : TOKENS_MAX, 'The schema with its references', 'tokens')
     const files = new Map<string, ProtoFile>()
     // Read each reference without its imports. Only its custom options need them, and those do not matter here.

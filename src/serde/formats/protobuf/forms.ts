@@ -1,7 +1,7 @@
 /**
- * A form is the short JSON notation of a well-known message, such as the ISO text of a Timestamp. An object with the
- * message's fields is accepted too, and is shown if the form would not encode to the same bytes. Struct, Value and
- * ListValue have only their form.
+ * A form is the short JSON notation of a well-known message, such as ISO 8601 text for a Timestamp. Input may also be
+ * an object with the message's fields. Output falls back to that object if the form would not encode to the same bytes.
+ * Struct, Value and ListValue always use their form.
  */
 import { ScalarType } from '@bufbuild/protobuf'
 import type { FieldType } from '../format.js'
@@ -14,15 +14,15 @@ import type { Display } from './show-message.js'
 import { TIME_FORMS } from './time-forms.js'
 
 export interface JsonForm {
-  /** The expected field types, in order. The form is not used for a different message with the same name. */
+  /** The expected field types, in order. A message with the same name but other fields does not get this form. */
   readonly shape: string
-  /** The kind of JSON that the form accepts: undefined for any, and 'wrapper' for the kind of its only field. */
+  /** The kind of JSON that the form accepts. Undefined means any; 'wrapper' means the wrapped field's kind. */
   readonly kind: FieldType['kind'] | 'wrapper' | undefined
-  /** The JSON for a template. */
+  /** An example value as JSON, used in templates. */
   readonly example: string
   /** Whether strings are taken literally, even if they look like a JSON object or array. */
   readonly takesAnyText?: boolean
-  /** Converts a message to the short form. Returns undefined if it must be shown with its fields instead. */
+  /** Converts a message to its short JSON form. Returns undefined to fall back to an object with all fields. */
   show<T>(message: MessageData, display: Display<T>): T | undefined
   /** Parses the short form. Returns undefined if `json` should be read as an object of fields instead. */
   parse(json: Json, type: MessageType, input: MessageInput): MessageData | undefined

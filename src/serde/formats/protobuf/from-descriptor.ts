@@ -20,7 +20,7 @@ import {
 /** Decodes a message such as `google.protobuf.FieldOptions`. */
 export type DecodeOptions = (typeName: string, bytes: Uint8Array) => OptionNode[]
 
-/** Builds the syntax tree. Without `decode`, its only options are `map_entry`, `default` and `json_name`. */
+/** Builds the syntax tree. Without `decode`, only the options `map_entry`, `default` and `json_name` are kept. */
 export function fromDescriptor(descriptor: wkt.FileDescriptorProto, decode?: DecodeOptions): ProtoFile {
   return new TreeBuilder(descriptor, decode).file()
 }

@@ -139,7 +139,7 @@ export class MessageInput {
   }
 }
 
-/** Whether JSON null is a value of this field. For most fields, null means "not set". */
+/** Whether this field can store JSON null as a value. For most fields, null means "not set". */
 function holdsNull(field: MessageField): boolean {
   return field.enumType?.isNull ?? field.message?.typeName === FREE_VALUE
 }

@@ -25,7 +25,7 @@ const CHARACTERS_PER_VALUE = 32
 export const UNKNOWN_FIELDS = '@unknown'
 const NO_BYTES = Buffer.alloc(0)
 
-/** Integers of 64 bits are bigints, and enums are numbers. A proto2 string that is not UTF-8 stays a Buffer. */
+/** A scalar value. 64-bit integers are bigints, enums are numbers, and a non-UTF-8 proto2 string is a Buffer. */
 export type Scalar = boolean | number | bigint | string | Buffer
 export type Element = Scalar | MessageData
 
@@ -56,7 +56,7 @@ export interface MessageField {
   readonly name: string
   readonly jsonName: string
   readonly kind: 'single' | 'list' | 'map'
-  /** The type of the value, or of each item. An enum is INT32, and a message has none. */
+  /** The scalar type of the value or of each list item. It is INT32 for enums, and undefined for messages. */
   readonly scalar: ScalarType | undefined
   readonly enumType: ProtoEnum | undefined
   readonly message: DescMessage | undefined
@@ -69,7 +69,7 @@ export interface MessageField {
   readonly isRequired: boolean
   readonly isPacked: boolean
   readonly isUtf8: boolean
-  /** The cost of one item against the limit on values. Enums with long names cost more than 1. */
+  /** How much one item counts toward the payload's value limit. Enums with long names count as more than 1. */
   readonly cost: number
 }
 

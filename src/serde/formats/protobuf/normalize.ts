@@ -1,6 +1,6 @@
 /**
- * The form for `normalize=true`: full type names, map syntax, and sorted imports, fields and options. Messages keep
- * their order, because payloads select them by index.
+ * Implements `normalize=true`: qualifies type names, uses map syntax, and sorts imports, fields and options. Messages
+ * keep their order, because payloads refer to them by index.
  */
 import { groupBy, sortedBy } from '../../../base/lists.js'
 import { FormatError } from '../format.js'
@@ -34,7 +34,7 @@ export function normalize(symbols: Symbols): ProtoFile {
 
 class Normalizer {
   readonly #symbols: Symbols
-  /** Limits the option values, because each range of an `extensions` statement gets a copy of its options. */
+  /** Limits the number of option values. Normalizing copies an `extensions` statement's options to each range. */
   readonly #spend = budget(TOKENS_MAX, 'The normalized schema', 'option values')
 
   constructor(symbols: Symbols) {
@@ -182,7 +182,7 @@ export function mergeValues(values: readonly OptionValue[]): OptionValue {
   return merged
 }
 
-/** Rewrites a number in decimal notation. Unlike Confluent, it does not round, which would change 0.0001. */
+/** Rewrites a number in decimal notation without rounding. Confluent rounds, and so corrupts values like 0.0001. */
 function decimal(text: string): string {
   const value = /^(\d|-[\d.])/.test(text) ? (parseInteger(text) ?? parseDouble(text)) : undefined
   return typeof value === 'number' ? floatText(value) : String(value ?? text)

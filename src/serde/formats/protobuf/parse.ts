@@ -1,6 +1,6 @@
 /**
- * Parses .proto text. The parsers of Protobuf libraries drop what the stored text keeps: the spelling of numbers and
- * options, and the grouping of `reserved` and `extend` statements.
+ * Parses .proto text. Library parsers cannot be used, because they drop details that the stored text must keep: the
+ * spelling of numbers and options, and the grouping of `reserved` and `extend` statements.
  */
 import { checkNesting, type Spend } from './limits.js'
 import { acceptOption, trailingOptions } from './parse-options.js'

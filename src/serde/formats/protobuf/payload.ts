@@ -83,7 +83,7 @@ export class Payloads {
     return reader.message(this.#type(name), 1)
   }
 
-  /** Resolves a message name, whose package may be omitted if that is unambiguous. The default is the first one. */
+  /** Resolves a message name; the package may be omitted if unambiguous. Defaults to the schema's first message. */
   #fullName(given: string | undefined): string {
     if (given !== undefined && this.#indexes.has(given)) return given
     const first: string | undefined = this.#indexes.keys().next().value

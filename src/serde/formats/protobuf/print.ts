@@ -17,7 +17,7 @@ import {
   type RpcNode,
 } from './syntax-tree.js'
 
-/** A line, or lines that are indented by one more level. */
+/** One line of output, or a nested block of lines that is indented one level deeper. */
 type Line = string | Line[]
 
 export function printProto(file: ProtoFile): string {

@@ -1,4 +1,4 @@
-/** Reads the bytes of a message. A wire type that differs from the schema is an error: it reveals a wrong schema. */
+/** Decodes a Protobuf message. A wire type mismatch is an error, because it means that the schema is wrong. */
 import { isUtf8 } from 'node:buffer'
 import { ScalarType } from '@bufbuild/protobuf'
 import { WireType } from '@bufbuild/protobuf/wire'
@@ -42,7 +42,7 @@ export class MessageReader {
     return (zigzag >>> 1) ^ -(zigzag & 1)
   }
 
-  /** Reads the remaining bytes. */
+  /** Decodes the remaining bytes as a message of this type. */
   message(type: MessageType, depth: number): MessageData {
     return this.#fields(this.#create(type), depth, 0)
   }
@@ -52,7 +52,7 @@ export class MessageReader {
     return messageWith(type, new Array(type.fields.length))
   }
 
-  /** Reads fields into `message`, up to the end tag of the field number `group`, or up to `#end` if that is 0. */
+  /** Reads fields into `message` until `#end`. A nonzero `group` is a field number whose end tag stops the read. */
   #fields(message: MessageData, depth: number, group: number): MessageData {
     checkNesting(depth, PAYLOAD_NESTING_MAX)
     while (group !== 0 || this.#at < this.#end) {
@@ -198,7 +198,7 @@ export class MessageReader {
     return tag
   }
 
-  /** Limits reading to the value whose length comes next, and returns the former end. */
+  /** Reads a length prefix and limits further reads to that many bytes. Returns the previous limit. */
   #enter(): number {
     const outer = this.#end
     const length = this.#length()

@@ -1,4 +1,4 @@
-/** The scalars in JSON. Numbers and booleans may be text, as they are in CSV and in the keys of maps. */
+/** Converts JSON values to Protobuf scalars. Numbers and booleans may be strings, as in CSV cells and map keys. */
 
 import { ScalarType } from '@bufbuild/protobuf'
 import { floatProblem, labelledBytes, NON_FINITE, numberOf, scaledInteger, unicodeProblem } from '../exact-values.js'

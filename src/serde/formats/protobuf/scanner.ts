@@ -5,7 +5,7 @@ import { NAME_LENGTH_MAX, type Spend } from './limits.js'
 import { unescapeText } from './literals.js'
 
 const SPACE = /[ \t\r\n\f\v\ufeff]*/y
-/** A name with its dots, or a number. */
+/** Matches a dotted name or a number. */
 const WORD = /[\w.-]+(?:(?<=[\d.][eE])\+\d+)?/y
 
 export class Scanner {
@@ -40,7 +40,7 @@ export class Scanner {
   word(): string {
     if (!this.#isWord) throw this.expected('a word')
     if (this.token.length > NAME_LENGTH_MAX) throw this.error(`a word has more than ${NAME_LENGTH_MAX} characters`)
-    // Confluent's Java client cannot parse a plus sign in an exponent.
+    // Drop the plus sign from an exponent, because Confluent's Java client cannot parse it.
     const word = this.token.replace('+', '')
     this.#advance()
     return word
@@ -56,7 +56,7 @@ export class Scanner {
     return name
   }
 
-  /** The name in a declaration. */
+  /** Reads the name in a declaration. */
   name(): string {
     if (/^\d/.test(this.token)) throw this.error('field and constant names cannot start with a digit')
     return this.word()

@@ -1,4 +1,4 @@
-/** Turns a message into JSON text or into a typed value. Both have the JSON names of the fields. */
+/** Converts a message to JSON text or to a typed value. Both use the fields' JSON names. */
 import { ScalarType } from '@bufbuild/protobuf'
 import { FormatError } from '../format.js'
 import { shortestFloat } from '../java-numbers.js'
@@ -43,7 +43,7 @@ export class Display<T> {
       if (value !== undefined || field.isImplicit) members.set(field.jsonName, this.field(field, value))
       else if (field.isRequired) throw new FormatError(`The required field ${type.name}.${field.name} is missing`)
       else if (!this.isJson) {
-        // Give filters null for an unset field, because they report a missing field as an error.
+        // For filters, represent an unset field as null. A missing field would be reported as an error.
         this.spend(1)
         members.set(field.jsonName, this.output.constant(null))
       }

@@ -1,4 +1,4 @@
-/** A .proto file without its comments. It keeps order and spelling, because both are part of the stored text. */
+/** The syntax tree of a .proto file. It drops comments, but keeps order and spelling for the stored text. */
 import { ScalarType } from '@bufbuild/protobuf'
 
 export const FIELD_NUMBER_MAX = 536_870_911

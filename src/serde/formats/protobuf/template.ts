@@ -12,7 +12,7 @@ const DEPTH_MAX = 90
 
 export function messageTemplate(root: MessageType): string {
   const spend = budget(PAYLOAD_VALUES_MAX, 'The template', 'values')
-  /** The messages that enclose the current value. They are not expanded again, so that recursive types end. */
+  /** The messages currently being expanded. They are not expanded again, to stop infinite recursion. */
   const open = new Set<MessageType>()
   let count = 0
 

@@ -57,7 +57,7 @@ const duration: JsonForm = {
   },
 }
 
-/** A date without a year or a day, such as a birthday, is shown with its fields. */
+/** The JSON form of google.type.Date. A partial date, such as a birthday without a year, is shown as an object. */
 const date: JsonForm = {
   shape: 'int32 int32 int32',
   kind: 'symbol',

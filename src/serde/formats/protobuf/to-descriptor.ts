@@ -111,7 +111,7 @@ export class DescriptorBuilder {
     const others = message.fields.map(field => {
       const result = this.#field(field, scope)
       if (!this.#isProto3 || field.label !== 'optional') return result
-      // In proto3, an optional field is the only member of a oneof of its own.
+      // In proto3, each optional field gets its own synthetic oneof. Find an unused name for it.
       let name = `_${field.name}`
       while (names.has(name)) name = `X${name}`
       return Object.assign(result, { proto3Optional: true, oneofIndex: oneofDecl.push({ name, options: {} }) - 1 })
@@ -203,7 +203,7 @@ function defaultValue(type: string, text: string): string {
   return type === 'bytes' ? escapeBytes(text) : String(parseInteger(text) ?? text)
 }
 
-/** Converts `reserved` statements. `excess` is 1 in messages, whose ranges end exclusively, and 0 in enums. */
+/** Converts `reserved` statements. `excess` is 1 for messages (exclusive range ends) and 0 for enums (inclusive). */
 function reserved(statements: readonly Reserved[], excess: number) {
   const items = statements.flat()
   const ranges = items.filter(item => typeof item !== 'string')

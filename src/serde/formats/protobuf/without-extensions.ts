@@ -1,4 +1,4 @@
-/** The form for `format=ignore_extensions`: no extensions, and no custom options except for Confluent's. */
+/** Implements `format=ignore_extensions`: removes extensions, and all custom options except Confluent's. */
 import type { Container, FieldNode, MessageNode, OptionNode, ProtoFile } from './syntax-tree.js'
 
 export function withoutExtensions(file: ProtoFile): ProtoFile {

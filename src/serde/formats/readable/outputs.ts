@@ -47,7 +47,7 @@ export const JSON_OUTPUT: ValueOutput<string> = {
     const text = timeText(type, count)
     return text === undefined ? `${count}` : `"${text}"`
   },
-  // Unlike join, concatenation does not copy the text again at each level.
+  // Concatenate instead of using `join`, which would copy the text again at each nesting level.
   array(items) {
     let text = ''
     for (const item of items) text += text === '' ? item : `,${item}`

@@ -1,6 +1,6 @@
 /** Formats and parses dates, times of day, timestamps and durations in ISO 8601. */
 
-/** A 64-bit integer. Values that a number holds exactly use a number, because bigints are slow. */
+/** A 64-bit integer. It is a plain number whenever that is exact, because bigints are slow. */
 export type Long = number | bigint
 
 export interface TimeType {
@@ -77,9 +77,11 @@ export function timeCount(type: TimeType, given: string): Long | string {
 }
 
 /**
- * Parses a string of digits, such as a CSV cell, as a number of the type's units, and refuses likely mistakes. 1230 may
- * mean 12:30, and 45688 may be a spreadsheet date, so a date or time of day is accepted only if it has no ISO form. A
- * timestamp within a year of 1970, other than 0, is refused because its unit is probably wrong.
+ * Parses a string of digits, such as a CSV cell, as a count of the type's units. Likely mistakes are rejected.
+ *
+ * For a date or time of day, 1230 may mean 12:30 and 45688 may be a spreadsheet date. So digits are accepted only for
+ * out-of-range values, which ISO 8601 cannot express. A nonzero timestamp within a year of 1970 is rejected, because
+ * its unit is probably wrong.
  */
 function countInText(type: TimeType, text: string): Long | string {
   if (!/^-?\d{1,19}$/.test(text) || COMPACT_DATE.test(text)) return expectedTime(type)

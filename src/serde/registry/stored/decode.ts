@@ -20,7 +20,7 @@ export interface Unreadable {
   readonly reason: string
   /** The record's subject, or the empty string if the subject is unreadable. */
   readonly subject: string
-  /** The schema id in the record: 'unknown' if it cannot be read, and 'none' if the record is no schema. */
+  /** The record's schema id: 'unknown' if it is unreadable, and 'none' if this is not a schema record. */
   readonly id: number | 'unknown' | 'none'
 }
 

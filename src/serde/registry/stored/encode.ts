@@ -108,7 +108,7 @@ function mapOf(map: object | undefined): object | undefined {
   return Object.keys(map ?? {}).length === 0 ? undefined : map
 }
 
-/** Leaves out nulls, empty texts and empty lists. */
+/** Returns a copy without the fields that are null, empty strings or empty lists. */
 function filled(fields: object): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value != null && value.length !== 0))
 }

@@ -35,7 +35,7 @@ export interface RuleSet {
 
 export interface SchemaValue {
   readonly id: number
-  /** AVRO, JSON, PROTOBUF, or the type of a plugin of another registry. */
+  /** AVRO, JSON, PROTOBUF, or a custom type written by another registry's plugin. */
   readonly schemaType: string
   readonly references: readonly SchemaReference[]
   readonly metadata?: Metadata | undefined

@@ -14,7 +14,7 @@ import type { SchemaVersion } from '../state/subject.js'
 import { splitSubject } from '../state/subject-name.js'
 import { errors, type RegistryError } from './errors.js'
 
-/** The operations that show that a user uses a topic. In `allowsSome`, READ and WRITE do not imply DESCRIBE. */
+/** Any of these permissions counts as topic access. All are listed because `allowsSome` does not infer DESCRIBE. */
 const TOPIC_USES: readonly AclOperation[] = ['DESCRIBE', 'READ', 'WRITE']
 
 /** The topic whose ACLs apply to a scope. Null if the ACLs of the cluster apply. */
@@ -44,7 +44,7 @@ export class Access {
     throw errors.denied(`Authorization failed: this needs an ACL that allows ${operation} on ${resource}.`)
   }
 
-  /** Throws unless the caller may read the settings of a scope. DESCRIBE suffices, because serializers read them. */
+  /** Throws unless the caller may read a scope's settings. DESCRIBE is enough, as serializers need the settings. */
   requireSettings(scope: string | null): void {
     if (this.allows('DESCRIBE', scope)) return
     if (topicOf(scope) === null && TOPIC_USES.some(use => this.#permissions.allowsSome(use, 'TOPIC'))) return

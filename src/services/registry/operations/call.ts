@@ -8,7 +8,7 @@ import type { ParsedSchemas } from './parsed-schemas.js'
 
 /** The context of one request, which every operation receives. */
 export interface RegistryCall {
-  /** The state may change while the operation waits, except inside `write`. */
+  /** The registry's state. It may change at any `await`, except inside the callback of `write`. */
   readonly state: RegistryState
   readonly log: RegistryLog<RegistryState>
   readonly schemas: ParsedSchemas

@@ -9,7 +9,7 @@ import { configOf, modeOf } from './settings.js'
 
 export const ANY_VERSION = 0
 export const ANY_ID = -1
-/** Errors quote this much of a schema. */
+/** The maximum length of the schema text that is quoted in an error. */
 export const QUOTED_LENGTH_MAX = 10 * 1024
 
 export interface Submission extends SchemaContent {
@@ -57,7 +57,7 @@ export async function parseCandidate(call: RegistryCall, submission: Submission,
   }
 }
 
-/** The caller must be allowed to read each reference. Otherwise a client could read any schema by referring to it. */
+/** Throws unless the caller may read every reference. Otherwise referencing a schema would bypass its ACLs. */
 async function requireReadableReferences(call: RegistryCall, { subject, references }: Submission): Promise<void> {
   const { state, access, pace } = call
   if (references.length > REFERENCES_MAX) {

@@ -22,7 +22,7 @@ export async function testCompatibility(
   return incompatibilities(call, await parseCandidate(call, submission, true), only)
 }
 
-/** Returns why the candidate is incompatible, for the newest conflicting version. Empty if it is compatible. */
+/** Lists the candidate's incompatibilities with the newest version that it conflicts with. Empty if compatible. */
 export async function incompatibilities(
   call: RegistryCall,
   candidate: NewSchema,

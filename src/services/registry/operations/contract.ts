@@ -4,7 +4,7 @@ import type { ConfigValue, DataRule, Metadata, RuleSet } from '../../../serde/re
 import { type SchemaContent, sortedEntries, sortedSet } from '../state/content.js'
 import { errors } from './errors.js'
 
-/** The metadata property for a requested version number. It makes equal schemas get different ids. */
+/** The metadata property that requests a version number. Otherwise identical schemas then get different ids. */
 export const VERSION_PROPERTY = 'confluent:version'
 export const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 export const DOMAIN_MODES = ['WRITE', 'READ', 'WRITEREAD']

@@ -49,7 +49,7 @@ export function softDeleteSubject(call: RegistryCall, subject: string): Promise<
   })
 }
 
-/** Removes a soft-deleted subject, in several batches if needed. After a failure, the rest stays soft-deleted. */
+/** Hard-deletes a soft-deleted subject in batches. After a failure, the remaining versions stay soft-deleted. */
 export async function hardDeleteSubject(call: RegistryCall, subject: string): Promise<number[]> {
   call.access.require('DELETE', subject)
   const removed: number[] = []

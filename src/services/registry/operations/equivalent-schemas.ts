@@ -52,7 +52,7 @@ export class EquivalentSchemas {
 async function computeFingerprint(call: RegistryCall, source: UnparsedSchema): Promise<string> {
   if (call.pace.isDue) await call.pace.pause()
   const text = await comparableText(call, source).catch((error: unknown) => {
-    // A stored schema that cannot be parsed must not block its subject.
+    // Use the raw text of an unparsable schema, so that it does not break every lookup in its subject.
     if (error instanceof FormatError) return source.schema
     throw error
   })

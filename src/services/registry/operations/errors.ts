@@ -2,7 +2,7 @@
 
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'
-  /** The first three digits are the HTTP status. */
+  /** Confluent's error code, such as 40401. Its first three digits are the HTTP status. */
   readonly code: number
 
   constructor(code: number, message: string) {

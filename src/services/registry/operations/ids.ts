@@ -1,4 +1,4 @@
-/** Finds a schema by the id or the GUID that a record carries. Soft-deleted versions count. */
+/** Finds a schema by the id or GUID in a record. Soft-deleted versions are included. */
 import { digestOfGuid } from '../state/content.js'
 import type { RegistryState } from '../state/registry-state.js'
 import type { SchemaVersion } from '../state/subject.js'
@@ -7,7 +7,7 @@ import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
 import { acrossContexts } from './lookup.js'
 
-/** Finds a version by schema id. Ids are per context, which `hint` selects: a subject, a context, or empty. */
+/** Finds a version by schema id. Ids are per context; `hint` (a subject, a context, or '') selects the context. */
 export async function versionById(call: RegistryCall, id: number, hint: string): Promise<SchemaVersion | undefined> {
   const { state, access } = call
   const found = locate(state, id, hint)

@@ -35,7 +35,7 @@ export async function versionByNumber(
   throw missing(call, subject, includesDeleted, errors.versionNotFound(number))
 }
 
-/** The newest version that has all the properties. */
+/** Finds the newest version whose metadata contains all the given properties. */
 export async function versionByMetadata(
   call: RegistryCall,
   subject: string,
@@ -115,7 +115,7 @@ export async function findWithContract(
   return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
 }
 
-/** Compares the metadata of two schemas. Either may lack the property with the version number. */
+/** Compares two schemas' metadata, tolerating a missing version property on either side. */
 function matchesMetadata(candidate: NewSchema, old: SchemaVersion): boolean {
   const wanted = propertyOf(candidate, VERSION_PROPERTY)
   const stored = propertyOf(old, VERSION_PROPERTY)

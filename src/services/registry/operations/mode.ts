@@ -19,7 +19,7 @@ export async function updateMode(
   force: boolean,
 ): Promise<void> {
   call.access.require('ALTER_CONFIGS', scope)
-  // IMPORT needs the permission on the cluster, because it chooses ids, which all subjects of a context share.
+  // IMPORT needs cluster-level permission, because it lets users pick ids, which all subjects in a context share.
   if (mode === 'IMPORT') call.access.require('ALTER_CONFIGS', null)
   for (let isDone = false; !isDone; ) {
     isDone = await write(call, async call => {

@@ -36,15 +36,12 @@ export interface SchemaThread {
   attempt(job: SchemaJob): Promise<SchemaOutcome>
 }
 
-/**
- * A validated schema, with async versions of ParsedSchema's methods. They may run on a worker thread, and reject with
- * FormatError.
- */
+/** A validated schema. Its methods mirror ParsedSchema's, but may run on a worker thread. Errors are FormatError. */
 export interface CheckedSchema extends Pick<ParsedSchema, 'type' | 'text' | 'recordName' | 'fieldNames'> {
   readonly input: JobSchema
   messages(): Promise<readonly string[]>
   normalized(): Promise<string>
-  /** Returns a text that is equal for equivalent Avro schemas. Other formats return `text`. */
+  /** Returns a canonical text that is the same for equivalent Avro schemas. For other formats, returns `text`. */
   identity(): Promise<string>
   formatted(format: string): Promise<string>
   inlineTags(): Promise<TagChange[]>

@@ -23,7 +23,7 @@ import { errors } from './errors.js'
 import { findCandidate, findWithContract } from './lookup.js'
 import { configOf, modeOf, requireWritable } from './settings.js'
 
-/** Ids and versions are 32-bit integers in clients. */
+/** The highest id or version, because clients store them as signed 32-bit integers. */
 const NUMBER_MAX = 2 ** 31 - 1
 
 export interface Registration extends Submission {
@@ -33,8 +33,8 @@ export interface Registration extends Submission {
 }
 
 /**
- * Registers a schema. If the subject already has it, this is only a read, which works in every mode, without WRITE, and
- * while the topic accepts no writes. Serializers rely on that, because they register at each start.
+ * Registers a schema. Registering an existing schema is only a read: it works in every mode, needs no WRITE permission,
+ * and succeeds while the topic is unwritable. Serializers rely on this, because they register at every startup.
  */
 export async function register(call: RegistryCall, registration: Registration): Promise<SchemaVersion> {
   const { state, access } = call

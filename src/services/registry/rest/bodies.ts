@@ -68,7 +68,7 @@ export function readTagging(body: BodyField): Tagging {
   }
 }
 
-/** Reads a config update. Absent fields are omitted, and null fields become undefined, which removes them. */
+/** Reads a config update. Absent fields are left out. A null field becomes undefined, which clears the setting. */
 export function readConfigChanges(body: BodyField): ConfigValue {
   const changes: Record<string, unknown> = {}
   for (const [name, read] of Object.entries(CONFIG_READERS)) {

@@ -11,11 +11,11 @@ import { readRegistration } from './bodies.js'
 import { BodyField, parseInt32 } from './fields.js'
 import { checkContentType } from './media-types.js'
 
-/** The largest request body. It exceeds the size of a record batch, because white space is not stored. */
+/** The request body limit. It is above the batch size limit, because white space is stripped before storing. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
 
-/** The parameters and the body of a request. Subjects are qualified with the context of a path below /contexts/. */
+/** A request's parameters and body. Under /contexts/NAME/, subjects are qualified with that context. */
 export class Input {
   readonly #request: HttpRequest
   readonly #state: RegistryState

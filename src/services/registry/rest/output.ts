@@ -1,4 +1,4 @@
-/** The bodies of responses. */
+/** Builds the response bodies of the registry's REST API. */
 import { printable } from '../../../runtime/text.js'
 import type { RegistryCall } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'
@@ -54,14 +54,14 @@ export function entityOf(stored: SchemaVersion) {
   return { subject, version, id, guid, schemaType, references, metadata, ruleSet, schema }
 }
 
-/** Returns the response for a version, with its schema in the form that the query parameter `format` asks for. */
+/** Builds the response for a version, printing its schema as the `format` query parameter requests. */
 export async function formatEntity({ state, schemas }: RegistryCall, input: Input, stored: SchemaVersion) {
   const format = input.text('format').trim()
   if (format === '') return entityOf(stored)
   return { ...entityOf(stored), schema: await (await schemas.parse(state, stored)).formatted(format) }
 }
 
-/** Adds the time, the deletion flag, and the tags that the query parameter `findTags` asks for. */
+/** Builds a version's response with its timestamp, its deleted flag, and the tags requested by `findTags`. */
 export async function describeEntity(call: RegistryCall, input: Input, stored: SchemaVersion) {
   const wanted = new Set(input.texts('findTags'))
   const tagged = wanted.size === 0 ? [] : await (await call.schemas.parse(call.state, stored)).inlineTags()

@@ -7,7 +7,7 @@ import type { SchemaReference } from '../../../serde/registry/types.js'
 
 export type SchemaContent = Pick<SchemaValue, 'schemaType' | 'schema' | 'references' | 'metadata' | 'ruleSet'>
 
-/** Computes the GUID of a content, as a binary string of 16 bytes. Different contents can collide. */
+/** Hashes a schema's content to its GUID, as a 16-byte binary string. Collisions are possible. */
 export function hashContent({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const hash = createHash('md5').update(schema)
   for (const { name, subject, version } of references) {
@@ -22,7 +22,7 @@ export function guidOfDigest(digest: string): string {
   return formatUuid(Buffer.from(digest, 'binary').toString('hex'))
 }
 
-/** The digest that a GUID stands for. If the text is not a GUID, the result matches no content. */
+/** Converts a GUID to its content digest. An invalid GUID gives a digest that matches no schema. */
 export function digestOfGuid(guid: string): string {
   const hex = guid.replaceAll('-', '')
   return /^[\da-f]{32}$/i.test(hex) ? Buffer.from(hex, 'hex').toString('binary') : ''

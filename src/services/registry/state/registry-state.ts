@@ -6,7 +6,7 @@ import { LATEST, type SchemaVersion, Subject } from './subject.js'
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from './subject-name.js'
 
 const NO_REFERENCES: readonly SchemaReference[] = []
-/** After this many new and removed subjects, the sorted list is built anew instead of updated. */
+/** After this many subjects were added or removed, the sorted list is rebuilt instead of updated. */
 const UNSORTED_MAX = 10_000
 
 /** The index of the schemas in one context. Each context has its own sequence of ids. */
@@ -23,7 +23,7 @@ interface ContextIndex {
 export class RegistryState {
   readonly #subjects = new Map<string, Subject>()
   readonly #indexes = new Map<string, ContextIndex>()
-  /** For the `versionKey` of each version, the versions that refer to it. */
+  /** Maps a version's `versionKey` to the versions that reference it. */
   readonly #referrers = new MultiMap<string, SchemaVersion>()
   readonly #configs = new Map<string | null, ConfigValue>()
   readonly #modes = new Map<string | null, RegistryMode>()
@@ -199,7 +199,7 @@ export class RegistryState {
       if (old !== undefined) this.#remove(old)
       return
     }
-    // Versions share equal strings, to save memory.
+    // Reuse existing string instances where possible, to save memory.
     this.#put({
       subject: this.#subjects.get(subject)?.name ?? subject,
       version,

@@ -1,4 +1,4 @@
-/** A subject outside the default context is written `:.context:name`. With an empty name it stands for the context. */
+/** Subject names. Outside the default context, they have the form `:.context:name`. `:.context:` names the context. */
 
 export const DEFAULT_CONTEXT = '.'
 /** The wildcard for all contexts. It is valid only in the prefix of a search: `:*:name`. */

@@ -1,6 +1,6 @@
 import type { SchemaValue } from '../../../serde/registry/stored/records.js'
 
-/** The version number that stands for the highest version that is not deleted. */
+/** The special version number for a subject's highest non-deleted version. */
 export const LATEST = -1
 
 export interface SchemaVersion extends SchemaValue {

@@ -5,7 +5,7 @@ import { StoreError } from './log.js'
 
 const BACK_OFF = { firstMs: 1, factor: 1.2, maxMs: 100 }
 
-/** The attempts of one request to use the schemas topic, until its deadline. */
+/** Retries one request's operations on the schemas topic until the request's deadline. */
 export class Attempts {
   /** Why the last attempt failed. */
   reason = 'it does not respond in time'

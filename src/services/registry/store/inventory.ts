@@ -5,7 +5,7 @@ import { contextOf, qualify } from '../state/subject-name.js'
 
 /** The estimated memory overhead per record, for its objects and index entries. */
 const RECORD_OVERHEAD_BYTES = 500
-/** The most ids from `#unsaved` that one write saves as USED_ID records. */
+/** The maximum number of USED_ID records that one write adds for the contexts in `#unsaved`. */
 const SAVED_IDS_MAX = 100
 
 /** Tracks the content of the topic after compaction: its size, the spellings of its keys, and the highest ids. */
@@ -43,7 +43,7 @@ export class Inventory {
     else this.#spellings.set(ownKey, spellings)
   }
 
-  /** Reserves the id of a lost schema. An unknown id is assumed to be the next one, because ids are sequential. */
+  /** Reserves the id of a lost schema. If the id is unknown, reserves the next id, because ids are sequential. */
   reserve({ subject, id }: Pick<Unreadable, 'subject' | 'id'>): RegistryRecord | null {
     if (id === 'none') return null
     const context = prefixOf(subject)

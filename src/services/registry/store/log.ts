@@ -17,8 +17,8 @@ export interface RegistryLog<S extends ReplayedState> {
   /** The replayed state. It is replaced by a new object if the topic is deleted or truncated. */
   readonly state: S
   /**
-   * Resolves when `state` has every write that was acknowledged on any node before the call. If the partition has no
-   * reachable leader, it resolves with what is in memory. Rejects with StoreError if the topic was never loaded.
+   * Waits until `state` includes every write that any node acknowledged before the call. If no leader is reachable, it
+   * resolves anyway, and `state` may be stale. Rejects with StoreError if the topic was never loaded.
    */
   catchUp(): Promise<void>
   /**

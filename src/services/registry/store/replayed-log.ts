@@ -11,7 +11,7 @@ import type { ReplayedState } from './log.js'
 
 const WARNINGS_MAX = 20
 
-/** A header with a random value in the first record of each write, by which the writer recognizes its batch. */
+/** A header on each write's first record. Its random value lets the writer recognize its own batch in the log. */
 export const WRITE_HEADER = 'ottla.write'
 
 /** The state from replaying all batches below `offset`. It is replaced if the topic is deleted or truncated. */
@@ -24,7 +24,7 @@ export class ReplayedLog<S extends ReplayedState> {
   /** The leader epoch of the last batch. */
   lastEpoch = -1
   lastProducerId = batch.NO_PRODUCER_ID
-  /** The offset of this node's pending write. Replay sets `write` to the WRITE_HEADER that it finds there. */
+  /** This node's pending write. When replay reaches `offset`, it stores that record's WRITE_HEADER in `write`. */
   watched: { readonly offset: number; write?: string | null } | null = null
   readonly #logger: Logger
   #warnings = 0

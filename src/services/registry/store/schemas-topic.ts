@@ -27,7 +27,7 @@ const APPEND_WAIT_MS: Millis = 250
 /** How long a confirmed leader is trusted. Controllers take longer than this to replace an unresponsive one. */
 const METADATA_LEASE_MS: Millis = 1000
 
-/** Every write is synced, because the id in a lost record would be given to another schema. */
+/** The schemas topic's configs. Every write is flushed, because a lost record's schema id would be reassigned. */
 const TOPIC_OPTIONS = { 'cleanup.policy': 'compact', 'unclean.leader.election.enable': 'false', 'flush.messages': '1' }
 
 export type RegistryBroker = Pick<Broker, 'parts' | 'call' | 'callController' | 'catchUp'>
@@ -135,8 +135,8 @@ export class SchemasTopic {
   })
 
   /**
-   * Whether this node has been replaced as the leader. It asks its followers whether they know a newer epoch, because
-   * it may also wrongly take itself for the active controller.
+   * Checks whether this node has lost the leadership, by asking its followers for a newer leader epoch. Asking the
+   * controller is not enough, because this node may also wrongly believe that it is the active controller.
    */
   async #isReplaced(): Promise<boolean> {
     const { leader } = this

@@ -7,9 +7,9 @@ import { type RegistryBroker, SchemasTopic } from './schemas-topic.js'
 import { TopicReader } from './topic-reader.js'
 import { TopicWriter, type WriterOptions } from './topic-writer.js'
 
-/** The poll interval. Polling keeps the state fresh for reads while the partition has no leader. */
+/** The poll interval. Polling keeps the state recent, in case reads must later be served without a leader. */
 const POLL_PAUSES = doubling(10, 250)
-/** How long a read waits for the leader. The second, shorter time applies if the last read has waited in vain. */
+/** How long a read waits for the leader. REPEATED_READ_WAIT_MS applies if the previous read timed out. */
 const READ_WAIT_MS: Millis = 2000
 const REPEATED_READ_WAIT_MS: Millis = 100
 /** How long `confirm` waits. */
@@ -19,9 +19,9 @@ const WARN_AFTER_MS: Millis = 30_000
 
 /** The registry's log, stored in the schemas topic. It keeps consuming the topic until `close` is called. */
 export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
-  /** Resolves when the topic is loaded or was refused, or when the log is closed. */
+  /** Resolves when the topic has been loaded or found unusable, or when the log is closed. */
   readonly ready: Promise<void>
-  /** How often `catchUp` has resolved without reaching the leader. */
+  /** The number of times that `catchUp` has resolved without reaching the leader. */
   staleReads = 0
   readonly #options: WriterOptions<S>
   readonly #reader: TopicReader<S>

@@ -21,13 +21,13 @@ export interface ReaderOptions<S> {
 
 /** Replays the committed records of the schemas topic. */
 export class TopicReader<S extends ReplayedState> {
-  /** The replayed log. When the topic is loaded again, it is replaced only after the load is complete. */
+  /** The replayed log. During a reload, the old log stays in place until the new one is complete. */
   log: ReplayedLog<S>
   /** The leader from which the last read came. */
   leader: SchemasLeader | null = null
   isLoaded = false
   isClosed = false
-  /** The leader has responded, and its records are being replayed. */
+  /** Whether fetched records are being replayed right now. */
   isReplaying = false
   readonly #options: ReaderOptions<S>
   #loading: ReplayedLog<S> | null = null
@@ -42,7 +42,7 @@ export class TopicReader<S extends ReplayedState> {
   /** Replays every record committed before the call. Rejects with StoreError for non-retriable failures. */
   readonly read = sharedRuns(() => this.#read())
 
-  /** Runs `work` while no records are replayed. */
+  /** Runs `work` exclusively: no records are replayed until it has finished. */
   exclusively<T>(work: () => T | Promise<T>): Promise<T> {
     const done = this.#lastTurn.then(work)
     this.#lastTurn = done.catch(() => {})

@@ -1,11 +1,11 @@
 /*
- * Every node writes. It decides on the state at the end of the log, and sends a batch that the partition leader appends
- * only at that offset (replication/produce/conditional-append.ts). The log tells the outcome, because a response can
- * be lost, and Apache Kafka acknowledges the loser of a race as a duplicate:
+ * Any node can write. It plans the write against the state at the log end offset, and sends a batch that the leader
+ * appends only at that offset (replication/produce/conditional-append.ts). The writer then reads the outcome from the
+ * log, because a response can be lost, and Apache Kafka acknowledges the loser of a race as a duplicate:
  *
  *   committed at the offset     the writer
  *   its own batch               returns the result
- *   another batch               decides again; its batch can no longer be appended, however late it arrives
+ *   another batch               plans again; its batch can no longer be appended, however late it arrives
  *   nothing yet                 sends its batch again
  */
 import { ErrorCode, errorName } from '#protocol/errors.js'
@@ -64,7 +64,7 @@ export class TopicWriter<S extends ReplayedState> {
     const attempts = new Attempts(clock, timeoutMs)
     this.#waiting++
     const written = this.#last.then(() => this.#write(decide, attempts))
-    // Yield to the event loop between writes. Writes without records do no I/O, and would otherwise block it.
+    // Yield between writes. Empty writes do no I/O, so a long series of them would block the event loop.
     const next = (): Promise<void> | null => (--this.#waiting > 0 ? new Promise(resolve => clock.soon(resolve)) : null)
     this.#last = written.then(next, next)
     return written
@@ -109,7 +109,7 @@ export class TopicWriter<S extends ReplayedState> {
     return { proposal: { log, watched: log.watched, condition, records: encoded, write: random.uuid() }, result }
   }
 
-  /** Sends the batch until the log shows the outcome. Returns false if another batch took the offset. */
+  /** Sends the batch, retrying until the log shows the outcome. Returns false if another batch took the offset. */
   async #append(proposal: Proposal<S>, attempts: Attempts, since: Millis): Promise<boolean> {
     const { topic, clock } = this.#options
     const { log, watched } = proposal

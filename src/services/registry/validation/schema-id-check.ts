@@ -1,6 +1,6 @@
-/*
- * Validates schema ids on produce, like Confluent Server. A key or value is null, or begins with the byte 0 and the id
- * of a schema in the subject that the topic's strategy names. The rest of it is not read.
+/**
+ * Validates schema ids on produce, like Confluent Server. A non-null key or value must begin with the byte 0 and a
+ * schema id. The id must be in the subject given by the topic's subject name strategy. The payload is not checked.
  */
 import { readInt32, recordsCount } from '#protocol/records/batch.js'
 import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
@@ -54,7 +54,7 @@ export class SchemaIdCheck implements SchemaCheck {
   async check(batch: SchemaCheckedBatch, later: Later): Promise<void> {
     let findings = await this.#examineWithNames(batch, later)
     if (findings.hasUnknownId) {
-      // Another node may just have registered the schema.
+      // Catch up and check again, because another node may have just registered the schema.
       await this.#parts.log.confirm().catch((error: Error) => Promise.reject(cannotValidate(error.message)))
       findings = await this.#examineWithNames(batch, later)
     }
