@@ -14,7 +14,6 @@ export const RequestHeader = message({
   },
 })
 
-/** The header of a response. */
 export const ResponseHeader = message({
   name: 'ResponseHeader',
   versions: '0-1',

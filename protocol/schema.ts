@@ -202,7 +202,7 @@ export interface Message<F extends Fields = Fields> {
 
 export type ListenerKind = 'broker' | 'controller'
 
-/** A request and its response. */
+/** The definition of a Kafka API: its key, its versions, and its request and response schemas. */
 export interface Api<Q extends Fields = Fields, R extends Fields = Fields> {
   readonly key: number
   readonly name: string

@@ -3,7 +3,7 @@ const TWO_32 = 4_294_967_296
 /** Byte fields of at least this size are referenced, not copied. */
 export const REFERENCE_BYTES_MIN = 16 * 1024
 
-/** The maximum size of a message, not counting referenced buffers. The limit prevents running out of memory. */
+/** The most bytes that a Writer buffers, to bound memory use. Large fields kept by reference do not count. */
 const OWN_BYTES_MAX = 2 ** 29
 
 /**
@@ -126,7 +126,7 @@ export class Writer {
     this.#buffer.base64urlWrite(value, at, 16)
   }
 
-  /** Copies short byte fields and references long ones. */
+  /** Writes a byte field. A short value is copied; a long one is kept by reference, to avoid the copy. */
   bytes(value: Uint8Array): void {
     if (value.length < REFERENCE_BYTES_MIN) {
       const at = this.#need(value.length)

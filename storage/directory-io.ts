@@ -30,7 +30,7 @@ export interface IoLoad {
   readonly writingSince: number
   /** When the oldest running read began. */
   readonly readingSince: number
-  /** When the running probe began. */
+  /** When the running latency probe began. */
   readonly probingSince: number
   /** When the device last completed an operation. */
   readonly completedAt: number
@@ -84,7 +84,7 @@ export interface DirectoryIo {
   read<T>(read: () => T): Promise<T>
   /** Measures the device's latency with a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
-  /** Refreshes the cached free space. Returns null if `disk.space` is not currently using the cache. */
+  /** Measures the free space off the event loop. Returns null if `disk.space` currently asks the disk directly. */
   measureSpace(): Promise<void> | null
   /** Drops the operations that have not started, as a crash would, and closes all files. */
   abandon(): void

@@ -4,6 +4,7 @@ import { InvalidRecordError } from './error.js'
 /*
  * Reads and changes the header of a batch in place. A position is the index of the first byte of a batch in a buffer.
  * The functions do not check bounds; call `batchSizeAt` once before. int64 fields are numbers (exact up to 2^53).
+ * The header's fields, each with its byte position, name and type:
  *
  *   0 baseOffset i64 | 8 batchLength i32 | 12 partitionLeaderEpoch i32 | 16 magic i8 | 17 crc u32 | 21 attributes i16
  *   23 lastOffsetDelta i32 | 27 baseTimestamp i64 | 35 maxTimestamp i64 | 43 producerId i64 | 51 producerEpoch i16
@@ -19,7 +20,7 @@ export const LOG_OVERHEAD_BYTES = 12
 export const HEADER_UP_TO_MAGIC_BYTES = 17
 /** The size of the header of a v2 batch, which is also the size of a batch without records. */
 export const BATCH_HEADER_BYTES = 61
-/** The smallest `batchLength` of any format: a message with magic 0 without key and value. */
+/** The smallest valid `batchLength` in any format. It is that of a magic 0 message with no key or value. */
 const BATCH_LENGTH_MIN = 14
 /** The first byte that the checksum of a v2 batch covers. */
 const ATTRIBUTES_AT = 21

@@ -4,14 +4,15 @@ import { type CompressionType, compressionTypeOf, decompress } from './compressi
 import { invalid } from './error.js'
 
 /*
- * Messages with magic 0 and 1, which Kafka wrote before 0.11. Old segments may still contain them.
+ * Messages with magic 0 and 1, which Kafka wrote before 0.11. Old segments may still contain them. Their fields,
+ * each with its byte position, name and type:
  *
  *   0 offset i64 | 8 size i32 | 12 crc u32 (CRC-32 of everything after it) | 16 magic i8 | 17 attributes i8
  *   | magic 1: 18 timestamp i64 | keyLength i32 | key | valueLength i32 | value
  *
  * The value of a compressed message (a wrapper) is a set of messages. With magic 0 they have absolute offsets. With
- * magic 1 their offsets count from 0, and the wrapper has the offset of the last one: {wrapper 58: 0..8} is {50..58}.
- * Some clients wrote magic 1 with absolute offsets and a wrapper at 0.
+ * magic 1 their offsets count from 0, and the wrapper has the offset of the last one. So in a wrapper at offset 58, the
+ * inner offsets 0 to 8 mean 50 to 58. Some clients wrote magic 1 with absolute offsets and a wrapper at 0.
  */
 const BODY_AT = 12
 const CRC_BYTES = 4

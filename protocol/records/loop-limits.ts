@@ -34,7 +34,7 @@ export function inflatedOnLoopBytesMax(type: CompressionType, buffer: Uint8Array
   return zstdInflatedBytesMax(buffer.subarray(start, end)) > inflated ? 0 : inflated
 }
 
-/** The maximum size to compress on the event loop. High levels get less, as they are up to 50 times slower. */
+/** The largest input to compress on the event loop. It is smaller at high levels, which are up to 50 times slower. */
 export function deflatedOnLoopBytesMax(type: CompressionType, level: number | undefined): number {
   const isHigh =
     level !== undefined &&

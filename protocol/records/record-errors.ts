@@ -85,7 +85,10 @@ export class RecordErrors {
     throw new InvalidRecordError('INVALID_RECORD', text, this.#errors)
   }
 
-  /** Returns the record's error message, or null if it is valid. The message may be '' if `isNamed` is false. */
+  /**
+   * Returns the record's error message, or null if it is valid. `isNamed` is false if the error will only be counted,
+   * not reported. The message may then be left empty.
+   */
   #problemOf(record: CheckedRecord, isNamed: boolean): string | null {
     const { timestampType, timestampBeforeMaxMs, timestampAfterMaxMs, isCompacted } = this.#policy
     const { topicPartition, nowMs } = this.#context

@@ -56,7 +56,6 @@ export class RecordScanner {
     this.#visit = visit
   }
 
-  /** How many bytes were read. */
   get bytesRead(): number {
     return this.#position
   }

@@ -54,11 +54,10 @@ export interface AppendPolicy {
   readonly recordBytesMax: number
   /** The size up to which a batch is decompressed at once. A larger one needs `checkInPieces` first. */
   readonly inflatedBytesMax: number
-  /** Set when validating on the event loop. Expensive batches then throw LargeBatchError and are left to a job. */
+  /** Set on the event loop. An expensive batch then throws LargeBatchError, so that a thread can validate it. */
   readonly isOnLoop?: boolean
 }
 
-/** The circumstances of an append. */
 export interface AppendContext {
   /** The partition for error messages: `topic-0`. */
   readonly topicPartition: string

@@ -82,7 +82,6 @@ export const op = {
   return: (value: WasmValue): Code => [...push(value), 0x0f],
 }
 
-/** A function of a module. */
 export interface WasmFunction {
   readonly parameters: number
   /** The number of local variables besides the parameters. */

@@ -15,7 +15,7 @@ export interface CompactionFilterOptions {
   readonly nowMs: number
   /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
   readonly deleteRetentionMs: number
-  /** The end offset of the round. The batch that ends here is kept even if empty, to preserve its offset. */
+  /** Where this compaction round ends. Its last batch is kept even if empty, so that its last offset is not lost. */
   readonly upperBoundOffset: number
 }
 
@@ -47,7 +47,8 @@ export class CompactionFilter {
     const staysEmpty = this.#staysEmpty(buffer, position)
     if (discards && !staysEmpty) return 'remove'
     if (discards || batch.recordsCount(buffer, position) === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
-    // A marker whose transaction has no batches left gets a delete horizon.
+    // Once all batches of a transaction are gone, give its marker a delete horizon. A later round removes the marker
+    // when that time has passed.
     if (isControl) return isDiscardable && horizon === null ? this.#addHorizon(buffer, position) : 'keep'
     return this.#filterRecords(buffer, position, horizon, staysEmpty)
   }

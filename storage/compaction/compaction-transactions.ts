@@ -9,8 +9,8 @@ interface OngoingAborted {
 }
 
 /**
- * Tracks transactions while compaction reads a log. It removes aborted records, and markers whose transactions have no
- * batches left.
+ * Tracks transactions while compaction reads a log, to tell which batches can be discarded: aborted records, and
+ * markers whose transactions have no batches left.
  */
 export class CompactionTransactions {
   /** Called for an aborted transaction whose marker stays, because the new segment must index it. */
@@ -26,7 +26,7 @@ export class CompactionTransactions {
     this.#ahead.sort((left, right) => left.firstOffset - right.firstOffset)
   }
 
-  /** Whether the batch belongs to an aborted transaction, or is the marker of a transaction without batches. */
+  /** Whether the batch is aborted data, or is a marker whose transaction's batches were all compacted away. */
   isDiscardable(buffer: Uint8Array, position: number): boolean {
     this.#enter(batch.lastOffset(buffer, position))
     const producerId = batch.producerId(buffer, position)

@@ -32,7 +32,7 @@ export class CompactionWork {
     this.#runJob = runJob
   }
 
-  /** Adds the cost of one record with `bytes` to hash or copy. Returns true if the caller must now `pause`. */
+  /** Accounts for hashing or copying one record of size `bytes`. Returns true if the caller must now `pause`. */
   count(bytes: number): boolean {
     this.#cost += RECORD_MICROS + bytes * INFLATED_BYTE_MICROS
     return this.#cost >= SLICE_MICROS
@@ -43,7 +43,7 @@ export class CompactionWork {
     return this.#pause()
   }
 
-  /** Points the cursor at a batch's records, decompressing them if needed. The records survive a `pause`. */
+  /** Points the cursor at a batch's records, decompressing them if needed. They stay valid across `pause`. */
   async open(cursor: RecordCursor, buffer: Buffer, position: number): Promise<void> {
     const type = compressionTypeOf(batch.compressionCode(buffer, position))
     const start = position + batch.BATCH_HEADER_BYTES

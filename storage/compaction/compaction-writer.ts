@@ -16,7 +16,7 @@ const PIECES_MAX = 512
  *
  * 1. `.cleaned`  being written
  * 2. `.swap`     complete and synced: the next start completes the swap
- * 3. the old segments `.deleted`, then the new one with its plain name
+ * 3. no suffix   in use; the old segments were renamed to `.deleted` just before
  */
 export class CompactionWriter {
   readonly #state: LogState

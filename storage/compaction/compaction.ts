@@ -40,8 +40,8 @@ export interface CompactionOptions {
   readonly nowMs: number
   readonly map: OffsetMap
   /**
-   * Called with the bytes of each chunk, and with 0 after each slice of work. It limits the speed to
-   * `log.cleaner.io.max.bytes.per.second` and lets other work run.
+   * Throttles compaction to `log.cleaner.io.max.bytes.per.second` and yields to the event loop. Called with the size of
+   * each chunk of I/O, and with 0 after each time slice of CPU work.
    */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined
   /** Decompresses and compresses large batches on a thread. By default, that work runs on the event loop. */
@@ -204,7 +204,8 @@ class Compaction {
     if (key === null || offset < this.#plan.firstDirtyOffset) return true
     if (map.isFull) return false
     map.put(key, offset)
-    // Advance after each record, not each batch: a batch may have more keys than the map can store.
+    // Record progress after each record. Otherwise compaction could never get past a batch with more keys than the map
+    // can hold.
     map.latestOffset = offset
     return true
   }
@@ -343,7 +344,7 @@ class Compaction {
         const size = completeSizeAt(this.#buffer, at, left)
         if (size === 0 || size > BATCH_BYTES_MAX) throw uncleanable(segment, position + at)
         if (at + size > length) {
-          // Read the batch again with the next chunk, in a larger buffer if necessary.
+          // The batch is only partly in the buffer, so start the next read at it. Grow the buffer if it is too small.
           if (at === 0) this.#buffer = Buffer.allocUnsafeSlow(size)
           break
         }
@@ -391,8 +392,8 @@ function measureSource(segment: Segment): Source {
 }
 
 /**
- * Groups consecutive segments that fit in one segment, by size, index entries and offsets. Each group becomes one
- * segment.
+ * Groups consecutive segments, so that each group can be merged into one segment. A group must stay within
+ * `segment.bytes` and `segment.index.bytes`, and its relative offsets must fit in an int32.
  */
 function groupSegments(state: LogState, sources: readonly Source[], firstUncleanableOffset: number): Segment[][] {
   const { segmentBytes, segmentIndexBytes } = state.config

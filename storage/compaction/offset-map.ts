@@ -23,7 +23,7 @@ export class OffsetMap {
   #count = 0
   readonly #algorithm = hashAlgorithm()
 
-  /** The map uses at most `bytesMax` of memory, and fills at most the share `loadFactor` of its slots. */
+  /** `bytesMax` limits the map's memory. `loadFactor` is the fraction of its slots that may be filled. */
   constructor(bytesMax: number, loadFactor: number) {
     this.#slotsMax = Math.max(SLOTS_FIRST, Math.floor(bytesMax / SLOT_BYTES))
     this.#loadFactor = loadFactor
@@ -33,7 +33,6 @@ export class OffsetMap {
     return this.#count
   }
 
-  /** Whether the map has no room for another key. */
   get isFull(): boolean {
     return this.#count >= Math.floor(this.#slotsMax * this.#loadFactor)
   }

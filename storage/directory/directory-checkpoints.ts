@@ -26,8 +26,8 @@ export class DirectoryCheckpoints {
   readonly highWatermarks: CheckpointFile
   readonly cleanerOffsets: CheckpointFile
   /**
-   * The names of deleted logs that may still have lines in the files, each with the sequence number of its deletion. A
-   * new log of the same name must not inherit these offsets.
+   * Deleted logs that may still have lines in the checkpoint files. A new log of the same name must not inherit those
+   * offsets. Maps each name to the value of `#deletions` at its deletion.
    */
   readonly #staleNames = new Map<string, number>()
   #deletions = 0

@@ -185,7 +185,7 @@ export class LogDirectory {
     return this.#cleanShutdown !== null
   }
 
-  /** The broker epoch of the previous process if it shut down cleanly; -1: unknown. */
+  /** The broker epoch of the previous process if it shut down cleanly; otherwise -1. */
   get lastBrokerEpoch(): number {
     return this.#cleanShutdown?.brokerEpoch ?? -1
   }
@@ -322,7 +322,7 @@ export class LogDirectory {
     this.#logs.set(name, log)
   }
 
-  /** Syncs the names of the log folders at once, on the event loop. Throws LogError. */
+  /** Syncs the log directory itself, so that created and renamed log folders survive a crash. Throws LogError. */
   syncNames(): void {
     this.#guarded(`syncing ${this.path}`, () => this.#disk.syncDirectory(this.path))
   }
@@ -346,7 +346,7 @@ export class LogDirectory {
     return this.#checkpoints.highWatermarks.offsets
   }
 
-  /** The first uncompacted offsets, by `topic-partition`. */
+  /** The first uncompacted offset of each log, keyed by `topic-partition`. */
   get cleanerOffsets(): ReadonlyMap<string, number> {
     return this.#checkpoints.cleanerOffsets.offsets
   }

@@ -17,7 +17,7 @@ interface Removal {
   readonly isFolder: boolean
   readonly appendedBytes: number
   readonly onGone: (() => void) | undefined
-  /** How many times the removal was postponed. */
+  /** How many times the removal failed with EBUSY and was rescheduled. */
   readonly retries: number
 }
 

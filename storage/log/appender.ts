@@ -145,7 +145,7 @@ export class Appender {
     const state = this.#state
     state.environment.guarded(`opening ${state.place.path}`, () => {
       state.producers.endOffset = state.logEndOffset
-      // Reading the count loads the epochs.
+      // Accessing `state.epochs` loads the leader epoch file.
       if (state.epochs.count > 0) this.#epoch = NO_EPOCH
     })
     state.markModified()
@@ -194,7 +194,7 @@ export class Appender {
     let maxTimestamp = -1
     let count = 0
     let at = start
-    // Log matching: stop at a batch from a newer leader epoch, and reject offsets that go backwards.
+    // Accept batches up to the leader epoch of this fetch, and stop at a newer one. Reject offsets that go backwards.
     for (let size = wholeSize(buffer, at, end); size > 0; size = wholeSize(buffer, at, end)) {
       if (leaderEpochAt(buffer, at) > options.leaderEpoch) break
       const first = baseOffsetAt(buffer, at)
@@ -216,7 +216,7 @@ export class Appender {
     return this.#fillInfo(firstOffset, at - start, count, maxTimestamp, options.nowMs)
   }
 
-  /** Adds the batch at `at` to the epochs, indexes and producer state. The append's first batch is at `start`. */
+  /** Adds the batch at `buffer[at]` to the leader epochs, indexes and producer state. The append begins at `start`. */
   #note(buffer: Buffer, at: number, start: number): void {
     const state = this.#state
     const segment = state.active
@@ -243,7 +243,8 @@ export class Appender {
   }
 
   #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
-    // Decide now whether the write will be queued. Responses are built earlier and must know whether to wait for it.
+    // Decide now whether the write will be queued. The response is built before the write happens, and must be held
+    // back if the write is only queued.
     if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
     this.#buffers.push(buffer)
     this.#starts.push(start)
@@ -254,8 +255,9 @@ export class Appender {
   }
 
   /**
-   * Rolls the segment if it would exceed `segment.bytes`, is older than `segment.ms` (by record timestamps if it has
-   * any, else by the clock), has a full index, or if offsets are too far from its base offset.
+   * Rolls the active segment if the append would exceed `segment.bytes`, the segment is older than `segment.ms`, an
+   * index is full, or a relative offset would overflow. Age is measured by record timestamps, or by the clock if there
+   * are none.
    */
   #rollIfDue(bytes: number, timestamp: number, lastOffset: number, firstOffset: number, nowMs: number): void {
     const state = this.#state

@@ -16,7 +16,7 @@ export class EpochFile {
   #history: EpochHistory | null = null
   /** Whether the last write of the file was synced. `EpochHistory.isDirty` tells whether its content is current. */
   #isSynced = true
-  /** Counts the calls of `store`, so that a `sync` that began earlier cannot overwrite newer epochs. */
+  /** Counts calls to `store`. A running `sync` drops its write if this changes, because its content is outdated. */
   #stores = 0
 
   constructor(log: LogState) {
@@ -52,7 +52,7 @@ export class EpochFile {
     this.#isSynced = false
   }
 
-  /** Writes the epochs, and syncs them before any later change of the folder. */
+  /** Writes and syncs the leader epoch file. It is durable before any later change to the log reaches the disk. */
   store(): void {
     const { history } = this
     const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
@@ -62,7 +62,7 @@ export class EpochFile {
     this.#isSynced = true
   }
 
-  /** Writes and syncs the epochs off the event loop, unless they are durable already. */
+  /** Writes and syncs the leader epoch file off the event loop, unless it is already durable. */
   async sync(): Promise<void> {
     const history = this.#history
     if (history === null || this.isDurable) return
@@ -101,7 +101,7 @@ export class EpochFile {
     return history
   }
 
-  /** Rebuilds the epochs from the local batches. `PartitionLog.prependEpochs` adds the remote epochs later. */
+  /** Rebuilds the leader epochs from local batches. `PartitionLog.prependEpochs` adds those of remote segments. */
   #rebuild(): EpochHistory {
     const history = new EpochHistory()
     const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REPLAY_BYTES))

@@ -82,7 +82,7 @@ export class EpochHistory {
     return { epoch: higher === 0 ? epoch : this.#epochs[higher - 1]!, endOffset }
   }
 
-  /** The epoch of the record at `offset`, -1 if it is unknown. */
+  /** The leader epoch of the record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
     for (let index = this.#epochs.length - 1; index >= 0; index--) {
       if (this.#startOffsets[index]! <= offset) return this.#epochs[index]!
@@ -100,11 +100,11 @@ export class EpochHistory {
     return this.#epochs.length < before
   }
 
-  /** Removes the epochs that end before `startOffset`. The epoch that contains the offset now starts there. */
+  /** Removes the epochs that end at or before `startOffset`, and moves the start of the epoch containing it there. */
   truncateStart(startOffset: number): void {
     let kept = this.#epochs.length
     while (kept > 0 && this.#startOffsets[kept - 1]! > startOffset) kept--
-    // `kept` entries start at or before the new start. The last of them is the epoch of that offset.
+    // `kept` counts the entries that start at or before `startOffset`. Only the last of them is still needed.
     if (kept === 0 || (kept === 1 && this.#startOffsets[0] === startOffset)) return
     this.#epochs.splice(0, kept - 1)
     this.#startOffsets.splice(0, kept - 1)

@@ -14,7 +14,7 @@ export class LogFolder {
   /** How many times files were created, renamed or removed. `#nameChangesSynced` never exceeds it. */
   #nameChanges = 0
   #nameChangesSynced = 0
-  /** The sequence number that the log directory assigned to this folder's creation or last rename. */
+  /** The log directory's change counter at this folder's creation or last rename. Tells whether that is synced. */
   #folderChange = 0
 
   constructor(log: LogState, topicId: string | null) {

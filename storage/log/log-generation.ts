@@ -18,7 +18,7 @@ export interface Generation {
   readonly isCopy: boolean
 }
 
-/** Returns the highest generation among the files of the log. Throws LogError. */
+/** Reads the log's generation. If there are several generation files, the highest number wins. Throws LogError. */
 export function readGeneration(log: PartitionLog): Generation {
   return listGenerations(log).reduce((best, other) => (other.number > best.number ? other : best), {
     number: 0,

@@ -45,7 +45,6 @@ export interface LoadedLog {
   readonly recovery: RecoveryReport | null
 }
 
-/** The files of one segment. */
 interface SegmentFiles {
   hasLog: boolean
   hasIndex: boolean
@@ -77,8 +76,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const segments = yield* openSegments(options, place, content)
   if (segments.length === 0) segments.push(newSegment(environment, place, options.logStartOffset, options.nowMs))
   const missing = isClean ? yield* rebuildMissingIndexes(options.config, segments, content, notes) : []
-  // A tiered log may start before its first local segment, so assume 0. A start offset that is too low is corrected
-  // later, but a start offset that is too high would make the leader delete remote segments.
+  // A tiered log may start before its first local segment, so rely on the checkpoint alone. A start offset that is too
+  // low is corrected later, but one that is too high would make the leader delete remote segments.
   const firstOffset = options.config.tiering == null ? segments[0]!.baseOffset : 0
   const state = new LogState({
     environment,
@@ -100,7 +99,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   return { state, recovery }
 }
 
-/** Reads the log end offset from the last batch. Throws if it is invalid, since the CRC does not cover offsets. */
+/** Reads the log end offset from the last batch. Checks its plausibility, since the CRC does not cover it. */
 function readEndOffset(active: Segment): number {
   const offset = active.readNextOffset()
   if (active.size === 0 || offset > active.baseOffset) return offset
@@ -227,7 +226,7 @@ function removeLeftovers(environment: LogEnvironment, place: LogPlace, content: 
   notes.push(`Completed an interrupted compaction: ${swaps.join(', ')}`)
 }
 
-/** Removes indexes without a log file. */
+/** Removes index files whose segment has no `.log` file. */
 function removeOrphans(environment: LogEnvironment, path: string, content: FolderContent): void {
   for (const [offset, files] of content.segments) {
     if (files.hasLog) continue
@@ -298,7 +297,7 @@ function resetToStart(state: LogState, options: LoadLogOptions): void {
   state.logStartOffset = options.logStartOffset
   state.logEndOffset = options.logStartOffset
   state.recoveryPoint = options.logStartOffset
-  // Sync the folder, so that offsets below the start are not assigned again.
+  // Sync the folder. If a crash lost the new segment, the log could reuse offsets below its start offset.
   options.environment.disk.syncDirectory(state.place.path)
   state.forgetProducers()
   state.epochs.clear()

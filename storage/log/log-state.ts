@@ -28,7 +28,7 @@ export interface LogStateOptions {
 }
 
 /**
- * The internal state of one log, on which appending, reading, truncation, retention, compaction and recovery work.
+ * The internal state of one log, shared by the code for appends, reads, truncation, retention, compaction and recovery.
  * Only the storage layer may change it. The offsets are plain fields, and invariants.ts asserts their order:
  *
  *   logStartOffset                  recoveryPoint          logEndOffset
@@ -48,7 +48,10 @@ export class LogState {
   logEndOffset: number
   /** All records below this offset are synced. Never above `logEndOffset`, so lower it before truncating. */
   recoveryPoint: number
-  /** An upper bound on the checkpointed recovery point. Rewrite the checkpoint before truncating below it. */
+  /**
+   * The highest recovery point that the checkpoint file may hold. Rewrite that file before truncating below it, or
+   * recovery would skip the unsynced records that reuse those offsets.
+   */
   checkpointedRecoveryPoint: number
   /** The last offset known to be in the object store, or -1. Local retention keeps all later records. */
   highestRemoteOffset = -1
@@ -199,7 +202,7 @@ export class LogState {
     return this.hasPlainName ? (this.environment.cleanerOffsets.offsets.get(this.name) ?? 0) : 0
   }
 
-  /** Counts a truncation to `offset`, and lowers the cleaner's checkpoint to that offset. */
+  /** Increments the truncation count, and lowers the cleaner's checkpoint to `offset` if it is higher. */
   noteTruncation(offset: number): void {
     this.#truncations++
     if (this.hasPlainName) this.environment.cleanerOffsets.lower(this.name, offset)

@@ -28,7 +28,7 @@ export interface AppendOptions {
   readonly transactionVersion?: number
   /** The result of `beginVerification`, for the first batch of a transaction. */
   readonly guard?: VerificationGuard | null
-  /** Whether the first batch of a transaction is rejected without a valid guard. Default: no. */
+  /** Whether a transaction's first batch must come with a valid verification `guard` (KIP-890). Default: no. */
   readonly verification?: { readonly transactionVerification: boolean }
 }
 
@@ -56,7 +56,7 @@ export interface AppendInfo {
 /** A slice of one segment file, as `locate` finds it. The caller owns the object and may reuse it. */
 export interface ReadLocation {
   segment: Segment | null
-  /** `Segment.truncations` when the slice was located. Reads of the slice fail once that has changed. */
+  /** The segment's truncation count when the slice was located. After another truncation, reading the slice fails. */
   truncations: number
   /** The byte position in the segment file. */
   position: number
@@ -106,7 +106,6 @@ export interface ActiveProducer {
   readonly currentTransactionStartOffset: number
 }
 
-/** The result of the recovery of one log. */
 export interface RecoveryReport {
   readonly topic: string
   readonly partition: number

@@ -66,7 +66,6 @@ export class PartitionLog {
     return this.state.place.path
   }
 
-  /** The I/O of the log directory. */
   get io(): DirectoryIo {
     return this.state.environment.io
   }
@@ -169,7 +168,6 @@ export class PartitionLog {
     return this.state.segments.length
   }
 
-  /** The base offset of the active segment. */
   get activeBaseOffset(): number {
     return this.state.active.baseOffset
   }
@@ -294,12 +292,15 @@ export class PartitionLog {
     if (epoch > this.state.epochs.latestEpoch) this.state.epochs.assign(epoch, this.state.logEndOffset)
   }
 
-  /** Finds the end of the largest epoch up to `epoch`. Returns -1 in both fields if `epoch` is above the latest. */
+  /**
+   * Returns the given leader epoch and its end offset. If the log skipped that epoch, uses the closest earlier one.
+   * Returns -1 in both fields if `epoch` is newer than the log's latest epoch.
+   */
   endOffsetOf(epoch: number): EpochEnd {
     return this.state.epochs.endOf(epoch, this.state.logEndOffset)
   }
 
-  /** The epoch of the record at `offset`, -1 if not known. */
+  /** The leader epoch of the record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
     return this.state.epochs.epochOf(offset)
   }
@@ -309,7 +310,7 @@ export class PartitionLog {
     return this.state.epochs.entries()
   }
 
-  /** Adds the epochs of the remote segments, which are missing if the history was rebuilt from local batches. */
+  /** Adds the remote segments' leader epochs, which a history rebuilt from local batches lacks. */
   prependEpochs(earlier: readonly EpochEntry[]): void {
     const { state } = this
     state.epochs.prepend(earlier)
@@ -336,7 +337,7 @@ export class PartitionLog {
     return closedSegments(this.state, fromOffset)
   }
 
-  /** Reads the indexes of a closed segment off the event loop. Rejects with LogError if there is no such segment. */
+  /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
   copyOf(baseOffset: number): Promise<SegmentCopy> {
     return copyOf(this.state, baseOffset)
   }

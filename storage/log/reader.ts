@@ -126,7 +126,7 @@ export class LogReader {
     return true
   }
 
-  /** The position in the segment where the batches below `limit` end. Overwrites `#found`. */
+  /** Returns the file position where the batches below the offset `limit` end. Overwrites `#found`. */
   #endPosition(index: number, limit: number): number {
     const { segments, logEndOffset } = this.#state
     const segment = segments[index]!
@@ -157,7 +157,8 @@ export class LogReader {
     const { segment, truncations, length, position } = location
     try {
       const reading = segment!.file.readIntoAsync(target, at, length, position)
-      // Close a removed segment again, so that it leaks no descriptor. The running read still completes.
+      // Starting the read reopened the file. If the segment was removed from the log, close it again to avoid a
+      // descriptor leak. The running read still completes.
       if (segment!.isRemoved) segment!.close()
       const count = await reading
       if (segment!.truncations !== truncations) throw outdatedError(this.#state)

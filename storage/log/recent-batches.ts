@@ -45,7 +45,7 @@ export class RecentBatches {
     return this.#rows[slot * COLUMNS + 2]!
   }
 
-  /** The end position of a batch. `segmentEnd` is the end of the segment. */
+  /** Returns the file position where the batch in `slot` ends. The newest batch ends at `segmentEnd`. */
   endOf(slot: number, segmentEnd: number): number {
     return slot === this.#newest ? segmentEnd : this.positionAt((slot + 1) % CAPACITY)
   }

@@ -34,7 +34,8 @@ interface Damage {
 
 /**
  * Recovers a log after a crash. Batches below the recovery point are on the device and are trusted. All later ones are
- * checked: sizes, checksums, ascending offsets. The log is truncated at the first bad batch:
+ * checked: sizes, checksums, ascending offsets. The log is truncated at the first bad batch. In this example, braces
+ * are segments, and brackets are batches with their first and last offset:
  *
  * ```
  * {[0,9] [10,19]} {[20,29] [30,3?}  {[40,49]}   recovery point 20, damage at 30
@@ -51,15 +52,18 @@ export class LogRecovery {
   readonly #nowMs: number
   readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
   #buffer = Buffer.alloc(0)
-  /** The epochs from the checkpoint file. */
+  /** The leader epochs that the checkpoint file held before recovery. */
   #knownEpochs: readonly EpochEntry[] = []
-  /** The producer state, loaded at the first transaction marker. */
+  /** The producer state. It is only needed to index aborted transactions, so it is loaded at the first marker. */
   #producers: ProducerState | null = null
   #scannedSegments = 0
   #scannedBytes = 0
   #bytesUntilYield = YIELD_BYTES
 
-  /** Set `isWhole` if all records were synced. Corruption in mid-log is then an error, not a torn write. */
+  /**
+   * Set `isWhole` if all records were synced. A crash can then have damaged only the log's end, so recovery throws
+   * instead of truncating if intact batches follow the damage.
+   */
   constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
     this.#nowMs = nowMs
     this.#state = state
@@ -138,12 +142,12 @@ export class LogRecovery {
   *#scan(segment: Segment, isFirst: boolean): Generator<void, Damage | null, void> {
     const state = this.#state
     let position = isFirst && segment.size > 0 ? this.#trustedPosition(segment) : this.#resetIndexes(segment)
-    // Clamp the log end offset to the segment's base offset, because the header at `position` may be corrupt.
+    // Keep the log end offset at or above the segment's base offset, even if the header at `position` is corrupt.
     state.logEndOffset = Math.max(segment.baseOffset, position > 0 ? this.#baseOffsetAtFile(segment, position) : 0)
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
     if (segment.size === 0) return null
     state.markModified()
-    // Drop the epochs after this point: their batches may have been truncated before the crash.
+    // Drop the leader epochs from this offset on, because their batches may be gone. The scan adds back the rest.
     if (isFirst) {
       this.#knownEpochs = state.epochFile.readAllEntries()
       state.epochs.truncateEnd(state.logEndOffset)
@@ -258,7 +262,7 @@ export class LogRecovery {
       const header = segment.file.read(position, HEADER_BYTES_MAX)
       const isValid = completeSizeAt(header, 0, segment.size - position) > 0
       if (!isValid || lastOffsetAt(header, 0) !== indexedOffset) continue
-      // Remove this index entry too. Recovery adds it back when it checks the batch.
+      // Remove this index entry too, because the scan starts at this batch and rebuilds the index from there.
       index.file.truncate(slot)
       this.#trustTimes(segment, indexedOffset)
       this.#findMaxTimestamp(segment, position)
@@ -325,7 +329,8 @@ export class LogRecovery {
   #setAside(index: number, { position, reason }: Damage): void {
     const state = this.#state
     const { size, file } = state.segments[index]!
-    // A tail too long to search is accepted if it ends in zeros, as in a segment that Kafka has preallocated.
+    // `#isEnd` searches only `SEARCHED_BYTES_MAX` bytes for intact batches. Set a longer tail aside to be safe, unless
+    // it ends in zeros, which suggests unused space that Kafka preallocated.
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
     const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint

@@ -16,7 +16,7 @@ export interface RetentionPlan {
   count: number
   /** Whether to roll the active segment, so that it can be deleted or copied to the object store. */
   rolls: boolean
-  /** Whether more uploaded segments become deletable once `repairSnapshots` has run and the log is synced. */
+  /** Whether an uploaded segment cannot be deleted until `repairSnapshots` has run and the log is synced. */
   needsSync: boolean
 }
 
@@ -61,7 +61,8 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     if (tiering === null || (next !== undefined && next.baseOffset <= state.logStartOffset)) return false
     if (next === undefined) plan.rolls = true
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
-    // Keep the segment until the next segment and its producer snapshot are synced.
+    // Keep the segment until the log and the producer snapshot are synced up to its end. Without the segment, recovery
+    // could not rebuild that snapshot.
     plan.needsSync = !state.isDurableFrom(next)
     return plan.needsSync
   }
@@ -121,7 +122,8 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
   const { removals } = state.environment
   const [batches, ...indexes] = segment.paths().map(path => path + deletedSuffix)
   const dueMs = nowMs + state.config.fileDeleteDelayMs
-  // Schedule the removals before the rename, which may overwrite the `.deleted` files of an earlier segment.
+  // Schedule the removals before the rename, which may overwrite the `.deleted` files of an earlier segment with the
+  // same base offset. Scheduling the same path again makes that segment stop using its files.
   removals.add(batches!, dueMs, false, segment.appendedBytes, () => segment.giveUpFiles())
   for (const path of indexes) removals.add(path, dueMs, false)
   segment.changeSuffix(deletedSuffix)

@@ -114,7 +114,7 @@ async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promi
   return read()
 }
 
-/** Whether the index entries ascend, with relative offsets below `offsets` and positions below `size`. */
+/** Whether both indexes are sorted and point inside the segment. `offsets` is the length of its offset range. */
 function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size: number): boolean {
   const ascends = (bytes: Buffer, step: number, first: number, read: typeof readInt32, limit: number): boolean => {
     let last = -1
@@ -128,7 +128,8 @@ function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
   return (
     offsetIndex.length % 8 === 0 &&
     timeIndex.length % 12 === 0 &&
-    // Treat an empty time index as damaged. It is valid if no record has a timestamp, but a rebuild is harmless.
+    // Treat an empty time index as damaged. It may only mean that no record has a timestamp, but rebuilding it is
+    // harmless.
     timeIndex.length > 0 &&
     ascends(offsetIndex, 8, 0, readInt32, offsets) &&
     ascends(offsetIndex, 8, 4, readInt32, size) &&

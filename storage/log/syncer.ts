@@ -19,7 +19,7 @@ export class Syncer {
   readonly #state: LogState
   #isRunning = false
   #waiting: Waiting | null = null
-  /** What the pending background sync must cover. If another sync starts first, it takes over this work. */
+  /** What the pending background sync must cover: only the rolled segments, or the whole log. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The offset up to which the sync in progress will make the log durable. */
   #target = 0
@@ -140,8 +140,8 @@ export class Syncer {
     // Wait for the write queue too: `syncNow` marks a segment as synced while its sync is still queued.
     waiting.push(state.environment.io.whenWritten(state.place.path))
     await Promise.all(waiting)
-    // Sync the folder after the files, so that a durable name always has complete content. Sync the epochs last, so
-    // that a crash cannot bring back a removed segment whose epoch is gone.
+    // Sync the folder after the files, so that a file whose name survives a crash is complete. Sync the leader epochs
+    // last. Otherwise a crash could bring back a deleted segment whose epoch is no longer in the epoch file.
     do await this.#syncNames()
     while (state.folder.areNamesDirty)
     state.snapshots.endSync()

@@ -11,14 +11,14 @@ import type { EpochEntry } from './epoch-history.js'
 export interface LogTiering {
   readonly localRetentionMs: number
   readonly localRetentionBytes: number
-  /** How far uploads may lag, in time and in bytes. 0 in either field uploads immediately; -1 means no limit. */
+  /** How long, or for how many newer bytes, an upload may be delayed. 0 in either means no delay; -1 no limit. */
   readonly copyLagMs: number
   readonly copyLagBytes: number
   /** `remote.log.copy.disable`. */
   readonly isCopyDisabled: boolean
 }
 
-/** A local segment that is no longer appended to. */
+/** A local segment that is no longer the active segment. */
 export interface ClosedSegment {
   readonly baseOffset: number
   /** The base offset of the following segment. */

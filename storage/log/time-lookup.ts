@@ -34,7 +34,7 @@ export function offsetForTime(
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
       const result = await findRecord(state, segment, from, isBatch, wanted, runJob)
-      // Without a result, go on to the next segment: the matching record here may be below the log start offset.
+      // If nothing was found, try the next segment. This segment's matching records may all be below the log start.
       if (result !== null) return result.offset < maxOffset ? result : null
     }
     return null

@@ -9,7 +9,8 @@ import type { Syncer } from './syncer.js'
 import type { LocalBeginning } from './tiering-types.js'
 
 /**
- * Truncates a log to `offset`: removes the batch that contains `offset` and all later ones.
+ * Truncates a log to `offset`: removes the batch that contains `offset` and all later ones. In this example, braces
+ * are segments, and brackets are batches with their first and last offset:
  *
  * ```
  * {[0,9] [10,30] [31,39]} {[40,99]}   truncated to 31   {[0,9] [10,30]}
@@ -29,7 +30,7 @@ export function truncateTo(
 ): void {
   appender.write()
   if (offset >= state.logEndOffset) {
-    // The last epochs may have no batches yet. Truncate them too.
+    // There are no batches to remove. Still remove any leader epochs that start at the log end offset.
     if (state.epochs.truncateEnd(state.logEndOffset))
       state.environment.guarded('truncating', () => state.epochFile.write())
     appender.forget()

@@ -62,7 +62,7 @@ export class ProducerEntry {
     this.#newest = other.#newest
   }
 
-  /** The row of the batch with exactly these sequences, -1 if it is unknown. */
+  /** Returns the ring buffer slot of the recent batch with exactly this sequence range; -1 if there is none. */
   slotOf(firstSequence: number, lastSequence: number): number {
     for (let back = 0; back < this.#count; back++) {
       const slot = (this.#newest - back + BATCHES_MAX) % BATCHES_MAX

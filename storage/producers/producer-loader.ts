@@ -11,17 +11,15 @@ import { encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024
-/** How far back from a snapshot, at minimum, the log is scanned for each producer's recent batches. */
+/** `recallBatches` scans at least this many bytes before a snapshot, unless it reaches the segment's start. */
 const RECALLED_BYTES_MIN = 256 * 1024
 /** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
 const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 
 /**
- * Loads the producer state at `endOffset`: reads the newest snapshot at or below that offset, then replays the later
- * batches. `isClean` says whether the files are unchanged since a clean shutdown.
- *
- *   batches   ... [recalled ]|[replayed        ]|
- *                      snapshot            endOffset
+ * Loads the producer state at `endOffset`. Starts from the newest snapshot at or below that offset, rereads the batches
+ * just before the snapshot for duplicate detection, and then replays all later batches. `isClean` says whether the
+ * files are unchanged since a clean shutdown.
  */
 export function loadProducerState(log: LogState, endOffset: number, isClean: boolean): ProducerState {
   // Skip the replay for the metadata log, whose batches have no producer ids.
@@ -109,7 +107,7 @@ async function replayOffLoop(
   log.producers = state
 }
 
-/** Applies a batch to `state` unless it ends below `from`. `isWhole` is false if only its header was read. */
+/** Applies a batch to `state`, unless its offsets are below `from`. `isWhole` is false if only its header was read. */
 function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
   const { buffer, at, position, size } = batch
   if (lastOffsetAt(buffer, at) < from || magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return

@@ -35,7 +35,7 @@ export class ProducerState {
   readonly #open = new Map<number, number>()
   /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
   #decided: DecidedTransaction[] = []
-  /** The guards of transactions that are being verified. Created on first use. */
+  /** The verification guards (KIP-890) of transactions that await the coordinator's check. Created on first use. */
   #guards: VerificationGuards | null = null
 
   constructor(endOffset: number) {
@@ -199,7 +199,7 @@ export class ProducerState {
     }))
   }
 
-  /** Removes expired guards, and producers that have been idle for `expirationMs` with no open transaction. */
+  /** Removes expired verification guards, and producers idle for `expirationMs` with no open transaction. */
   expire(nowMs: number, expirationMs: number): number {
     this.#guards?.expire(nowMs, expirationMs)
     const before = this.#entries.size
@@ -270,8 +270,9 @@ function checkTransaction(
 }
 
 /**
- * Rejects a batch that would overtake an earlier batch which still waits for verification. With transaction version 2,
- * each transaction has a new epoch, so its first sequence must be 0.
+ * Rejects a batch that would overtake a batch with a lower sequence that is still waiting for verification. With
+ * transaction version 2, each transaction has a new producer epoch, so a producer with no known batch must start at
+ * sequence 0.
  */
 function checkVerifiedSequence(
   entry: ProducerEntry | undefined,

@@ -18,9 +18,10 @@ export interface VerificationRequest {
 /**
  * A token that lets a producer start a transaction in a log, and keeps fenced producers out (KIP-890). The leader takes
  * a guard, asks the transaction coordinator whether the partition belongs to the open transaction, and appends the
- * batch with the guard. A marker that arrives in the meantime removes the guard, so the batch is rejected:
+ * batch with the guard. A marker that arrives in the meantime removes the guard, so the batch is rejected.
  *
- *   guard taken ... coordinator says yes ... ABORT marker ... batch     without the guard, its transaction never ends
+ * Without guards, an ABORT marker could slip in between the coordinator's answer and the append. The batch would then
+ * open a transaction that the coordinator never ends, which would block read_committed consumers.
  */
 export class VerificationGuard {
   readonly leaderEpoch: number

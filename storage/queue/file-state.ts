@@ -87,7 +87,7 @@ export class FileState {
     if (stored.size < 0) return stored.readAsync(target, offset, wanted, position)
     const length = Math.max(0, Math.min(wanted, this.size - position))
     const storedBytes = Math.min(length, stored.size - position)
-    // Copy the pieces first, because they may be written and dropped during the read.
+    // Copy the queued appends first. While we wait for the disk, they may be written and leave the queue.
     this.#copyPieces(target, offset, length, position)
     if (storedBytes <= 0) return length
     const count = await stored.readAsync(target, offset, storedBytes, position)

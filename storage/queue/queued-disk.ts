@@ -267,7 +267,10 @@ export class QueuedDisk implements Disk {
     await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
   }
 
-  /** Queues operations that must be durable before later changes. In the root folder, all logs wait for them. */
+  /**
+   * Calls `add` to queue operations that must be durable before any later change. A partition's folder is ordered
+   * anyway. Files in the root folder, such as checkpoints, affect all partitions and so need a barrier.
+   */
   #durably(folder: FolderState, add: () => void): void {
     if (folder === this.root) this.#context.queue.barrier(folder.lane, add)
     else add()

@@ -134,7 +134,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
    */
   get isFast(): boolean {
     if (this.mode !== 'adaptive' || this.isSlow) return false
-    // Skip the checks below during a segment sync, which delays other syncs and probes even on a fast device.
+    // A segment sync delays other syncs and latency probes even on a fast device. The checks below would then wrongly
+    // treat the device as slow, so skip them.
     if (this.#data.sync.size > 0) return true
     if (this.#metadata.sync.size + this.#root.sync.size > 0) return false
     // Start queuing appends as soon as a latency probe is overdue, even before `isSlow` is set. False alarms are cheap.

@@ -15,10 +15,10 @@ const PAGE_BYTES = 4096
  */
 const RECENT_MS = 5000
 
-/** The part of a queued file that is already written. It owns the descriptor, and offers reads that do not block. */
+/** The part of a file that has left the write queue. It owns the descriptor, and offers non-blocking reads. */
 export class StoredFile {
   readonly name: StoredName
-  /** The size of the written data, less any queued truncation; -1 until the size has been read from the disk. */
+  /** The file's size on disk, or the smaller size that a queued truncation will leave; -1 until it is known. */
   size: number
   /** The modification time, ms since 1970; NaN if it is unknown. */
   modifiedMs = Number.NaN
@@ -167,7 +167,7 @@ export class StoredFile {
     return this.name.useNow(path => this.#context.system.modifiedTime(path))
   }
 
-  /** Creates a ColdRead for this file. Its load ignores ENOENT if this process has removed the file meanwhile. */
+  /** Creates the ColdRead error for this file. Its `load` callback ignores ENOENT if we have since removed the file. */
   #coldRead(load: () => Promise<void>): ColdRead {
     return new ColdRead(this.name.path, () =>
       load().catch(error => {

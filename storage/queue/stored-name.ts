@@ -30,12 +30,12 @@ export class StoredName {
     return this.name === null || this.#parent?.isAbsent === true
   }
 
-  /** The path of another name in the same folder. */
+  /** Returns the path that a sibling file or folder called `name` would have. */
   pathOf(name: string): string {
     return this.#parent === null ? name : `${this.#parent.path}/${name}`
   }
 
-  /** Runs an operation that renames the file to `to`, or removes it. */
+  /** Calls `run`, which must rename the file to `to`, or remove it if `to` is null. */
   async move(to: string | null, run: () => Promise<void>): Promise<void> {
     const running = run()
     this.#moves++

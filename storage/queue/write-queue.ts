@@ -1,6 +1,6 @@
 import type { ThreadShares } from './thread-share.js'
 
-/** One change of a file or folder. */
+/** One change to a file or folder, waiting in the write queue. */
 export interface QueuedOperation {
   /** Selects the ThreadShare that runs the operation. A 'wait' only waits for another lane, and needs no thread. */
   readonly kind: 'write' | 'sync' | 'wait'
@@ -28,7 +28,7 @@ export class FolderLane {
   readonly isIndependent: boolean
   first: Entry | null = null
   last: Entry | null = null
-  /** The number of queued operations. `isLong` is set above `SHORT_LANE_MAX`, and cleared when the lane is empty. */
+  /** The number of queued operations. Once it exceeds `SHORT_LANE_MAX`, `isLong` stays set until the lane is empty. */
   length = 0
   isLong = false
   /** The most recent barrier that this lane had to wait for. */
@@ -43,14 +43,15 @@ export class FolderLane {
 /** The queue is full when it reaches either limit. It has room again when both counts have dropped to half. */
 const BYTES_MAX = 32 * 1024 * 1024
 const OPERATIONS_MAX = 16_384
-/** Lanes with at most this many operations get priority. An append stays within the limit; a segment roll does not. */
+/** Lanes with at most this many operations get threads first. This favors appends over segment rolls. */
 const SHORT_LANE_MAX = 3
 
 const done = Promise.resolve()
 
 /**
  * The pending disk operations of one log directory. Each folder has its own FIFO queue, called a lane, and lanes run
- * concurrently. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated:
+ * concurrently. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated.
+ * Below, each row is a lane, time runs to the right, and the barrier between the bars replaces the checkpoint file:
  *
  *   orders-0   append append |          | truncate append
  *   orders-1   append        |          | append
@@ -243,7 +244,7 @@ function newOutcome(): Outcome {
   return { promise: handled(promise), resolve, reject }
 }
 
-/** Prevents an unhandled rejection, because the operation that would await the promise may be dropped. */
+/** Suppresses the promise's unhandled rejection. If the queue stops, nothing may be left to await the promise. */
 function handled<T>(promise: Promise<T>): Promise<T> {
   promise.catch(ignore)
   return promise

@@ -40,8 +40,8 @@ export class AbortedIndex {
   }
 
   /**
-   * Adds the transactions with records in [from, to) to `found`. Returns true if later segments cannot contain more of
-   * them, because all transactions below `to` had ended.
+   * Adds the aborted transactions with records in [from, to) to `found`. Returns true if later segments can be skipped,
+   * because an entry shows that the last stable offset had already reached `to`.
    */
   collect(from: number, to: number, found: AbortedTransaction[]): boolean {
     let isComplete = false
@@ -77,12 +77,11 @@ export class AbortedIndex {
     return count * ENTRY_BYTES === this.#open().size
   }
 
-  /** The size of the file. */
   get size(): number {
     return this.#open().size
   }
 
-  /** Reads the file off the event loop. Access `size` before calling this. */
+  /** Reads the file off the event loop. Access `size` first, so that the file is already open. */
   async readAll(): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(this.size)
     const length = await this.#open().readIntoAsync(bytes, 0, bytes.length, 0)

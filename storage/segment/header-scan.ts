@@ -4,7 +4,7 @@ import { completeSizeAt, HEADER_BYTES_MAX } from './any-batch.js'
 /** Read sizes start small, because many scans stop early, and double with each read up to the maximum. */
 const CHUNK_BYTES_MIN = 8192
 const CHUNK_BYTES_MAX = 128 * 1024
-/** A batch of up to this size is always completely in the buffer. */
+/** A scan buffers all of a batch up to this size. For a larger batch, only the header is sure to be buffered. */
 export const WHOLE_BATCH_BYTES_MAX = 4096
 
 /** The parts of a segment that a scan needs. */

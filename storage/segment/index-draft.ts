@@ -12,7 +12,7 @@ export class IndexDraft {
   maxTimestampOffset: number
   bytesSinceEntry = 0
   readonly #intervalBytes: number
-  /** Four numbers per entry: last offset, position, greatest timestamp so far, and its offset. */
+  /** Four numbers per entry: a batch's last offset and position, then the max timestamp so far with its offset. */
   readonly #entries: number[] = []
 
   constructor(baseOffset: number, intervalBytes: number) {

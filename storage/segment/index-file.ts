@@ -24,7 +24,7 @@ const PENDING_FIRST = 8
  */
 export class IndexFile {
   readonly entryBytes: number
-  /** The buffer and position at which to write the entry after `push`. Valid until the next call. */
+  /** After `push`, the caller writes the new entry to `buffer[at...]`. The next call may change both fields. */
   buffer: Buffer = noBytes
   at = 0
   /** The range of entries on the page that was read last. Both are 0 if no page was read. */
@@ -180,7 +180,7 @@ export class IndexFile {
     return (this.#file ??= this.#home.disk.open(this.#path, { create: true }))
   }
 
-  /** Invalidates the cached pages of this file, by taking a new owner number from the page cache. */
+  /** Invalidates this file's pages in the IndexPageCache, by switching to a new cache key. */
   #disown(): void {
     this.#owner = this.#home.pages.newOwner()
     this.pageStart = 0

@@ -1,4 +1,4 @@
-/** The number of cache keys reserved per index file. No index file has this many pages. */
+/** A page's cache key is `owner * PAGES_PER_OWNER + page`. No index file has this many pages. */
 const PAGES_PER_OWNER = 0x40_0000
 
 /** Fills `target` with the file's bytes from `position` on. */
@@ -17,7 +17,7 @@ export class IndexPageCache {
     this.#pagesMax = pagesMax
   }
 
-  /** Returns a new id under which an index file caches its pages. Taking another id invalidates the old pages. */
+  /** Returns a unique id for an index file's cached pages. To invalidate its pages, the file takes a new id. */
   newOwner(): number {
     return (this.#nextOwner += 1)
   }
@@ -31,7 +31,7 @@ export class IndexPageCache {
     return cached !== undefined && cached.length >= bytes ? cached : null
   }
 
-  /** Reads and caches a page of size `bytes` at file `position`. The result is valid until the next call. */
+  /** Reads a page from the file and caches it. `bytes` is the page's size. The next call may reuse the buffer. */
   load(owner: number, page: number, position: number, bytes: number, read: PageReader): Buffer {
     const key = owner * PAGES_PER_OWNER + page
     this.#pages.delete(key)

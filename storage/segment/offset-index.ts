@@ -65,13 +65,13 @@ export class OffsetIndex {
     return low - 1
   }
 
-  /** The position of a batch at or before the one that contains `offset`. */
+  /** Returns the file position from which to scan for `offset`. It is at or before the batch with that offset. */
   lookup(offset: number): number {
     const slot = this.slotOf(offset)
     return slot < 0 ? 0 : this.positionAt(slot)
   }
 
-  /** Returns the offset of the first entry whose position is at least `position`; -1 if there is none. */
+  /** Returns the offset of the first index entry at or after the file `position`; -1 if there is none. */
   offsetBehind(position: number): number {
     let low = 0
     let high = this.file.count

@@ -116,7 +116,7 @@ export class Segment implements IndexOwner {
     return (this.#timeIndex ??= new TimeIndex(this, this.baseOffset))
   }
 
-  /** Returns the path of a segment file. Throws ENOENT after `giveUpFiles`: another segment may own the path. */
+  /** Returns a segment file's path. After `giveUpFiles`, throws ENOENT, as another segment may reuse the path. */
   pathOf(suffix: string): string {
     const path = `${this.#place.path}/${offsetName(this.baseOffset)}${suffix}${this.#suffix}`
     if (!this.#hasFiles) throw movedError(path)
@@ -299,7 +299,7 @@ export class Segment implements IndexOwner {
     }))
   }
 
-  /** A cursor from `position` to the end. All synchronous reads share its buffer. */
+  /** Returns a cursor over the batch headers from `position` on. All synchronous reads share its buffer. */
   #cursorAt(position: number): HeaderCursor {
     const cursor = this.#environment.cursor
     cursor.start(this.file, position, this.size)
@@ -336,7 +336,6 @@ export class Segment implements IndexOwner {
     if (this.#isTruncationUnsynced) this.syncNow()
   }
 
-  /** Syncs the log file synchronously. */
   syncNow(): void {
     this.file.syncNow()
     this.#isTruncationUnsynced = false
@@ -352,7 +351,7 @@ export class Segment implements IndexOwner {
     if (this.size === 0) this.#firstTimestamp = Number.NaN
   }
 
-  /** Sets the greatest timestamp and the distance to the last index entry, after a scan has computed them. */
+  /** Stores a scan's results: the max timestamp, its offset, and the byte count since the last index entry. */
   setTimestamps(maxTimestamp: number, maxTimestampOffset: number, bytesSinceIndexEntry: number): void {
     this.#maxTimestamp = maxTimestamp
     this.#maxTimestampOffset = maxTimestampOffset
@@ -397,7 +396,8 @@ export class Segment implements IndexOwner {
     const size = this.size
     const truncations = this.#truncations
     try {
-      // Wrap each call in an async function. A synchronous throw would leave the earlier promises unhandled.
+      // Start the syncs inside async functions. Otherwise a synchronous throw would skip `Promise.all`, and nothing
+      // would handle a rejection of the syncs already started.
       const runs: (() => Promise<void>)[] = []
       if (this.syncedSize < size) runs.push(() => this.file.sync())
       if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())

@@ -15,7 +15,7 @@ const ENTRY_BYTES = 12
 export class TimeIndex {
   readonly file: IndexFile
   readonly #baseOffset: number
-  /** The timestamp of the last entry, valid while the index has `#lastCount` entries. */
+  /** Caches the last entry's timestamp. The cache is valid while the entry count still equals `#lastCount`. */
   #lastTimestamp = -1
   #lastCount = 0
 
@@ -91,7 +91,7 @@ export class TimeIndex {
     return low
   }
 
-  /** How many entries are valid: they must ascend and be below `endOffset`. */
+  /** Counts the valid entries at the start of the index. Valid entries ascend, with offsets below `endOffset`. */
   countValid(endOffset: number): number {
     const file = this.file
     const relativeEnd = endOffset - this.#baseOffset

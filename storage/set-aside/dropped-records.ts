@@ -16,12 +16,16 @@ export interface TruncationPoint {
 /** Matches the snapshot files of the metadata log. They never change, so they can be hard-linked. */
 const snapshotName = /^\d{20}-\d{10}\.checkpoint$/
 
-/** Sets aside the records after `cut`. This hard-links whole segments; the caller must then delete them. */
+/**
+ * Sets aside the records that a truncation will drop. Whole segments are hard-linked instead of copied, so the caller
+ * must delete the originals: a later write to them would also change the saved files.
+ */
 export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsideCause): void {
   const { baseOffset, size } = state.segments[cut.index]!
   const files = segmentFiles(state, cut.index + 1)
   if (cut.position < size) {
-    // Keep the copy's name below the next segment's. In a corrupt log, offsets may overlap and the names could collide.
+    // Name the copy after an offset below the next segment's base offset. In a corrupt log, offsets may overlap, and
+    // the two files could otherwise get the same name.
     const offset = Math.min(cut.startOffset, (state.segments[cut.index + 1]?.baseOffset ?? Infinity) - 1)
     const copy = { position: cut.position, as: offsetName(offset) + logSuffix }
     files.unshift({ name: offsetName(baseOffset) + logSuffix, copy })
@@ -29,7 +33,7 @@ export function setEndAside(state: LogState, cut: TruncationPoint, cause: SetAsi
   add(state, files, Math.max(cut.startOffset, state.logStartOffset), cut.endOffset, cause)
 }
 
-/** Sets aside all records from `startOffset`. This hard-links the segments; the caller must then delete them. */
+/** Like `setEndAside`, but for the whole log. The caller must then delete all of the log's segments. */
 export function setAllAside(state: LogState, cause: SetAsideCause, startOffset = state.localStartOffset): void {
   const files = startOffset < state.logEndOffset ? segmentFiles(state, 0) : []
   add(state, files, startOffset, state.logEndOffset, cause)

@@ -145,7 +145,7 @@ function* readManifest(calls: FileCalls, path: string): FileSteps<SetAsideManife
   }
 }
 
-/** Removes an entry. It is renamed to `.part` first, so that a half-removed entry never looks complete. */
+/** Removes a set-aside entry. Renames it to `.part` first, so that a half-removed entry never looks complete. */
 export function removeEntry(calls: FileCalls, { id, path }: SetAsideEntry): FileSteps<void> {
   const isPartitionFolder = parseFolderName(id) !== null
   function* remove(): FileSteps<void> {

@@ -44,7 +44,7 @@ export class SetAsideStore {
 
   /** Looks for entries that other processes have added or removed, and removes incomplete ones. */
   async refresh(): Promise<void> {
-    // Wait for queued operations first, because they may include the rename of a stray log.
+    // Wait for the write queue first. A log just marked as stray is listed only once its folder is renamed.
     await this.#io.whenWritten(this.#directory)
     await this.#io.runInBackground(calls => this.#refresh(calls))
   }

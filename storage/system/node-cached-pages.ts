@@ -8,7 +8,7 @@ const FRESH_MS = 1000
 const CONFIRMED_MS = 200
 /** How many bytes one page cache check covers. The slower mincore uses this size only for sequential reads. */
 const WINDOW_BYTES = 1024 * 1024
-/** Pages after a range are sampled at distances that grow fourfold from this minimum to the maximum. */
+/** A page cache check also samples the pages 256 KiB, 1 MiB, 4 MiB and 16 MiB past the requested range. */
 const AHEAD_BYTES_MIN = 256 * 1024
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024
 /** How long kernel read-ahead is assumed to continue after a read that may have missed the page cache. */
@@ -33,7 +33,7 @@ const pages = new Uint8Array(new ArrayBuffer(1024))
  * Recently appended bytes are not checked, so a node whose readers keep up never loads the native package.
  */
 export class CachedPages {
-  /** The bytes from this position on were appended since `#freshAt`. */
+  /** The start position of the recently appended bytes, and the time when the first of them was appended. */
   #freshFrom = 0
   #freshAt = -Infinity
   /** The byte range that the kernel reported as cached at the time `#confirmedAt`. */
@@ -124,7 +124,7 @@ export class CachedPages {
   }
 }
 
-/** Whether `isThere` holds for the sampled positions from `end` up to `limit`. */
+/** Spot-checks whether the pages in `[end, limit)` are cached. `isThere` tests one position. */
 function areSamplesThere(end: number, limit: number, isThere: (position: number) => boolean): boolean {
   for (let ahead = AHEAD_BYTES_MIN, sample = end - 1; sample < limit - 1; ahead *= 4) {
     sample = Math.min(end + ahead, limit - 1)

@@ -59,7 +59,8 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
 
   constructor(events: WorkerEvents) {
     this.#events = events
-    // The options keep descriptors open after the worker exits, and skip the modules that the process preloads.
+    // `trackUnmanagedFds: false` keeps the files that the worker opened from being closed when it exits. The empty
+    // `execArgv` and `env` keep it from loading the process's preload modules.
     const resourceLimits = { maxYoungGenerationSizeMb: 1 }
     this.#worker = new Worker(script, { eval: true, trackUnmanagedFds: false, execArgv: [], env: {}, resourceLimits })
     this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer))

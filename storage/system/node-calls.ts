@@ -59,7 +59,7 @@ export function addLanes(directory: string): () => void {
   return () => void directories.delete(directory)
 }
 
-/** Notes the path of a new descriptor, which decides the lane of its calls. Returns the descriptor. */
+/** Remembers a descriptor's path, so that its calls are queued under the right log directory. Returns `descriptor`. */
 export function opened(descriptor: number, path: string): number {
   pathsByDescriptor[descriptor] = path
   return descriptor
@@ -101,7 +101,7 @@ class FileCall implements PendingSystemCall, NamedCall {
   }
 }
 
-/** Picks a call's lane. Each log directory and the metadata log have three: reads, syncs and other calls. */
+/** Picks a call's queue. Each log directory, and the metadata log, has one each for reads, syncs and the rest. */
 function laneOf({ name, parameters: [file] }: FileCall): string {
   const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
   let place = ''

@@ -281,7 +281,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     }
   }
 
-  /** Reopens the file synchronously before its path changes. The pending asynchronous open is then discarded. */
+  /** Opens the file now, before a rename or removal can make the pending asynchronous open miss it. */
   #overtakeReopening(): void {
     try {
       if (this.#descriptor === NO_DESCRIPTOR) this.#adopt(openNow(this.path, this.#flags))

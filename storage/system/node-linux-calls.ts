@@ -94,7 +94,7 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const sendfile = libc.func('long sendfile(int, int, void *, size_t)')
   const send = libc.func('long send(int, const void *, size_t, int)')
   const pageBytes = Number(libc.func('int getpagesize()')())
-  /** A `struct iovec`, a range for cachestat, or the position for sendfile. */
+  /** A reused argument buffer. It holds a `struct iovec`, a range for cachestat, or the position for sendfile. */
   const words = new BigUint64Array(new ArrayBuffer(16))
   /** Receives the five 64-bit counters of cachestat. Both supported architectures are little-endian. */
   const counts = new Uint32Array(new ArrayBuffer(40))

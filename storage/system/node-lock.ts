@@ -48,7 +48,7 @@ export function lockFile(path: string, locks: FileLocks | null): Lock | null {
   return locks === null ? lockWithoutNative(path) : lockWithNative(path, locks)
 }
 
-/** Takes a native lock. It excludes Kafka's fcntl lock, and also a second lock from this same process. */
+/** Takes a native lock. It conflicts with Kafka's fcntl lock, and with a second lock from this same process. */
 function lockWithNative(path: string, locks: FileLocks): Lock | null {
   const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
   try {

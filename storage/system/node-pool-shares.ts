@@ -31,7 +31,8 @@ function poolSize(): number {
   const asked = Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10)
   if (process.versions.bun !== undefined) return Math.max(2, Math.min(asked || Infinity, availableParallelism()))
   if (Number.isNaN(asked)) return LIBUV_THREADS
-  // Use the default size if the process has too few threads: UV_THREADPOOL_SIZE was set after the pool started.
+  // UV_THREADPOOL_SIZE has no effect if it was set after the pool started. Detect that by counting the process's
+  // threads, and assume the default size.
   return asked > LIBUV_THREADS && threadsOfProcess() <= asked ? LIBUV_THREADS : asked
 }
 

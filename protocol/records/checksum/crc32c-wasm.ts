@@ -16,9 +16,10 @@ import { runCrc } from './crc-tables.js'
  *
  * No identity has fewer than three taps: x + 1 divides the polynomial, so the number of terms is even, and the only one
  * with two terms spans 2^31 - 1 bits. None with three taps is shorter, because CRC-32C detects every error of four bits
- * up to that length. The nearest tap is 150 bytes away, because reading bytes that were just written is slow.
+ * up to that length. The nearest tap is 154 bytes away, because reading bytes that were just written is slow.
  *
- * The memory of the module. Data is folded in place:
+ * The module's memory, by address. The first (`far`) and second (`near`) pass each fold in place in their own area.
+ * The bytes that are left for the tables go to "the end":
  *
  *   0         512                    11.4 KiB                       41.5 KiB
  *   | the end | near: zeros, then    | far: zeros or the previous   |
@@ -33,7 +34,7 @@ interface Level {
    * of the previous chunk.
    */
   readonly reach: number
-  /** The address of this level's input in the WebAssembly memory. */
+  /** The address of this folding pass's input in the WebAssembly memory. */
   readonly dataAt: number
 }
 
@@ -61,7 +62,7 @@ function folded({ taps, reach }: Level, at: Code, offset: number): Code {
   return taps.reduce(addTap, loadVector(at, reach + offset))
 }
 
-/** Builds the function `fold(at - reach, end - reach)`, which folds `[at, end)` in place in steps of 64 bytes. */
+/** Builds a function that folds a range in place. Callers subtract `reach` from its start and end addresses. */
 function buildFold(level: Level): WasmFunction {
   const [at, end] = [local(0), local(1)]
   const step = []

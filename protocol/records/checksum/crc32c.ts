@@ -62,7 +62,7 @@ function wasm(): Crc32cImplementation {
   return { name: 'wasm', crc32c: (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0 }
 }
 
-/** Adds the WebAssembly implementation for large inputs. It is compiled on first use, to save memory. */
+/** Wraps `small` so that large inputs use WebAssembly instead. To save memory, that is compiled on first use. */
 function withFolding(small: Crc32cImplementation): Crc32cImplementation {
   let large: Crc32c | undefined
   const begin = (): Crc32c => {

@@ -30,13 +30,16 @@ const refuseIf = (condition: Code) => when(condition, op.return(-1))
 const copyVector = (offset: number) => storeVector(to, offset, loadVector(from, offset))
 const copyStep = () => sequence(copyVector(0), copyVector(16))
 
-/** Fills `[to, stop)` from `from` and advances `to`. An overlapping source must be at least 16 bytes back. */
+/** Copies bytes from address `from` to `[to, stop)` and advances `to`. The addresses must be at least 16 apart. */
 function copy(): Code {
   const rest = repeat([advance(to, 32), advance(from, 32), copyStep()], less(add(to, 32), stop))
   return sequence(copyStep(), when(less(add(to, 32), stop), rest), set(to, stop))
 }
 
-/** Repeats the pattern of an overlapping match until its distance is at least 16 bytes, which `copy` needs. */
+/**
+ * Prepares a match whose source is less than 16 bytes back, which is too close for `copy`. Such a match repeats a short
+ * pattern, so double the pattern until it is long enough: "abc", "abcabc", and so on.
+ */
 function widenPattern(): Code {
   const double = [copyVector(0), advance(to, distance), advance(distance, distance)]
   return when(less(distance, 16), repeat(double, less(distance, 16)))
@@ -44,12 +47,12 @@ function widenPattern(): Code {
 
 const refuseMatchBeforeStart = () => refuseIf(atLeastUnsigned(subtract(distance, 1), subtract(to, start)))
 
-/** Adds lz4's length extension bytes to `length`. A byte below 255 is the last. May leave `at` beyond `end`. */
+/** Adds lz4's extra length bytes to `length`, up to the first byte below 255. May leave `at` beyond `end`. */
 function addLengthBytes(): Code {
   return repeat([set(byte, load8(at)), advance(at, 1), advance(length, byte)], and(equal(byte, 255), less(at, end)))
 }
 
-/** Reads the extension bytes if the token's match length is 15. The first is read without a branch, for speed. */
+/** In lz4, a match length of 15 means that more length bytes follow. Adds them, the first without a branch. */
 function extendMatchLength(): Code {
   return sequence(
     set(kind, equal(length, 15)),
@@ -60,7 +63,7 @@ function extendMatchLength(): Code {
   )
 }
 
-/** Builds the lz4 decoder. A block repeats `token | literals | distance u16`; the last distance is omitted. */
+/** Builds the lz4 decoder. A block is a series of `token | literals | match distance`, ending with literals. */
 function lz4Decoder(): WasmFunction {
   const literals = sequence(
     set(token, load8(at)),
@@ -121,7 +124,8 @@ function commonSnappyElement(): Code {
     set(at, add(byte, select(kind, kind, length))),
     set(length, select(equal(kind, 1), add(and(shiftRight(token, 2), 7), 4), length)),
     set(from, select(kind, subtract(to, distance), byte)),
-    // Give a literal the dummy distance 16. Literals pass both checks below, as the input lies after the output.
+    // Literals have no distance, so use 16, which makes `widenPattern` do nothing. They also pass the `from` check
+    // below, because they are read from the input, which lies after the output in memory.
     set(distance, select(kind, distance, 16)),
     refuseIf(less(from, start)),
     refuseIf(equal(distance, 0)),

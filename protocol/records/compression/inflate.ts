@@ -118,7 +118,7 @@ export class Inflater {
     return this.end > this.#source.length
   }
 
-  /** Moves the last 32 KiB to the front and returns the start of the next piece. */
+  /** Moves the last 32 KiB of output, which matches may refer to, to the front. Returns the position after it. */
   #keepHistory(): number {
     const written = this.#to - HISTORY_BYTES
     if (written > 0) {

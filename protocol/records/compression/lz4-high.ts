@@ -72,7 +72,7 @@ function newWorkspace(): Workspace {
   }
 }
 
-/** Receives the chosen encoding: literals up to `at`, then a match. Returns false to stop. */
+/** Writes one lz4 sequence: the literals in `[literalsStart, at)`, then a match. Returns false to stop. */
 export type SequenceWriter = (literalsStart: number, at: number, distance: number, length: number) => boolean
 
 /**
@@ -154,7 +154,7 @@ function findLongest(
   }
 }
 
-/** Shortens each match to its best length, and sets it to 0 where a literal is cheaper. */
+/** Chooses the match length that gives the smallest output at each position. A length of 0 selects a literal. */
 function chooseCheapest(size: number, lengthSufficient: number, { lengths, costs, literalRuns }: Workspace): void {
   costs[size] = 0
   literalRuns[size] = 0

@@ -192,7 +192,7 @@ const HASH_BITS = 13
 /** Maps the hash of four bytes to their latest position + 1. Positions before the current block are ignored. */
 const lastSeen = new Int32Array(1 << HASH_BITS)
 
-/** Kafka's default level selects the fast compressor. All other levels are levels of high compression. */
+/** Kafka's default lz4 level. It uses the fast compressor; every other level, even a lower one, uses lz4-high.ts. */
 export const LZ4_LEVEL_FAST = 9
 
 /** Compresses `source` into one frame at `target[targetStart...]` and returns its size. */
