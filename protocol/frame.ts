@@ -16,12 +16,10 @@ export const FRAME_SIZE_BYTES = 4
 
 const API_VERSIONS_KEY = 18
 
-/** The header version of a request. */
 export function requestHeaderVersion(api: Api, version: number): number {
   return inRange(api.flexible, version) ? 2 : 1
 }
 
-/** The header version of a response. */
 function responseHeaderVersion(api: Api, version: number): number {
   return api.key !== API_VERSIONS_KEY && inRange(api.flexible, version) ? 1 : 0
 }

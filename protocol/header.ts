@@ -1,7 +1,6 @@
 /** The headers of requests and responses. frame.ts decides which version is used. */
 import { int16, int32, message, string } from './schema.js'
 
-/** The header of a request. */
 export const RequestHeader = message({
   name: 'RequestHeader',
   versions: '1-2',

@@ -140,7 +140,8 @@ export class Writer {
 
   /** Calls `write` and puts the length of what it wrote in front, as an unsigned varint. */
   sized(write: () => void): void {
-    // Reserve one byte for the length. Its position is relative to the chunk, because the buffer may be replaced.
+    // Reserve one byte for the length. Remember its position relative to the current chunk, because `write` may move
+    // that chunk to a larger buffer.
     const sizeAt = this.#need(1) - this.#chunkStart
     const start = this.length
     const chunkCount = this.#chunks?.length ?? 0

@@ -50,7 +50,7 @@ export interface DirectoryIo {
   /** The disk for all paths in this directory. All changes of its files must go through this object. */
   readonly disk: Disk
   readonly load: IoLoad
-  /** Whether the device is considered slow, which makes adaptive mode queue appends. Set by a slow append. */
+  /** Whether the device is considered slow, as after a slow append. In 'adaptive' mode, appends are then queued. */
   isSlow: boolean
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean

@@ -25,8 +25,8 @@ function matches(query: TimestampQuery, timestamp: number, offset: number): bool
 }
 
 /**
- * Finds the first matching record in `bytes`, one batch of any magic. It inflates no more of the batch than it needs,
- * and yields after each piece. Throws InvalidRecordError, or LargeBatchError if it needs more than `inflatedBytesMax`.
+ * Finds the first matching record in `bytes`, which holds one batch of any magic. Decompresses only as far as needed,
+ * and yields after each piece. Throws InvalidRecordError, or LargeBatchError beyond `inflatedBytesMax`.
  */
 export function* findTimestamp(
   bytes: Uint8Array,

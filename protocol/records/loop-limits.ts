@@ -12,8 +12,9 @@ const MIB = 1024 * KIB
 export const RECORDS_ON_LOOP_MAX = 100_000
 
 /**
- * The largest input (`compressed`) and output (`inflated`) for decompression on the event loop. The input is limited
- * too, because most formats do not state their output size, and an aborted attempt is wasted.
+ * The largest input (`compressed`) and output (`inflated`) for decompression on the event loop. Most formats do not
+ * state their output size. Without an input limit, we would often reach the output limit and have to start again on a
+ * thread.
  */
 const inflating = {
   none: { compressed: Infinity, inflated: Infinity },

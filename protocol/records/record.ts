@@ -221,7 +221,6 @@ function skipHeaders(cursor: RecordCursor, start: number): number {
   return at
 }
 
-/** A header of a record. */
 export interface RecordHeader {
   readonly key: string
   readonly value: Uint8Array | null

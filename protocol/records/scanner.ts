@@ -88,7 +88,7 @@ export class RecordScanner {
     if (this.#index < this.#count) throw invalid('Incorrect declared batch size, premature EOF reached')
   }
 
-  /** Takes one byte of a zigzag varint: up to five bytes, or ten for the timestamp. */
+  /** Consumes the next byte of a zigzag varint. A varint has at most five bytes, or ten for the timestamp. */
   #readNumber(byte: number): void {
     const bytesMax = this.#field === TIMESTAMP_DELTA ? 10 : 5
     if (++this.#rawBytes > bytesMax) throw invalid('Found invalid record structure')

@@ -59,7 +59,7 @@ export interface AppendPolicy {
 }
 
 export interface AppendContext {
-  /** The partition for error messages: `topic-0`. */
+  /** The partition's name in error messages, such as `topic-0`. */
   readonly topicPartition: string
   /** The broker's clock, in ms. */
   readonly nowMs: number

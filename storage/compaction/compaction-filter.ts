@@ -23,8 +23,9 @@ export interface CompactionFilterOptions {
 export type Filtered = 'keep' | 'remove' | Buffer
 
 /**
- * Decides for each batch what compaction keeps: the last record of each key, tombstones and markers until their delete
- * horizon (KIP-534), and empty batches that still hold a sequence or an offset.
+ * Decides what compaction keeps of each batch. It keeps the last record of each key. Tombstones and markers stay until
+ * their delete horizon (KIP-534). An empty batch stays if it holds a producer's last sequence or the round's last
+ * offset.
  */
 export class CompactionFilter {
   readonly #options: CompactionFilterOptions
@@ -113,8 +114,8 @@ export class CompactionFilter {
   }
 
   /**
-   * Writes a new batch with the records for which `isRetained` returns true. Offsets, sequences, producer and epochs
-   * stay. The cursor must be before the first record.
+   * Builds a new batch from the records that `isRetained` accepts. Offsets, sequences, the producer id and the epochs
+   * are unchanged. The cursor must be before the first record.
    */
   async #rewrite(
     buffer: Buffer,

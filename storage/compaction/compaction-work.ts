@@ -14,7 +14,10 @@ import { type LegacyRecord, legacyCompressionType, legacyWrapped, readLegacyReco
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax } from '#protocol/records/loop-limits.js'
 import { type RecordCursor, resetCursor } from '#protocol/records/record.js'
 
-/** The time slice, and estimated CPU costs to count against it. The storage layer has no clock to measure them. */
+/**
+ * Compaction yields after `SLICE_MICROS` of CPU work. It does not read a clock, but estimates the time from the costs
+ * per record and per byte below.
+ */
 const SLICE_MICROS = 5000
 const RECORD_MICROS = 3
 const INFLATED_BYTE_MICROS = 1 / 256

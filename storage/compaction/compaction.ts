@@ -17,7 +17,7 @@ import type { OffsetMap } from './offset-map.js'
 /** The size of the read buffer. It grows if a single batch is larger. */
 const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
-/** The estimated cost of opening a segment's indexes, expressed as a number of bytes read. */
+/** For time slicing, opening a segment's indexes counts as much as processing this many bytes. */
 const OPENING_BYTES = 16 * 1024
 
 /** The work of one round of compaction. */

@@ -21,7 +21,7 @@ interface Removal {
   readonly retries: number
 }
 
-/** A blocked removal is retried every minute for an hour. On Windows, another program's open handle blocks it. */
+/** On Windows, a removal fails while another program has the file open. It is retried every minute for an hour. */
 const RETRY_MS = 60_000
 const RETRIES_MAX = 60
 

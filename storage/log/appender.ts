@@ -18,7 +18,7 @@ import type { Syncer } from './syncer.js'
 const GATHERED_PIECES_MAX = 1024
 const GATHERED_BYTES_MAX = 64 * 1024 * 1024
 
-/** The initial epoch, before any append. It cannot be -1, because legacy batches have that epoch. */
+/** The Appender's leader epoch before any append. It cannot be -1, because legacy batches have that epoch. */
 const NO_EPOCH = -2
 
 /**
@@ -140,7 +140,7 @@ export class Appender {
     this.#isReady = false
   }
 
-  /** Loads epochs and producer state, so that later appends read no files. */
+  /** Loads the leader epochs and the producer state, so that later appends read no files. */
   #prepare(): void {
     const state = this.#state
     state.environment.guarded(`opening ${state.place.path}`, () => {

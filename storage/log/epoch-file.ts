@@ -41,7 +41,10 @@ export class EpochFile {
     return this.#history.entries()
   }
 
-  /** Writes the epochs. Only a tiered log syncs them, because it cannot rebuild them from its local batches. */
+  /**
+   * Writes the leader epoch file. The file is synced only for a tiered log, where recovery could not rebuild the remote
+   * segments' epochs from local batches.
+   */
   write(): void {
     if (this.#log.isTiered) {
       this.store()

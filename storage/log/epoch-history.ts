@@ -73,7 +73,7 @@ export class EpochHistory {
     return true
   }
 
-  /** The end of the largest epoch that is not above `epoch`. `logEndOffset` is the end of the latest epoch. */
+  /** Finds where `epoch` ends, or the closest earlier epoch if it is absent. The latest ends at `logEndOffset`. */
   endOf(epoch: number, logEndOffset: number): EpochEnd {
     if (epoch === -1 || epoch > this.latestEpoch) return unknown
     if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset }

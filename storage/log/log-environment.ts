@@ -21,9 +21,9 @@ export interface LogEnvironmentOptions {
   readonly onRestored: (path: string, why: string) => void
   /** Writes and syncs the present recovery points of all logs of the directory. */
   readonly checkpointRecoveryPoints: () => void
-  /** Writes and syncs the log start offsets of all logs of the directory. */
+  /** Writes and syncs the log start offsets of all logs in the directory. */
   readonly checkpointLogStarts: () => void
-  /** The first uncompacted offsets, by `topic-partition`. */
+  /** The checkpoint of each log's first uncompacted offset. */
   readonly cleanerOffsets: CheckpointFile
 }
 

@@ -61,7 +61,7 @@ interface FolderContent {
 
 /**
  * Opens one log. After a clean shutdown this reads only file names, sizes and the end of the last segment. After a
- * crash it checks all batches beyond the recovery point (see Recovery). Yields between pieces of work.
+ * crash, LogRecovery checks all batches beyond the recovery point. Yields between pieces of work.
  */
 export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, void> {
   const { environment, isClean } = options

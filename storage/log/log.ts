@@ -200,7 +200,7 @@ export class PartitionLog {
     return this.#syncer.unflushedSinceMs + this.state.config.flushMs
   }
 
-  /** Bytes that wait for `writeGathered`. */
+  /** The size of the batches that `appendGathered` has staged and `writeGathered` has not written yet. */
   get gatheredBytes(): number {
     return this.#appender.bytes
   }
@@ -454,8 +454,9 @@ export class PartitionLog {
   }
 
   /**
-   * Takes over the verification guards and each producer's recent batches from `other`, the log being replaced. The
-   * batches are needed because a copy of a tiered log starts from a snapshot, which has only one batch per producer.
+   * Takes over the verification guards and each producer's recent batches from `other`, the log being replaced.
+   * Duplicate detection needs those batches. A copy of a tiered log may lack them, because it starts from a producer
+   * snapshot, which has only one batch per producer.
    */
   adoptProducers(other: PartitionLog): void {
     if (!other.state.areProducersLoaded) return
@@ -506,7 +507,7 @@ export class PartitionLog {
     this.state.close()
   }
 
-  /** Syncs the files that an ordinary sync skips: the active segment's indexes, and epochs without batches. */
+  /** Syncs what an ordinary sync skips: the active segment's indexes, and leader epochs with no batches yet. */
   async #syncActive(): Promise<void> {
     const { state } = this
     try {

@@ -42,7 +42,8 @@ export class Preparer {
 
   prepareTruncation(offset: number): Promise<void> | null {
     const state = this.#state
-    // Load only once per truncation, even if some of the data has left the cache again.
+    // The caller is retrying after we loaded this data. Let it proceed even if some data has left the cache again, or
+    // it could retry forever.
     if (this.#truncationOffset === offset) {
       this.#truncationOffset = -1
       return null

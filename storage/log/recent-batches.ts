@@ -33,7 +33,7 @@ export class RecentBatches {
       if (this.#rows[slot * COLUMNS + 1]! < offset) return found
       found = slot
     }
-    // For the oldest batch, check that it starts at or before `offset`.
+    // We reached the oldest cached batch. If it starts after `offset`, the wanted batch may be older still.
     return found >= 0 && this.baseOffsetAt(found) <= offset ? found : -1
   }
 

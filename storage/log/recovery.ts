@@ -231,7 +231,10 @@ export class LogRecovery {
     return null
   }
 
-  /** Returns the start offset of an epoch. It may be below `first` if compaction has removed earlier batches. */
+  /**
+   * Returns a leader epoch's start offset. `first` is the offset of the epoch's first remaining batch. If compaction
+   * has removed earlier batches, the checkpoint file still has the true start.
+   */
   #startOfEpoch(epoch: number, first: number): number {
     const known = this.#knownEpochs.find(([candidate]) => candidate === epoch)?.[1] ?? first
     return known < first && known >= this.#state.logEndOffset ? known : first

@@ -38,7 +38,7 @@ export function deleteOldSegments(
   const { sweeps, count: total, rolls } = planRetention(state, nowMs, highWatermark)
   if (total === 0 && !rolls) return deleted
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
-    // Sync the epochs first, because they cannot be rebuilt once the local batches are deleted.
+    // Sync the leader epochs first, because they cannot be rebuilt once the local batches are deleted.
     if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
     // Roll first, so that the log always has an active segment.
     if (rolls) appender.roll(nowMs)

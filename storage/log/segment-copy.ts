@@ -59,7 +59,8 @@ export async function copyOf(state: LogState, baseOffset: number): Promise<Segme
     indexes: { ...files, producerSnapshot, leaderEpochs },
     async read(position, target) {
       const length = await source.run(() => segment.file.readIntoAsync(target, 0, target.length, position))
-      // Evict old data after reading it, so that a large upload does not displace what consumers are reading.
+      // If the segment was not in the page cache before the upload, evict what we have just read. Otherwise a large
+      // upload would displace the data that consumers are reading.
       const from = position - (position % PAGE_BYTES_MAX)
       if (isCold) segment.file.dropCached?.(from, position + length - from)
       if (length === target.length) return

@@ -145,7 +145,7 @@ export class Syncer {
     do await this.#syncNames()
     while (state.folder.areNamesDirty)
     state.snapshots.endSync()
-    // Sync the epochs only if the recovery point advances. Recovery rebuilds the epochs beyond that point.
+    // Sync the leader epochs only if the recovery point advances. Recovery rebuilds the epochs beyond that point.
     if (this.#target > state.recoveryPoint) await state.epochFile.sync()
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) state.recoveryPoint = target

@@ -11,7 +11,10 @@ import type { EpochEntry } from './epoch-history.js'
 export interface LogTiering {
   readonly localRetentionMs: number
   readonly localRetentionBytes: number
-  /** How long, or for how many newer bytes, an upload may be delayed. 0 in either means no delay; -1 no limit. */
+  /**
+   * A segment is uploaded once it is `copyLagMs` old, or once `copyLagBytes` of newer data follow it. -1 disables that
+   * condition. If either is 0, segments are uploaded as soon as they roll.
+   */
   readonly copyLagMs: number
   readonly copyLagBytes: number
   /** `remote.log.copy.disable`. */

@@ -36,7 +36,8 @@ export function truncateTo(
     appender.forget()
     return
   }
-  // When setting a whole log aside, remove its segments, so that they can be hard-linked instead of copied.
+  // A truncation to 0 that sets records aside also takes this path. It deletes the first segment instead of emptying
+  // it, so that segment can be hard-linked instead of copied.
   if (offset < state.segments[0]!.baseOffset || (offset === 0 && cause !== null)) {
     const start = Math.min(offset, state.logStartOffset)
     truncateFullyAndStartAt(state, appender, syncer, start, start, null, cause)

@@ -4,7 +4,7 @@ import { NO_SEQUENCE } from '#protocol/records/batch.js'
 const BATCHES_MAX = 5
 const COLUMNS = 4
 
-/** One producer of a log: its epoch, last batches and open transaction. */
+/** One producer's state in a log: its producer epoch, recent batches and open transaction. */
 export class ProducerEntry {
   readonly producerId: number
   epoch = -1
@@ -54,7 +54,7 @@ export class ProducerEntry {
     this.transactionStart = -1
   }
 
-  /** Copies the remembered batches of `other`, if it has more batches and the same last batch. */
+  /** Copies the recent batches from `other`, if `other` ends with the same batch and remembers more of them. */
   adoptBatches(other: ProducerEntry): void {
     if (other.epoch !== this.epoch || other.#count <= this.#count || other.lastOffset !== this.lastOffset) return
     this.#batches.set(other.#batches)

@@ -248,7 +248,7 @@ function checkEpoch(entry: ProducerEntry, epoch: number): void {
   throw new LogError('INVALID_PRODUCER_EPOCH', text)
 }
 
-/** Whether the producer has an open transaction in this epoch. Transactions of earlier epochs do not count. */
+/** Whether the producer has an open transaction in this producer epoch. Earlier epochs do not count. */
 function isOpen(entry: ProducerEntry | undefined, producerEpoch: number): boolean {
   return entry !== undefined && entry.transactionStart >= 0 && entry.epoch === producerEpoch
 }
@@ -300,8 +300,8 @@ function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, o
 /**
  * Invariant: no duplicate or reordered records.
  *
- * Checks that a batch has the producer's next sequence; duplicates have already been handled. Sequences wrap from 2^31
- * - 1 to 0, and restart at 0 in a new epoch. An unknown producer may use any sequence.
+ * Checks that a batch has the producer's next sequence; duplicates have already been handled. Sequences restart at 0
+ * after 2^31 - 1, and in a new producer epoch. An unknown producer may use any sequence.
  */
 function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: number): void {
   if (entry.epoch === batch.NO_PRODUCER_EPOCH) return

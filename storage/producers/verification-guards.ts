@@ -42,7 +42,7 @@ export class VerificationGuard {
     this.lowestSequence = request.baseSequence
   }
 
-  /** Extends this guard to another batch from the same producer, tracking the newest epoch's lowest sequence. */
+  /** Lets another batch of the same producer share this guard. A newer producer epoch resets `lowestSequence`. */
   include(producerEpoch: number, baseSequence: number): void {
     if (producerEpoch > this.producerEpoch) {
       this.producerEpoch = producerEpoch
@@ -53,7 +53,7 @@ export class VerificationGuard {
   }
 }
 
-/** The guards of a log, by producer id. */
+/** A log's verification guards, keyed by producer id. */
 export class VerificationGuards {
   readonly #guards = new Map<number, VerificationGuard>()
 

@@ -6,7 +6,10 @@ import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
 import type { FolderLane, QueuedOperation } from './write-queue.js'
 
-/** The data of one queued append. A later truncation lowers `length`, but all of `bytes` is still written. */
+/**
+ * The data of one queued append. A later truncation lowers `length`, which hides the rest from readers. The append
+ * still writes all of `bytes`, and the truncation runs after it.
+ */
 interface Piece {
   readonly position: number
   readonly bytes: Buffer
@@ -19,7 +22,7 @@ interface Piece {
 const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
-/** The largest backlog that is written on the event loop to empty the queue, once the device is fast again. */
+/** Once the device is fast again, up to this many queued bytes are written on the event loop to empty the queue. */
 const CATCH_UP_BYTES_MAX = 4 * 1024 * 1024
 
 /**
@@ -67,7 +70,10 @@ export class FileState {
 
   /* ---- Reads ---- */
 
-  /** Reads written and queued bytes. On a cache miss, stops early if `isCachedOnly`; else may throw ColdRead. */
+  /**
+   * Reads from the file, including its queued appends. With `isCachedOnly`, the read stops at the first uncached byte.
+   * Without it, a cache miss may throw ColdRead.
+   */
   read(target: Uint8Array, offset: number, wanted: number, position: number, isCachedOnly = false): number {
     const { stored } = this
     const length = Math.max(0, Math.min(wanted, this.size - position))

@@ -3,7 +3,7 @@ import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
 import type { WriteQueue } from './write-queue.js'
 
-/** The resources that all files and folders of one queued directory share. */
+/** The resources shared by all files and folders of a log directory that uses a write queue. */
 export interface QueueContext {
   /** The underlying disk, which bypasses the queue. */
   readonly system: Disk

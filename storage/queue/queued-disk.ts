@@ -120,7 +120,8 @@ export class QueuedDisk implements Disk {
   async replaceFileAsync(path: string, content: Uint8Array, isStale?: () => boolean): Promise<void> {
     const folder = this.#folder(folderOf(path))
     const temporary = `${path}.async.tmp`
-    // A checkpoint in the root may describe queued changes of any log, so it must wait for all of them.
+    // A checkpoint file in the root folder may hold offsets that depend on any log's queued writes. Wait for those
+    // writes, so that the checkpoint never gets ahead of the logs.
     const earlier = folder === this.root ? this.#context.queue.whenAllWritten() : null
     await this.#write(temporary, content).sync()
     await earlier

@@ -1,7 +1,7 @@
 import type { Disk, File } from '../disk.js'
 import type { FileState } from './file-state.js'
 
-/** A handle of a file in a queued directory. Opening and closing it make no system call. */
+/** A file handle whose changes go through the write queue. Opening and closing it make no system call. */
 export class QueuedFile implements File {
   path: string
   readonly #disk: Disk

@@ -2,7 +2,7 @@ import type { ThreadShares } from './thread-share.js'
 
 /** One change to a file or folder, waiting in the write queue. */
 export interface QueuedOperation {
-  /** Selects the ThreadShare that runs the operation. A 'wait' only waits for another lane, and needs no thread. */
+  /** Selects the thread limit that applies. A 'wait' only waits for another folder's queue, and needs no thread. */
   readonly kind: 'write' | 'sync' | 'wait'
   readonly run: () => Promise<unknown>
 }

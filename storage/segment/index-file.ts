@@ -90,7 +90,10 @@ export class IndexFile {
     return page
   }
 
-  /** Reads all entries off the event loop. Access `count` first, and do not change the index during the read. */
+  /**
+   * Reads all entries off the event loop. The caller must first access `count`, which loads the file's size, and must
+   * not change the index during the read.
+   */
   async readAll(): Promise<Buffer> {
     const storedBytes = this.#stored * this.entryBytes
     const bytes = Buffer.allocUnsafeSlow(this.count * this.entryBytes)

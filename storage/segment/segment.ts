@@ -318,7 +318,7 @@ export class Segment implements IndexOwner {
     this.#truncations++
     if (position < this.file.size) this.file.truncate(position)
     this.size = position
-    // The new size is not on the device yet, so the segment must count as unsynced.
+    // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
     this.syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
     this.#bytesSinceIndexEntry = 0
@@ -331,7 +331,7 @@ export class Segment implements IndexOwner {
     return this.#isTruncationUnsynced
   }
 
-  /** Syncs a truncation at once, if there was one. */
+  /** Syncs the log file now if it has a truncation that is not synced yet. */
   syncTruncation(): void {
     if (this.#isTruncationUnsynced) this.syncNow()
   }
@@ -475,7 +475,7 @@ export class Segment implements IndexOwner {
     this.#abortedIndex = null
   }
 
-  /** Reads the max timestamp from the time index's last entry, which `seal` wrote. */
+  /** Reads the max timestamp from the time index's last entry, which is written when the segment rolls or closes. */
   #loadMaxTimestamp(): void {
     const count = this.timeIndex.count
     this.#maxTimestampOffset = count === 0 ? this.baseOffset : this.timeIndex.offsetAt(count - 1)

@@ -79,7 +79,7 @@ export function isSegmentName(name: string): boolean {
   return offsetOfName(name) >= 0 && name.slice(20) === logSuffix
 }
 
-/** Runs the steps, or returns `otherwise` if a file is missing: a command may remove an entry at any time. */
+/** Runs `steps`, but returns `otherwise` if a file is missing. An operator may remove an entry at any time. */
 function* unlessMissing<T>(steps: FileSteps<T>, otherwise: T): FileSteps<T> {
   try {
     return yield* steps
@@ -97,7 +97,7 @@ export function namesIn(calls: FileCalls, path: string): FileSteps<readonly stri
   return unlessMissing(list(), [])
 }
 
-/** Lists the entries and `-stray` folders of a log directory, oldest first. `known` caches earlier results. */
+/** Lists a log directory's set-aside entries and `-stray` folders, oldest first. Reuses entries in `known`. */
 export function* listEntries(
   calls: FileCalls,
   directory: string,

@@ -31,8 +31,8 @@ const COPY_BYTES = 1024 * 1024
 const TOPIC_LENGTH_MAX = 200
 
 /**
- * Writes an entry durably: fills and syncs a `.part` folder, then renames it. `writing` has the ids of the entries that
- * this process is writing.
+ * Writes a set-aside entry durably: fills and syncs a `.part` folder, then renames it. `writing` holds the ids of
+ * unfinished entries, so that those ids are not reused and their folders are not cleaned up.
  */
 export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<string>): FileSteps<SetAsideEntry> {
   const { directory, manifest } = entry

@@ -6,7 +6,10 @@ import { type LinuxCalls, loadedLinuxCalls, loadLinuxCalls } from './node-linux-
 const FRESH_MS = 1000
 /** How long a range counts as cached after the kernel has confirmed it. */
 const CONFIRMED_MS = 200
-/** How many bytes one page cache check covers. The slower mincore uses this size only for sequential reads. */
+/**
+ * A page cache check covers this many bytes, so that the next reads can reuse its result. The slower mincore check does
+ * that only for sequential reads.
+ */
 const WINDOW_BYTES = 1024 * 1024
 /** A page cache check also samples the pages 256 KiB, 1 MiB, 4 MiB and 16 MiB past the requested range. */
 const AHEAD_BYTES_MIN = 256 * 1024
@@ -82,8 +85,8 @@ export class CachedPages {
       areResident(calls, descriptor, size, position, until)
     if (isResident !== true) {
       this.#confirmedUntil = -1
-      // Trust a miss only if RWF_NOWAIT works. Other file systems, such as ZFS, may have a cache that mincore cannot
-      // see.
+      // Report a miss only on file systems that support RWF_NOWAIT. On others, answer "unknown": ZFS, for example, has
+      // its own cache, which mincore cannot see.
       return isResident === false && hasNoWait ? false : null
     }
     this.#confirmedFrom = position

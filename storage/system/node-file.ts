@@ -205,7 +205,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   close(): void {
-    // Finish reopening now, because the caller may remove the file next.
+    // An operation is still waiting for the file to reopen. Open it now, because the caller may remove it next.
     if (this.#reopening !== null) this.#overtakeReopening()
     this.#isClosed = true
     if (this.#busy === 0) this.#release()

@@ -41,7 +41,8 @@ export class Replacement implements PathStep {
   beforeChange(changed: string): void {
     if (this.#stage === 'writing' && changed !== this.path) this.#stage = 'moved'
     if (this.#stage !== 'renaming') return
-    // Do the pending rename now, so that the thread cannot do it later and overwrite newer content.
+    // A thread is about to rename the temporary file. Do that rename here first. Otherwise it could run after the
+    // caller's change and overwrite newer content.
     try {
       fs.renameSync(this.#temporary, this.path)
       this.#stage = 'renamed'

@@ -26,7 +26,10 @@ export interface SystemDisk extends Omit<Disk, 'open' | 'replaceFile' | 'replace
   open(path: string, options?: OpenOptions): SystemFile
 }
 
-/** The retry timeout for a blocked operation. Retries stall the event loop, but avoid an offline directory. */
+/**
+ * How long to retry while another program has the file open. Retries stall the event loop, but giving up takes the log
+ * directory offline.
+ */
 const RETRY_MS_MAX = 2000
 /** How long a blocked background removal is retried. It is short, because `Removals` tries again later. */
 const REMOVAL_RETRY_MS_MAX = 50
@@ -127,7 +130,10 @@ export class WindowsDisk implements Disk {
   readonly syncDirectoryAsync: Disk['syncDirectoryAsync'] = path => this.#system.syncDirectoryAsync(path)
   readonly modifiedTime: Disk['modifiedTime'] = path => this.#system.modifiedTime(path)
   readonly space: Disk['space'] = path => this.#system.space(path)
-  /** Disables the write queue, because Windows must close a file and rename or remove it in a single step. */
+  /**
+   * Disables the write queue. On Windows, files must be closed before a rename or removal, and nothing may reopen them
+   * in between, so both steps must run synchronously.
+   */
   readonly threads = (): null => null
 
   /** Runs an operation, and retries for up to `totalMs` if another program seems to have the file open. */

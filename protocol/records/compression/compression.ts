@@ -77,8 +77,8 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
     if (plain.length <= bytesMax) return plain
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
-    // A header error may just be trailing bytes after the gzip data. Retry with our decoder, which ignores them as
-    // Kafka does.
+    // node:zlib takes trailing bytes after the gzip data for another header, and fails. Kafka ignores such bytes, so
+    // retry with our own decoder, which does too.
     if (!headerErrors.has((error as Error).message)) throw corrupt('gzip', (error as Error).message)
     return inflateGzipInPieces(source, bytesMax)
   }

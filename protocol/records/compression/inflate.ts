@@ -21,7 +21,7 @@ distanceBase.push(3073, 4097, 6145, 8193, 12_289, 16_385, 24_577)
 /** The order in which a dynamic block lists the lengths of its code-length alphabet (RFC 1951, 3.2.7). */
 const codeLengthOrder = [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15]
 
-/** A prefix code. `entries[next bits]` is `symbol << 4 | code length`, or 0 for an invalid code. */
+/** A Huffman decoding table, indexed by the next input bits. An entry is `symbol << 4 | length`; 0 is invalid. */
 interface Code {
   readonly entries: Uint16Array
   readonly mask: number
@@ -75,7 +75,7 @@ export class Inflater {
   #to = HISTORY_BYTES
   #historyStart = HISTORY_BYTES
   #isLastBlock = false
-  /** The codes of the current block; null between blocks and in a stored block. */
+  /** The current block's two Huffman tables; null between blocks and in an uncompressed ("stored") block. */
   #codes: readonly [Code, Code] | null = null
   #storedBytes = 0
   #isEnded = false
