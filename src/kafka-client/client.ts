@@ -61,7 +61,7 @@ export class Client implements Transport {
     return metadata
   }
 
-  /** Sends an idempotent request to any broker. It retries only if the cluster has responded before. */
+  /** Sends an idempotent request to any broker, with retries. Fails at once if no broker has ever responded. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
     return this.retrying(async () => {
       const { bootstrap, security } = this.#settings

@@ -68,7 +68,7 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   // unnoticed.
   options.delete('ssl.protocol')
   const settings = await loadTlsSettings(options)
-  // Also trust the node's own certificate chain, because a single node may have no trust store.
+  // Also trust the node's own certificate chain, because a single-node cluster may have no trust store.
   const others = settings.trusted ?? (await import('node:tls')).rootCertificates
   const trusted = [...others, ...settings.identities.map(({ chain }) => chain)]
   return createTlsContext({ ...settings, trusted })

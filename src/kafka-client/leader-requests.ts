@@ -104,7 +104,6 @@ export interface FetchPosition extends PartitionWithLeader {
 export interface FetchLimits {
   /** Whether to fetch as read_committed. Only then does the response list aborted transactions. */
   readonly isCommitted: boolean
-  /** How long the leader may wait for records. */
   readonly waitMs: number
   /** The most bytes to fetch per partition. The first batch of a response may exceed it. */
   readonly partitionBytes: number

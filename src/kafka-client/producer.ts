@@ -46,7 +46,7 @@ export class Producer {
   readonly #sequences = new Map<number, number>()
   readonly #failure = new AbortController()
   readonly #topic: Topic
-  /** The topic with its latest leaders. Keys are still hashed over the original partitions in `#topic`. */
+  /** The topic's latest metadata, for finding leaders. Partitioning uses `#topic`, so keys keep their partition. */
   #current: Topic
   #batchBytes = BATCH_BYTES
   #queuedBytes = 0

@@ -16,7 +16,7 @@ export function keepsRacks(partition: PlannedPartition, from: PlannedNode, to: P
 
 export type SpaceLimit = 'fillBytesMax' | 'fullBytes'
 
-/** Chooses the node's directory with the fewest replicas per capacity. It must be open and have room. */
+/** Of the node's directories that can take the replica, chooses the one with the fewest replicas for its size. */
 export function openDirectory(node: PlannedNode, bytes: number, limit: SpaceLimit): PlannedDir | null {
   let best: PlannedDir | null = null
   for (const directory of node.directories) {

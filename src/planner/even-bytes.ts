@@ -22,7 +22,7 @@ import {
 const UNEVEN_RATIO = 1.1
 /** The load ratio that balancing aims for. It is below UNEVEN_RATIO, so slight growth triggers no new plan. */
 const TARGET_RATIO = 1.08
-/** The target load ratio between two nodes for free swaps, which copy no extra replicas. */
+/** The load ratio to aim for with swaps that only redirect planned copies, and so cost nothing extra. */
 const FREE_TARGET_RATIO = 1.02
 const DETOUR_RATIOS = [1.05, 1.01]
 /** Two nodes whose loads differ by no more than this count as even. */
@@ -61,7 +61,8 @@ export function* evenBytes(placement: Placement, { mayCopy, keepsLeaders }: Byte
     yield* balancer.evenOut(TARGET_RATIO, all)
   }
   if (isEven() || (placement.partitions.at(-1)?.bytes ?? 0) > UNEVEN_RATIO * balancer.meanLoad) return
-  // The heaviest and lightest nodes cannot swap. Try swaps among the others, and keep them only if all end up even.
+  // The nodes are still uneven, but no direct swap helps. Swaps between nearly even nodes may open up new options, so
+  // try tighter ratios. Undo these extra swaps unless all nodes end up even.
   const end = placement.trial()
   for (const ratio of DETOUR_RATIOS) yield* balancer.evenOut(ratio, all, isEven)
   end(isEven())
@@ -139,7 +140,8 @@ class ByteBalancer {
       const giver = givenCost === -1 ? light : takenCost === -1 ? heavy : null
       for (const candidates of this.#keepsLeaders ? byRole(whole) : [whole]) {
         for (const part of byOriginalDirectory(candidates, giver)) yield* this.#swapUntilEven(part, ratio)
-        // A swap across directories unbalances the node's disks, so allow it only if the node loads are still uneven.
+        // If the two replicas come from different directories of `giver`, the swap unbalances its disks. Accept that
+        // only while the two nodes are still uneven.
         const mayMix = giver === null || !hasSeveralDirectories(giver) || isUneven(heavy, light, TARGET_RATIO)
         if (!hasSwapped() && mayMix) yield* this.#swapUntilEven(candidates, ratio)
         if (hasSwapped()) return

@@ -122,7 +122,7 @@ function* findChain(
 /** The number of candidates to sample for each shift. The one that best spreads its topic wins. */
 export const SAMPLES = 4
 
-/** Scores how well a shift spreads a topic, given the topic's counts on the source and target nodes. */
+/** Scores how much a move evens out one topic. The arguments are its counts on the source and the target node. */
 export function spreadGain(given: number, taken: number): number {
   return (given - taken - 1) / (given + taken)
 }

@@ -76,7 +76,7 @@ class LeaderCandidates {
       }
       tried++
       const spread = spreadGain(this.#topicsOf(from)[partition.topic]!, this.#topicsOf(to)[partition.topic]!)
-      // Prefer returning a leadership to its original node, which takes a change out of the plan.
+      // Prefer a partition whose preferred leader was originally `to`, because that undoes a planned change.
       const gain = partition.source.replicas[0] === to.id ? 2 : spread
       if (gain > bestGain) [best, bestGain] = [partition, gain]
     }

@@ -52,7 +52,7 @@ export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMa
   return new Placement([...nodes.values()], partitions)
 }
 
-/** Stable-sorts partitions by size, yielding regularly. Only a fast typed-array sort runs without yielding. */
+/** Stable-sorts partitions by size. To avoid blocking, it sorts only the sizes, then places partitions in steps. */
 function* bySize(partitions: readonly PartitionLayout[]): Steps<PartitionLayout[]> {
   const sizes = new Float64Array(partitions.length)
   for (let at = 0; at < sizes.length; at++) sizes[at] = partitions[at]!.bytes

@@ -1,6 +1,5 @@
 import type { PartitionLayout } from './layout.js'
 
-/** The state of a log directory during planning. */
 export interface PlannedDir {
   /** The path, or null for the placeholder that holds replicas whose directory is not known. */
   readonly path: string | null
@@ -13,7 +12,7 @@ export interface PlannedDir {
   /** The limit of `usedBytes` for balancing moves. Required moves may fill the directory up to `fullBytes`. */
   readonly fillBytesMax: number
   readonly fullBytes: number
-  /** The limit of `usedBytes` for returning a replica to this directory after the plan moved it away. */
+  /** A replica that the plan moved away may be put back here only if `usedBytes` stays within this limit. */
   returnBytesMax: number
   /** The used bytes of the whole file system, including the planned changes. */
   usedBytes: number
@@ -21,7 +20,7 @@ export interface PlannedDir {
   bytes: number
 }
 
-/** Three bit sets over all partitions. Set N marks those with more than N replicas in this rack. */
+/** A rack's replica counts as bit sets: the partitions with at least one, two and three replicas in the rack. */
 export type Rack = readonly [Int32Array, Int32Array, Int32Array]
 
 /** The state of a node during planning. `evenDirectories` also uses this type for directories. */

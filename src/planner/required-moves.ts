@@ -139,9 +139,9 @@ export function* relieve(placement: Placement): Steps {
         const place = bestPlace(placement, partition, ['fillBytesMax'], other => keepsRacks(partition, node, other))
         if (place !== null) placement.move(partition, node, place.node, place.directory)
       }
-      // Minimize the number of moves. A replica is "small" if it is no larger than the excess. If the small ones add up
-      // to the excess, move them largest first, and finish with the smallest remaining. Otherwise start with a large
-      // one.
+      // Free the excess bytes with few moves and little overshoot. A replica is "small" if it is no larger than the
+      // excess. If the small ones suffice, move them largest first while they fit into the remaining excess, and then
+      // the smallest replica left. If they do not suffice, move the smallest of the large ones.
       const small = partitions.filter(partition => partition.bytes <= excess() && directoryOf(partition, node) === full)
       const areEnough = sum(small.map(({ bytes }) => bytes)) >= excess()
       const large = partitions.filter(({ bytes }) => bytes > excess())

@@ -2,11 +2,12 @@
  * Computes the option changes that set and remove throttles. There is no separate record of them: each value shows
  * whether a command or automatic balancing has set it, so a later run can clean up after an interrupted one.
  *
- *   a rate             ends in the three digits of its owner                  52428773
- *   a listed replica   has a marker entry for an impossible partition         7:2,1000000007:2
- *   the claim          a rate of the whole cluster, too high to limit         1000123456789773
+ * - A rate ends in 773 if a command set it, or in 779 if automatic balancing did. For example, 52428773.
+ * - An entry in a throttled-replicas list gets a twin with an impossible partition number: 7:2 and 1000000007:2.
+ * - The "claim" identifies the command that is moving replicas. It is stored as a cluster-wide rate that is too high
+ *   to limit anything, such as 1000123456789773.
  *
- * Everything else belongs to a user and is never changed. The claim tells that a command is at work, and which one.
+ * Everything else belongs to a user and is never changed.
  */
 import { type ConfigOperation, OPERATIONS } from '../config/alter.js'
 import type { ConfigMap } from '../config/layers.js'
@@ -40,7 +41,7 @@ export function isUsersRate(value: string | undefined): boolean {
   return value !== undefined && ownerOfRate(value) === null
 }
 
-/** The value with which a command claims the cluster. `run` is a random number below a billion. */
+/** Builds a claim: an unlimited throttle rate that identifies one command. `run` is a random number below 1e9. */
 export function claimValue(run: number): string {
   return String(UNLIMITED + run * 1000 + RATE_ENDINGS.command)
 }
@@ -83,9 +84,9 @@ export function rateChanges(
 }
 
 /**
- * Computes the next changes of a topic's throttled-replica lists, so that the owner's entries match `moves`. One
- * request can either append or subtract, so call this until it returns nothing. Appending and subtracting, unlike
- * setting, preserve the concurrent changes of others.
+ * Computes the option changes that make `owner`'s entries in a topic's throttled-replica lists match `moves`. We use
+ * APPEND and SUBTRACT, because SET would overwrite concurrent changes. A request allows only one operation per option,
+ * so apply the result and call this again until it is empty.
  */
 export function listChanges(owner: Owner, topic: ConfigMap, moves: readonly ThrottledMove[]): ConfigOperation[] {
   const added = ({ from, to }: ThrottledMove) => to.filter(id => !from.includes(id))

@@ -151,7 +151,7 @@ function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
 async function expectAllIdsVisible(client: Client): Promise<void> {
   const filter = { resourceType: AclResourceType.TRANSACTIONAL_ID }
   const acls = await findAcls(client, filter).catch(fallback([], ErrorCode.SECURITY_DISABLED))
-  // Also try each name with a suffix, which matches a prefixed ACL but not a literal one.
+  // Also test each name with a suffix added, to check the other ids that a prefixed ACL covers.
   const names = acls.flatMap(({ resourceName }) => [resourceName, resourceName + UNUSED_ID])
   for (const transactionalIds of batches(unique([UNUSED_ID, ...names]), PARTITIONS_PER_REQUEST)) {
     const { transactionStates } = await client.toAny(DescribeTransactions, { transactionalIds })
@@ -163,8 +163,8 @@ async function expectAllIdsVisible(client: Client): Promise<void> {
 }
 
 /**
- * Whether the hanging records may belong to a committed transaction whose marker was lost. The epochs may differ by
- * one, because a commit raises the epoch with transaction.version 2.
+ * Whether the hanging records may belong to a committed transaction whose marker was lost. The coordinator's producer
+ * epoch may be one above that of the records, because each commit raises it with transaction.version 2.
  */
 export function mayBeCommitted({ known, producerEpoch }: JudgedTransaction): boolean {
   return known !== null && /Commit$/.test(known.state) && known.producerEpoch - producerEpoch <= 1

@@ -29,7 +29,7 @@ export interface StopPartition extends PartitionInfo {
 
 export interface StopQuestion {
   readonly stopping: readonly number[]
-  /** Whether the user accepts an outage of partitions without a spare replica, or of a minimal quorum. */
+  /** Whether the user accepts downtime that is unavoidable because there is no spare replica or spare voter. */
   readonly acceptsDowntime: boolean
 }
 
@@ -43,7 +43,7 @@ const PARTITION_RISKS = {
   'catching-up': 'would lose a replica while another is still catching up',
 } as const
 
-/** Finds the partitions that the stop puts at risk. ISR members outside `serving` may be dead and do not count. */
+/** Finds the partitions at risk if the nodes stop. Only brokers in `serving` count as live ISR members. */
 export function partitionRisks(
   partitions: readonly StopPartition[],
   serving: ReadonlySet<number>,

@@ -37,7 +37,8 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const quorum = await quorumThrough(survey, answering, question.stopping)
   if (quorum === 'unavailable') return [noAnswer('The quorum has no leader, or no broker reaches it.')]
   const follows = (id: number) => quorum?.members.some(({ node, isCaughtUp }) => node === id && isCaughtUp) ?? true
-  // The bootstrap server may be cut off, and would then report old ISRs. So ask a broker that has just caught up.
+  // The bootstrap broker may be cut off from the controller and report stale ISRs. So ask a broker that has just caught
+  // up with the metadata log.
   const source = answering.find(follows)
   const metadata = source === undefined ? null : await survey.ask(source, Metadata, { ...NO_TOPICS, topics: null })
   if (source === undefined || metadata === null) return [noAnswer('No broker with current metadata responds.')]
@@ -130,7 +131,8 @@ function partitionsOn(metadata: ClusterMetadata, nodes: readonly number[], runni
         leader: leaderId < 0 ? null : leaderId,
         replicas: replicaNodes,
         isr: isrNodes,
-        // Exclude offline replicas on unfenced brokers, whose disk has failed. A fenced broker may just be starting.
+        // An offline replica on an unfenced broker has a failed disk and will not catch up. On a fenced broker, it may
+        // be offline only because the broker is still starting.
         catchingUp: replicaNodes.filter(
           id => running.has(id) && !isrNodes.includes(id) && !(unfenced.has(id) && offlineReplicas.includes(id)),
         ),

@@ -10,7 +10,7 @@ import { nameOf, type PartitionInfo } from '../partitions.js'
 import type { LeaderLog } from './leader-logs.js'
 import type { Survey } from './survey.js'
 
-/** A partition's local and remote extent. Unknown values are null. Apache Kafka fills only the first 3 fields. */
+/** How a partition is split between disk and object store. Fields that the broker does not report are null. */
 export interface Tiers {
   readonly localStart: number | null
   readonly uploadedEnd: number | null

@@ -66,7 +66,7 @@ export async function transactionsOn(client: Client, broker: number, filter: Tra
 
 /** Describes the transaction with this id. Returns null if the cluster does not know it. */
 export async function findTransaction(client: Client, transactionalId: string): Promise<FoundTransaction | null> {
-  // Check that the state topic exists first, because FindCoordinator would create it.
+  // Check that `__transaction_state` exists first, because FindCoordinator would create it.
   const { topics } = await client.metadata([STATE_TOPIC])
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
   return client.retrying(async () => {

@@ -57,7 +57,8 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
   )
   const [ends, newest] = [await lookUp(survey, replicas, LATEST), await lookUp(survey, replicas, MAX_TIMESTAMP)]
   const eligible = await eligibleReplicas(client, names)
-  // Keep a replica that answers, even if it is listed as offline. It was re-created on another disk and is electable.
+  // A replica that the metadata lists as offline can still be elected if it answers ListOffsets. Its broker has then
+  // re-created it on another disk.
   const exists = (one: TopicPartition & { node: number }) =>
     ends.has(`${one.node} ${nameOf(one)}`) || !offline.get(nameOf(one))?.includes(one.node)
   const running = groupBy(replicas.filter(exists), nameOf)

@@ -26,7 +26,7 @@ export async function credentials(client: Client): Promise<Credential[]> {
   )
 }
 
-/** Sets the password for one mechanism only, because a request may name a user only once. */
+/** Sets a user's password for one SCRAM mechanism. The API does not allow several mechanisms in one request. */
 export async function setPassword(
   client: Client,
   user: string,

@@ -21,7 +21,7 @@ import { REGION_OPTION } from './properties.js'
 import { CREDENTIALS_OPTION, checkedRegion, type IamSettings, readIamSettings } from './settings.js'
 
 const BROKER_HOST = /\.kafka(?:-[a-z]+)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.com(?:\.cn)?|(?:api|on)\.aws)\.?$/
-/** Timeouts for loading credentials. They expire before the 10 s login timeout can hide the real error. */
+/** Timeouts for loading credentials. They are below the 10 s login timeout, so the user sees the real cause. */
 const IDLE_MS = 4000
 const RETRY_MS = 5000
 const FIRST_BACK_OFF_MS = 200

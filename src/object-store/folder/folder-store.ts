@@ -139,7 +139,7 @@ class FolderStore implements ObjectStore {
   }
 
   async *#files(prefix: string, signal: AbortSignal | undefined): AsyncIterable<StoredObject[]> {
-    // Validate the prefix as part of a key, so that the listing cannot leave the root.
+    // Reject a prefix such as '../', which would list files outside the root. The 'x' makes it a complete key.
     this.#pathOf(`${prefix}x`)
     const listing = new FolderListing(this.#root.path, this.#prefix + prefix)
     for (;;) {

@@ -28,7 +28,7 @@ export async function writeObject(calls: FolderIo, root: RootFolder, path: strin
     await calls.closing(created, descriptor => withPiece(piece => writeAll(calls, descriptor, content, piece)))
     await calls.run('rename', temporary, path)
   } catch (error) {
-    // If this fails too, the file stays as an unfinished upload.
+    // Remove the temporary file. If that fails too, `listUnfinished` reports it for later cleanup.
     await calls.cleanUp('unlink', temporary).catch(() => {})
     await root.prune(calls, dirname(path)).catch(() => {})
     throw error

@@ -173,7 +173,8 @@ export class BucketClient {
 
 /** Whether the request has succeeded. Status 416, a range beyond the object's end, counts as an empty read. */
 function isSuccess({ method, headers }: S3Request<unknown>, { status, body }: HttpAnswer): boolean {
-  // Detect an error document sent with status 200. This cannot misfire on object data, which is never in `body`.
+  // S3 can send an error document with status 200. A stored object is never mistaken for one, because downloads are
+  // streamed and do not appear in `body`.
   if (status === 200) return !(body.includes('<Error') && parseXml(body.toString())?.name === 'Error')
   const others = headers?.range !== undefined ? [206, 416] : method === 'DELETE' ? [204] : []
   return others.includes(status)
@@ -213,7 +214,7 @@ function encoded(text: string): string {
 
 /** The bytes to hash before yielding to the event loop: about 0.2 ms of work. */
 const SLICE_BYTES = 128 * 1024
-/** Large bodies are hashed one at a time, so that each turn of the event loop hashes only one slice. */
+/** Hashes large bodies one at a time, so that concurrent uploads do not add up to a long event loop delay. */
 const turns = new Limiter(1)
 
 /** Computes the Content-MD5 header, the only upload checksum that all S3 servers support. */

@@ -70,7 +70,7 @@ function fromVariables(variables: Variables): AwsCredentials {
   return checked('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY', key)
 }
 
-/** Loads a profile's credentials. In a source_profile (`depth` > 0), an access key wins over a role. */
+/** Loads a profile's credentials. If reached through source_profile, its access key overrides its role_arn. */
 async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<AwsCredentials | null> {
   const tokenFile = profile.get('web_identity_token_file')
   if (tokenFile !== undefined) {

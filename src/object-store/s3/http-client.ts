@@ -17,7 +17,7 @@ export interface OutgoingRequest {
   readonly answerBytes?: number | undefined
   /** Streams the body of an answer with status 200 or 206. By default, the body is collected in memory. */
   readonly receive?: ((head: HttpHead) => Receiver) | undefined
-  /** The position and buffer of a ranged GET. The fast path fills that buffer without calling `receive`. */
+  /** The position and target buffer of a ranged GET. `RangeDownloads` may fill it without calling `receive`. */
   readonly range?: RangeTarget | undefined
 }
 

@@ -36,7 +36,7 @@ export const listObjects: Lister<StoredObject> = (client, query, signal) => {
 export const listUploads: Lister<UnfinishedUpload> = (client, query, signal) => {
   const result = (answer: HttpAnswer): Page<UnfinishedUpload> => {
     const root = parseDocument(answer, 'ListMultipartUploadsResult')
-    // MinIO matches the prefix only as a whole key, so list again without a prefix.
+    // MinIO treats the prefix as an exact key. List all uploads instead, and let the caller filter them.
     if (answer.headers.server === 'MinIO' && query.prefix !== '') return { entries: [], next: { prefix: '' } }
     const entries = childrenOf(root, 'Upload').map(entry => ({
       key: textAt(entry, 'Key'),
@@ -59,7 +59,7 @@ function firstSeenMs(id: string): number {
   const timeMs = firstSeen.get(id) ?? wallTime()
   firstSeen.delete(id)
   firstSeen.set(id, timeMs)
-  // Evicting an id is safe: its upload then seems newer, so it is never removed too early.
+  // Forgetting an id is safe. The upload then looks newer than it is, which only delays its cleanup.
   if (firstSeen.size > SEEN_MAX) firstSeen.delete(firstSeen.keys().next().value!)
   return timeMs
 }

@@ -15,7 +15,7 @@ import { kindOfCode, S3Error } from './s3-error.js'
 type OnConnection = (error: Error | null, socket?: Duplex) => void
 
 interface RouteOptions extends https.RequestOptions {
-  /** The agent for tunnels calls this if it has no free connection for the request. */
+  /** Opens a CONNECT tunnel through the proxy. The HTTPS agent calls it when it has no idle tunnel to reuse. */
   readonly openTunnel?: (done: OnConnection) => void
 }
 

@@ -97,7 +97,7 @@ export class Uploads {
       }
     }
     try {
-      // Wait for all parts even after a failure, because a part in flight could outlive the abort.
+      // Wait for all parts even after a failure. A part that arrives after we abort the upload could stay in S3.
       await allFinished(Array.from({ length: PARTS_OF_UPLOAD }, sendParts))
       await this.#complete(key, uploadId, tags, signal).catch(async error => {
         if (!(await this.#isStored(key, putId, size, signal))) throw error

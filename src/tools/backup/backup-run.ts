@@ -43,14 +43,14 @@ export interface RunParts {
   readonly previous: BackupManifest | null
   /** The sequence number of the latest full backup when this run began. */
   readonly generation: number
-  /** Whether the cluster still has the mark that the base backup has committed. */
+  /** Whether the cluster still has the group offsets that the base backup committed, which rules out a rollback. */
   readonly mark: MarkState
 }
 
 type Contents = Omit<BackupManifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
 
 export class BackupRun {
-  /** Whether this full backup may have older data than concurrent backups with lower sequence numbers. */
+  /** Whether this full backup was numbered after a concurrent backup that may have newer data. */
   isBehind = false
   readonly #parts: RunParts
   readonly #writer: ObjectWriter
@@ -78,8 +78,9 @@ export class BackupRun {
         const concurrent = await chain.findConcurrent(highest)
         if (this.#isReplaced(concurrent)) return null
         const isLast = concurrent.length === 0 || count === SNAPSHOTS_MAX
-        // Choose the concurrent backups that ours must be numbered after. Normally that is all of them, but the final
-        // snapshot of an incremental backup goes only after those with an earlier time.
+        // Our sequence number must be higher than those of concurrent backups with older data. If we take another
+        // snapshot, that is all of them. On the last attempt, compare the snapshot times instead. A full backup always
+        // goes last, so that later backups build on it.
         const earlier =
           isLast && !options.isFull ? concurrent.filter(({ timeMs }) => timeMs <= contents.timeMs) : concurrent
         highest = earlier[0]?.sequence ?? highest

@@ -20,7 +20,6 @@ import { type BackupManifest, findBackup, listSequences, readManifest, type Save
 /** The maximum number of manifests to read when searching for a backup that covers more topics. */
 export const SEARCHED_BACKUPS_MAX = 1000
 
-/** Thrown if the destination holds the backups of another cluster. */
 export class OtherClusterError extends Error {}
 
 export interface ChainEntry {
@@ -98,7 +97,8 @@ export class Chain {
         continue
       }
       if (newest === null) this.#expectOwn(manifest)
-      // Stop after a damaged manifest (recorded in `notes`), because that backup may have superseded older ones.
+      // Do not look past a damaged manifest (`notes` is then not empty). It may belong to a `--full` backup, and we
+      // must not build on backups from before that.
       if (manifest.clusterId !== this.#clusterId || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
       if (covers(selectionOf(manifest), selection)) {
         return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }

@@ -157,9 +157,9 @@ function byTimestamps(committed: readonly TxnPart[], lastSlot: number): Boundary
 }
 
 /**
- * Makes the cut causally consistent: if a kept transaction consumed another transaction's records, that one must be
- * kept too. `choices` lists each producer's candidate sets of kept parts, with the current choice first. We advance
- * through these lists as needed, and return false if no choice suffices.
+ * Ensures that if the backup keeps a transaction, it also keeps those whose records that transaction consumed.
+ * `choices` has each producer's valid sets of commits to keep, starting with the current set. We switch to later sets
+ * until all consumed records are included, and return false if that is impossible.
  */
 function keepConsumed(committed: readonly TxnPart[], choices: ReadonlyMap<number, Set<TxnPart>[]>): boolean {
   for (;;) {

@@ -48,7 +48,7 @@ export class Holes {
     return { ...times, digest: this.digest, needsLaterValues: this.#needsLaterValues }
   }
 
-  /** Tracks the lowest `delete.retention.ms` seen. That minimum also applies to gaps found earlier. */
+  /** Records a `delete.retention.ms` value. We assume that tombstones last only as long as the lowest one seen. */
   limitTombstones(ms: number): void {
     this.#tombstoneMs = Math.min(this.#tombstoneMs, ms > 0 ? ms : 0)
   }

@@ -42,8 +42,8 @@ export async function listReceipts(store: ObjectStore, signal: AbortSignal) {
 }
 
 /**
- * Finds the chain of interrupted runs with the most uploaded bytes, so that this run can resume it. The returned `base`
- * is normally `own.base`. It is null if we resume a full copy because `own.base` lacks some selected topics.
+ * Finds the interrupted runs to resume: of all sequences of runs that continued each other, the one that uploaded the
+ * most bytes. Also returns the backup to build on. That is `own.base`, or null if we resume a copy from scratch.
  */
 export async function findInterruptedRuns(
   store: ObjectStore,

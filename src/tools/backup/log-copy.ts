@@ -39,7 +39,10 @@ export class LogCopy implements TopicPartition {
   leaderEpoch = -1
   isCompacted = false
   topicOptions: Pick<SavedTopic, 'options' | 'inherited'> = { options: {}, inherited: {} }
-  /** The retention class by which chunks are grouped into objects. Changing it mid-run would reorder chunks. */
+  /**
+   * The topic's retention class, which decides which partitions share a data object. It must stay fixed during a run,
+   * or this partition's batches could be uploaded out of order.
+   */
   lifetime = ''
   /** Whether the next fetch must first verify that the source's log has not diverged from the copy. */
   needsCheck = false

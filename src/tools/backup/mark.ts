@@ -17,7 +17,7 @@ import type { BackupManifest } from './format/manifest.js'
 
 /** The most offsets to commit per request, so that they fit into one `__consumer_offsets` batch. */
 const PARTITIONS_PER_REQUEST = 500
-/** Commit errors to ignore: a topic was deleted since, or `_schemas` was saved through a registry's API. */
+/** Commit errors to ignore. A saved topic may be deleted by now, or be a `_schemas` topic that we cannot access. */
 const HARMLESS: readonly number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
 
 export async function commitMark(

@@ -10,11 +10,11 @@ import type { CopiedBatches, LogCopy } from './log-copy.js'
 
 export const OBJECT_BYTES = 16 * 1024 * 1024
 /**
- * The most uploads in flight, counted from the oldest unfinished one. A later run cannot use the objects after a
- * missing one, so this also bounds the work that an interruption wastes.
+ * How far uploads may run ahead of the oldest unfinished one, in objects. An interrupted backup is resumed from its
+ * first missing object, so this also limits how much must be uploaded again.
  */
 const UPLOADS_MAX = 4
-/** A run that uploads less than this fraction of an object is cheap to repeat, so it writes no receipts. */
+/** A run that uploads less than this fraction of one data object is cheap to redo, so it is not made resumable. */
 const RESUMABLE_SHARE = 1 / 16
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024
@@ -45,7 +45,7 @@ export class ObjectWriter {
   /** The latest call of `add`. Each call waits for the previous one. */
   #lastAdd: Promise<unknown> = Promise.resolve()
   #writesReceipts: boolean | null = null
-  /** The first receipt's upload. Data uploads wait for it, so `prune` never sees data without any receipt. */
+  /** The upload of this run's first receipt. Data uploads wait for it, because it tells `prune` to keep them. */
   #firstReceipt: Promise<void> | null = null
   #failure: { readonly error: unknown } | null = null
 
@@ -72,6 +72,7 @@ export class ObjectWriter {
     await this.#waitUntil(0)
   }
 
+  /** Waits until all uploads have succeeded or failed. */
   async settle(): Promise<void> {
     await this.#lastAdd
     await Promise.all(this.#uploads)

@@ -28,7 +28,7 @@ import { LEASE_MS, readNeeds } from './lease.js'
 const KEYS_PER_CALL = 1000
 /** How long interrupted backups stay resumable after their last upload. Later prunes delete their objects. */
 const RECEIPT_MS = 14 * 86_400_000
-/** The assumed maximum lag of the store's clock. Used for a full store, where no new object reveals its time. */
+/** How far the store's clock may be behind ours. Used if the store is full, so its timestamps are all old. */
 const CLOCK_ERROR_MS = 18 * 3_600_000
 
 export interface PruneOptions {
@@ -99,7 +99,8 @@ export async function planPrune(
   const isRecent = ({ key, modifiedMs }: StoredObject) =>
     !isStoreFull && modifiedMs > deadBeforeMs && sequenceOf(writerOf(key)!) > sequenceOf(backups[0]?.id ?? '0')
   const keptKeys = keySet(kept)
-  // Keep all objects if a lease protects a manifest outside `kept`, because we do not know that manifest's objects.
+  // A running backup may need a manifest whose index we have not read. We then cannot tell which objects it uses, so we
+  // delete no data or index objects.
   const isBlind = [...needs].some(key => key.startsWith(MANIFESTS) && !keptKeys.has(key))
   const garbage = [
     ...objects.filter(one => !isBlind && !needed.has(one.key) && !resumable.has(writerOf(one.key)!) && !isRecent(one)),
@@ -203,7 +204,7 @@ async function expectData(
   }
 }
 
-/** Maps each needed object's key to its minimum valid size. Index pages get 0, since reading verified them. */
+/** Maps each needed object's key to its minimum size. Index pages map to 0: we have just read them successfully. */
 async function neededBytes(
   store: ObjectStore,
   roots: readonly IndexReference[],

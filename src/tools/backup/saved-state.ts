@@ -47,7 +47,10 @@ export function savedTopics(
   })
 }
 
-/** Chooses what to save for an unavailable partition: a first copy's new progress, or else the previous state. */
+/**
+ * Builds the manifest entry for a partition that has become unavailable. If it was never copied completely, we keep
+ * what this run has added. Otherwise we keep the previous backup's entry.
+ */
 function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedPartition; extent: string } {
   const { after } = log
   if (log.isFirstCopy && after !== null && after.endOffset > (old?.endOffset ?? 0)) {
@@ -58,7 +61,7 @@ function salvage(log: LogCopy, old: SavedPartition | undefined): { saved: SavedP
   return { saved: copy.savedAsStale(new Set()), extent: old === undefined ? 'empty' : 'as in the previous backup' }
 }
 
-/** Drops chunks past each log's saved end. They are left when a partition becomes unavailable mid-copy. */
+/** Drops uploaded chunks beyond the manifest's end offsets. These exist if a partition went offline mid-copy. */
 export function addedTo(topics: readonly SavedTopic[], objects: readonly DataObject[]): DataObject[] {
   const ends = new Map(topics.flatMap(({ partitions }) => partitions.map(({ log, endOffset }) => [log, endOffset])))
   const isSaved = ({ log, endOffset }: SavedChunk) => endOffset <= (ends.get(log) ?? 0)

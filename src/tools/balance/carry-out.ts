@@ -33,7 +33,6 @@ import { describeBlockers, partitionsText } from './texts.js'
  * BROKER_NOT_AVAILABLE after the work has begun, `carryOut` waits for the node.
  */
 export type MakePlan = (layout: ClusterLayout) => Plan
-/** A `MakePlan` function that may return a promise. */
 export type MakePlanAsync = (layout: ClusterLayout) => Plan | Promise<Plan>
 
 export interface CarryOptions {
@@ -71,9 +70,9 @@ const PATIENCE_MS = 300_000
 const GRACE_MS = 10_000
 const REPLAN_PAUSE_MS = 1000
 const NOTE_AGAIN_MS = 600_000
-/** How often a run may plan: with `isOptional`, without it, and (`partial`) while some moves are blocked. */
+/** The maximum plans per run, with and without `isOptional`. `partial` counts plans that had blocked moves. */
 const PLANS_MAX = { optional: 3, required: 10, partial: 100 }
-/** A run may copy the user-confirmed number of bytes times `factor`, plus `bytes`. */
+/** Replanning may increase the bytes to copy. The limit is `factor` * the amount the user confirmed + `bytes`. */
 const GROWTH = { factor: 1.25, bytes: 256 * 1024 * 1024 }
 
 export async function carryOut(client: Client, planOf: MakePlanAsync, options: CarryOptions = {}): Promise<MoveTotals> {

@@ -68,7 +68,8 @@ export async function uncordon(client: Client, node: NodeLayout, place: Location
   const { entries, own, all, entryOf } = before
   const cordoned = entries.includes('*') ? all : entries
   const rest = place.directory === undefined ? [] : cordoned.filter(entry => entry !== entryOf(place.directory!))
-  // Also clear a stored value that the node ignores because it names a removed directory.
+  // When uncordoning a whole node, clear any dynamic cordoned.log.dirs value, even one that has no effect because it
+  // names a directory that was removed.
   const isCordoned = rest.length < cordoned.length || (place.directory === undefined && Boolean(own))
   if (!isCordoned || isDryRun) return isCordoned
   await write(client, node, rest.length > 0 ? rest.join() : null)

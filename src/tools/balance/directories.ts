@@ -12,7 +12,10 @@ export interface TargetDirectory extends TopicPartition {
   readonly directory: string
 }
 
-/** The codes that count as success. A broker without the replica returns an error, but remembers the directory. */
+/**
+ * The error codes that count as success. A broker that does not host the replica yet returns an error, but remembers
+ * the directory and creates the replica there later.
+ */
 const ACCEPTED: readonly number[] = [
   ErrorCode.NONE,
   ErrorCode.REPLICA_NOT_AVAILABLE,

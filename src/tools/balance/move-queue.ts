@@ -3,7 +3,7 @@ import type { BlockReason, Move, MoveBlocker } from '../../planner/goal.js'
 import { copiedBytes } from '../../planner/outcome.js'
 import { copiesOf, EMPTY_MOVES_MAX, INSTANT_MOVES_MAX, kindOfMove } from '../../planner/schedule.js'
 
-/** The number of candidate moves that `schedule` gets for each parallel slot. */
+/** For each move that may run in parallel, the scheduler gets this many queued moves to choose from. */
 const CHOICES = 4
 
 /** Queues the moves that have not started. Hands out a few at a time, so each poll reads few partitions. */

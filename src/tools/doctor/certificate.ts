@@ -6,7 +6,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { Finding } from './finding.js'
 import { newError } from './finding.js'
 
-/** Warn this long before a certificate expires, or in the last NOTICE_SHARE of its life if that is shorter. */
+/** Warn 14 days before a certificate expires. For a short-lived one, warn only in the last 10% of its validity. */
 const NOTICE_MS = 14 * 86_400_000
 const NOTICE_SHARE = 0.1
 

@@ -74,7 +74,8 @@ function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, err
   const dates = certificate && datesFinding(target, certificate, visit.wallTime())
   const rejection = dates?.severity === 'error' ? dates : rejectionFinding(target, certificate, code)
   if (rejection !== null) return rejection
-  // Treat a close after the handshake as a rejected client certificate. TLS 1.3 checks it only at that point.
+  // With TLS 1.3, the broker checks the client's certificate after the client has finished its handshake. So a
+  // connection that closes right afterwards probably means a rejected certificate.
   const isDropped = stage !== 'tls' && reply.kind === 'closed' && CLOSED.test(error.message)
   if (isDropped || /ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/.test(code)) {
     return newError('client-certificate', {

@@ -50,7 +50,8 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
   const { leaderId, currentVoters: voters, observers } = partition!
   const leaderTime = voters.find(({ replicaId }) => replicaId === leaderId)?.lastFetchTimestamp ?? -1
   if (leaderTime < 0) throw new CheckSkipped('the active controller does not report times')
-  // Count only the skew outside the interval from `sentAt` to `receivedAt`, so latency is not mistaken for skew.
+  // If the clocks agree, the leader's time lies between `sentAt` and `receivedAt`. Count only its distance from that
+  // interval, so that latency is not mistaken for clock skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
   return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
 }

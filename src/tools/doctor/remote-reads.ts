@@ -22,7 +22,7 @@ interface Probe {
 
 const PAUSE_MS: Millis = 200
 const FAILURES_MAX = 3
-/** A slow read is reported only if the timeout was at least this long. */
+/** A read that times out is reported as slow only if we have waited at least this long. */
 const PATIENCE_MS_MIN: Millis = 3000
 const ONE_BATCH = { isCommitted: false, waitMs: 0, partitionBytes: 1 }
 /** Fetch errors that do not indicate a problem with the object store. */

@@ -17,7 +17,7 @@ export interface TieredPartition extends PartitionInfo {
 
 const MIB = 1024 * 1024
 const MINUTE_MS: Millis = 60_000
-/** How long a segment may wait for upload. If the backlog exceeds the free disk space, one minute applies. */
+/** Warn if a segment waits this long for upload. We warn after a minute if the backlog exceeds the free disk space. */
 const WAITING_MS_MAX: Millis = 15 * MINUTE_MS
 /** If a broker reports no upload lag, uploads count as late once the backlog exceeds both of these limits. */
 const WAITING_SEGMENTS_MAX = 4

@@ -84,7 +84,8 @@ function checkContinuation({ findings, isSuspect }: Context, id: string, { name,
   const next = saved ?? (isPurged ? 0 : log.startOffset)
   if (next >= log.startOffset) return
   const fact = `Group '${id}' would continue with ${offsetsText(next, log.startOffset)} of ${name}, which the backup lacks`
-  // If the group's offset has not advanced, the cluster lacks these records too, and the backup is not at fault.
+  // If the live group has not moved past these records either, they were deleted before it read them. That is not the
+  // backup's fault.
   const hasMoved = live !== undefined && live > next
   if ((isPurged && saved !== undefined) || (hasMoved && isSuspect)) findings.add('wrong', `${fact}.`)
   else if (hasMoved) findings.add('unchecked', `${fact}. The cluster may have deleted them before the group read them.`)

@@ -116,7 +116,8 @@ export class LiveLog {
     this.end = Math.max(this.end, highWatermark)
     this.#fetched = records
     for (const at of batchPositions(records)) if (lastOffsetAt(records, at) >= offset) return
-    // If a compacted log repeatedly returns nothing, skip to its end. Otherwise retry: tiered storage may be slow.
+    // The fetch returned no new records. If that repeats in a compacted log, compaction has removed the rest, so skip
+    // to the end. In other cases retry, because tiered storage may just be slow.
     if (this.#isCompacted && isRepeated && highWatermark > offset) this.offset = highWatermark
     else throw refusal({ errorCode: ErrorCode.REQUEST_TIMED_OUT }, `offset ${offset}`)
   }

@@ -32,7 +32,7 @@ export class LogComparison {
   readonly #table: TableDifference
   readonly #lacking = new OffsetTally()
   readonly #compacted = new OffsetTally()
-  /** The producers whose last saved batch is not a marker. */
+  /** The producers that have an open transaction at the current position in the saved log. */
   readonly #openProducers = new Set<number>()
   /** The first offset at which the two logs have different entries. The comparison stops there. */
   #divergence: number | null = null
@@ -134,8 +134,8 @@ export class LogComparison {
   }
 
   /**
-   * Applies the backup's `lateCommits` to a live entry, turning COMMIT into ABORT. A marker that clearly predates the
-   * backup cannot be late, so it stays unchanged.
+   * Turns a COMMIT marker from the cluster into ABORT if the backup lists it in `lateCommits`, so that both sides
+   * compare equal. A marker clearly older than the backup should not be listed, so we let it show up as a difference.
    */
   #asAtBackup(live: LogEntry): LogEntry {
     const isLate = live.marker === 'COMMIT' && this.#lateCommits.has(live.record.offset) && !this.#isOld(live)
@@ -195,7 +195,8 @@ export class LogComparison {
     const { gaps, isSettled } = await this.#readLaterWrites()
     const extra = table.tally('extra', this.#live.start)
     if (extra.count === 0) return
-    // Expired tombstones could explain the missing keys, if the log has at least one offset gap for each key.
+    // The keys may have been deleted since the backup, by tombstones that have themselves expired. That requires a
+    // backup older than delete.retention.ms, and at least one missing offset per key in the later log.
     const ageMs = this.#context.wallTime() - this.#context.manifest.timeMs
     const mayBeDeleted = gaps >= extra.count && ageMs + CLOCK_MARGIN_MS >= this.#parts.tombstoneMs
     const fact = `the backup has values for ${extra.text('key')} that the cluster lacks`
@@ -204,8 +205,9 @@ export class LogComparison {
   }
 
   /**
-   * Scans the live log after the backup's end, and counts the offsets that compaction has removed. Scans again after
-   * finding new gaps, because a replacing record may have been appended after the scan began.
+   * Reads the records written since the backup, which may explain why saved values were compacted away. Also counts the
+   * offsets missing there (`gaps`). If a scan finds new gaps, the records that replaced them may lie beyond its end, so
+   * we scan again. `isSettled` is false if the gaps kept growing.
    */
   async #readLaterWrites(): Promise<{ gaps: number; isSettled: boolean }> {
     const live = this.#live

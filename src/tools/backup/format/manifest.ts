@@ -110,9 +110,9 @@ export interface SavedPartition {
   readonly isStale?: true
   /** Set while the first copy of this log has not yet reached the partition's end. */
   readonly isUnfinished?: true
-  /** For a stale partition: the offset range in which unreadable records were skipped. */
+  /** If `isStale` is set: the offset range in which unreadable records were skipped. */
   readonly unread?: UnreadRange
-  /** For a stale partition: the state from which the next backup continues the copy. */
+  /** If `isStale` is set: the state from which the next backup continues the copy. */
   readonly progress?: UnfinishedCopy
 }
 
@@ -123,9 +123,9 @@ export interface UnreadRange {
 
 /** The state that a later backup needs to continue an incomplete copy. `holes.ts` explains the terms. */
 export interface UnfinishedCopy {
-  /** The largest producer id copied since the partition was last complete, or -1. */
+  /** The largest producer id copied since the partition was last backed up completely, or -1. */
   readonly producerIdMax: number
-  /** The lowest `delete.retention.ms` seen since the partition was last complete. */
+  /** The lowest `delete.retention.ms` seen since the partition was last backed up completely. */
   readonly tombstoneMs: number
   /** When the copy last met offsets removed by compaction, in ms after `SavedPartition.timeMs`. -1 if never. */
   readonly holeAgeMs: number

@@ -96,7 +96,8 @@ function track(scan: Scan, log: string, bytes: Buffer, at: number): void {
   own.open = null
   scan.lastMarkerMs = timestamp
   if (open === null || readControlMarker(bytes, at)?.type !== 'COMMIT') return
-  // Use the first record's timestamp only if it precedes the marker's, because clients may set any time.
+  // The transaction began after the partition's previous marker. Its first record's timestamp may give a tighter bound,
+  // but clients can set any time, so use it only if it precedes the COMMIT marker's.
   const earliestMs = Math.max(open.afterMs + 1, open.timestamp < timestamp ? open.timestamp : -1)
   const markerOffset = batch.baseOffset(bytes, at)
   const hasOwnEpoch = epoch > open.epoch

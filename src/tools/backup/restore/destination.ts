@@ -143,7 +143,7 @@ export class RestoreDirectories {
         : [...RESTORED_FILES, metaPropertiesName, this.#folder?.fileName].includes(name.replace(TEMPORARY, ''))
       if (!isLeftOver || !isRestored) throw notEmpty(path, name)
       if (!isDirectory) continue
-      // A node's directory is named like a partition's, so tell them apart by meta.properties.
+      // A node directory such as `node-1` is named like a partition directory, but only it has a meta.properties.
       if (this.#real.exists(join(path, name, metaPropertiesName))) this.#expectNoDataIn(join(path, name), unfinished)
       else this.#expectOnlyLogsIn(join(path, name))
     }

@@ -72,7 +72,6 @@ export class RestoredLogWriter {
     for (const log of this.#logs) log.syncInBackground()
   }
 
-  /** Completes, syncs and closes the logs. */
   async finish(): Promise<void> {
     const { startOffset, endOffset } = this.#planned
     this.#begin(startOffset)
@@ -103,7 +102,7 @@ export class RestoredLogWriter {
     while (at < batches.length) {
       const size = batchSizeAt(batches, at, batches.length)
       if (size === 0) throw new Error('its last batch is incomplete')
-      // Fail on a newer leader epoch, because the log would silently ignore the batch.
+      // The log would silently drop a batch whose leader epoch is above the partition's, so fail instead.
       if (leaderEpochAt(batches, at) > this.#planned.leaderEpoch) throw new Error('a batch has an unknown leader epoch')
       if (hasNoRecords(batches, at)) return at > start ? at : at + size
       const isBeyond =

@@ -26,7 +26,7 @@ import type { Random } from '../../../runtime/ports.js'
 import type { BackupManifest, SavedAcl } from '../format/manifest.js'
 import type { Changes, RestoredBroker, RestoredTopic } from './plan-types.js'
 
-/** The epoch of a restored broker. Its first registration gives it a higher epoch. */
+/** The broker epoch of a restored broker. Its first registration gives it a higher one. */
 export const RESTORED_BROKER_EPOCH = 0
 /** The gap before the first new producer id. It skips ids that the old cluster issued after the backup. */
 const PRODUCER_ID_GAP = 100_000_000
@@ -56,7 +56,8 @@ export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): Metada
       isr: [],
       removingReplicas: [],
       addingReplicas: [],
-      // With min.insync.replicas=1, list only one eligible leader, because it can commit without the others.
+      // With min.insync.replicas=1, the first leader can commit new records alone. The other replicas would lack those
+      // records, so they must not be listed as eligible leaders.
       elr: minInsyncReplicas > 1 ? replicas : replicas.slice(0, 1),
       lastKnownElr: [],
       leader: NO_LEADER,

@@ -2,7 +2,6 @@ import { entryOf } from '../../../base/lists.js'
 import type { ConfigMap } from '../../../config/layers.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 
-/** The contents of one partition after a restore. */
 export interface RestoredPartition {
   readonly startOffset: number
   readonly endOffset: number

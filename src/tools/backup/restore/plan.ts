@@ -37,9 +37,9 @@ import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '
 export interface PlanChoices {
   /** All brokers of the new cluster. */
   readonly brokers: readonly RestoredBroker[]
-  /** An extra seed for topic ids only, so that the cluster id and replica placement still match a dry run. */
+  /** A name that is unique to this restore. It seeds the new ids and the placement of replicas. */
   readonly label: string
-  /** An extra seed for topic ids. It leaves the cluster id and replica placement the same as in a dry run. */
+  /** An extra seed for topic ids only, so that the cluster id and replica placement still match a dry run. */
   readonly salt?: string
   /** The new cluster id. The default is a hash of the plan, so nodes with different plans refuse each other. */
   readonly clusterId?: string | undefined
@@ -63,7 +63,8 @@ export function planRestore(source: Source, node: BrokerConfig, choices: PlanCho
     )
   }
   const [broker, notes] = restoreDefaults(manifest, node)
-  // Plan once with a fixed seed, and hash that draft to get the seed for the real ids.
+  // The new ids are derived from a hash of the plan, but the plan itself contains ids. So first build a draft with
+  // fixed placeholder ids, and hash that.
   const draft = planContents(source, broker, choices, seededRandom(''))
   const seed = hashAll([
     [manifest.id, timeMs, choices.label, choices.clusterId, controllerAddresses(node)],

@@ -39,7 +39,7 @@ export async function readSource(
   let topics = selected(whole.topics, choices, schemaTopic)
   const timeMs = Math.min(choices.atMs ?? Infinity, whole.timeMs)
   if (timeMs < whole.timeMs) {
-    // Never cut the schemas, because a record may have an older timestamp than its schema.
+    // Restore the schemas topic in full. A record from before the restore time may use a schema with a later timestamp.
     const others = topics.filter(({ name }) => name !== schemaTopic)
     const cut = await cutAt(timeMs, others, readBatches(store, { ...whole, topics: others }, signal))
     topics = [...cut, ...topics.filter(({ name }) => name === schemaTopic)]

@@ -55,7 +55,8 @@ async function listResources(client: Client, report: BackupReport): Promise<List
     )
     const named = (type: number) =>
       configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
-    // A version 0 response omits groups. We recognize it by its lack of brokers, and report the groups as unknown.
+    // Version 0 of this API lists only client metrics subscriptions. So if the response has no brokers, it says nothing
+    // about groups either.
     return {
       groups: named(BROKER).length > 0 ? named(GROUP) : null,
       subscriptions: named(CLIENT_METRICS),

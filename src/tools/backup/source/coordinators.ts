@@ -30,8 +30,7 @@ export class Coordinators {
     if (this.#doubtful.length === 0) return
     const client = this.#client
     const { brokers } = await client.metadata([])
-    // Ask for all open transactions, and for the state of each producer whose transaction boundary the previous
-    // snapshot attempt could not prove.
+    // Ask for the state of each producer whose transaction the backup might split, and for all open transactions.
     const requests = [
       { stateFilters: [], producerIdFilters: this.#doubtful },
       { stateFilters: OPEN_STATES, producerIdFilters: [] },

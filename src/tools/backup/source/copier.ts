@@ -184,7 +184,8 @@ export class Copier {
           if (log.isDone || !partitions.isUsable(log)) queue.delete(log)
         } catch (reason) {
           queue.delete(log)
-          // If the broker reports no leader epochs, any error may mean a new leader, so verify the log again.
+          // Without leader epochs we cannot detect a leader change, which may have truncated the log. So after any
+          // error, check again that the log still matches our copy.
           log.needsCheck ||= log.leaderEpoch < 0
           fail(log, reason instanceof InvalidRecordError ? new Failure(`${log.name}: ${reason.message}`) : reason)
         }
@@ -261,7 +262,8 @@ export class Copier {
     const end = (await partitions.offsets([log], LATEST)).get(log)
     if (end === undefined) return
     if (end < log.target || log.leaderEpoch !== leaderEpoch) return this.#copyAnew(log, 'diverged')
-    // The offset is within the log's range, so its segment must be missing from tiered storage.
+    // The fetch was out of range, yet the offset lies between the log's start and end. So its segment must be missing
+    // from tiered storage.
     throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, log.name)
   }
 }

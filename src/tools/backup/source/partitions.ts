@@ -14,7 +14,10 @@ import type { BackupReport } from './report.js'
 import { isSelected, OFFSETS_TOPIC, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
-/** A compacted partition is recopied once its saved bytes exceed `2 * firstBytes + GROWTH_BYTES_MIN`. */
+/**
+ * The backup of a compacted partition accumulates overwritten values. So we copy the partition from scratch once its
+ * saved size exceeds twice that of its first backup, plus this margin.
+ */
 const GROWTH_BYTES_MIN = 256 * 1024
 
 export interface SourceTopic extends SavedOptions {
@@ -260,8 +263,8 @@ export class Partitions {
         copy.lifetime = lifetimeOf(current)
         copy.holes.limitTombstones(tombstoneMsOf(previous ?? current))
         copy.needsCheck = this.#mark === 'missing'
-        // Suspect a cluster rollback unless we found the base backup's mark. If the mark's state is unknown, exempt
-        // first copies, because interrupted runs never write a mark.
+        // Each completed backup commits group offsets (its "mark"). If they are gone, the cluster may have been rolled
+        // back. If we cannot check, assume the same, except for a partition that no backup has copied completely yet.
         copy.mayBeRolledBack = this.#mark === 'missing' || (this.#mark === 'unknown' && !copy.isFirstCopy)
         return copy
       })

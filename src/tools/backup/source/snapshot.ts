@@ -30,8 +30,8 @@ import { BackupReport } from './report.js'
 import { restartRepaired } from './unreadable.js'
 
 /**
- * How many high-watermark samples each successive attempt takes. Fast producers need many samples in quick succession.
- * Delayed markers need time, so the last attempts pause before every second sample.
+ * The sampling schedules for the high watermarks. If an attempt cannot prove where transactions end, the next attempt
+ * uses the next row. More samples separate the transactions of fast producers. The pauses let delayed markers arrive.
  */
 const SERIES = [
   { samples: 2, pauseMs: 0 },
@@ -100,7 +100,7 @@ export class SourceSnapshotter {
       }
       if (isLast) throw new Failure(`topics were created, deleted or truncated during each of ${count} attempts`)
       if (wantsMore) level++
-      // If compaction still outruns us after the first attempt, copy the affected topics first from now on.
+      // If compaction again removed records before we could copy them, copy those topics first in later attempts.
       if (count > 1) for (const log of partitions.logs) if (log.holes.areNew) this.#copier.markVolatile(log)
     }
   }
@@ -140,7 +140,8 @@ export class SourceSnapshotter {
     for (const sentence of losses) report.problem(sentence)
     reportCut(cut, coordinators, report)
     const hasExactOffsets = hasAllCommits && cut.isCausal
-    // Accept a new partition only if it has no transactions, because one sample is too few to keep them whole.
+    // A partition created during this attempt has only one high-watermark sample, too few to find transaction
+    // boundaries. So the attempt is valid only if that partition has no transactions.
     const fitsIn = (log: LogCopy) => log.sampleCount > 0 && log.isDone && !log.hasCommits && log.parts.length === 0
     return {
       snapshot: { ...found, timeMs, topics: partitions.topics, cut, groups, hasExactOffsets },
@@ -154,7 +155,8 @@ export class SourceSnapshotter {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
-    // Load zstd for the offsets topic. Ignore a failure, which at worst marks the saved offsets as inexact.
+    // `__consumer_offsets` may have zstd batches. If zstd cannot be loaded, carry on: at worst, the backup reports that
+    // its group offsets may not match its transactions exactly.
     await loadCompression('zstd').catch(() => {})
     const stable = await partitions.offsets(logs, LATEST, true)
     let count = 0

@@ -17,7 +17,8 @@ const FETCHES_MAX = 3
 
 /** Searches for the next readable offset of an unavailable partition, and resumes its copy there. */
 export async function skipUnreadable(partitions: Partitions, log: LogCopy): Promise<void> {
-  // Never skip in a compacted log or an open transaction, where a tombstone or a marker could be lost.
+  // Do not skip records of a compacted topic, or while a transaction is open. The skipped range could hold a tombstone
+  // or the transaction's marker.
   const isSafe = !log.isCompacted && log.parts.every(({ marker }) => marker !== null)
   if (!isSafe || !log.isFirstCopy || log.fetchOffset < log.offset) return
   // Do not search on an unreachable broker, where each fetch would take a whole timeout.
