@@ -7,11 +7,11 @@ import { CompiledScripts } from './cli/compiled-scripts.js'
 const UNFINISHED = 13
 
 /**
- * The size of libuv's thread pool: enough for a busy log directory plus name lookups, crypto and zlib. More threads
- * would slow the start. If a stalled directory blocks the pool, worker threads take over.
+ * The size of libuv's thread pool: enough for a busy log directory plus DNS lookups, crypto and zlib. More threads
+ * would slow down startup. If a hung disk blocks the pool, file I/O moves to worker threads.
  */
 const POOL_THREADS = '16'
-/** The commands that get the larger pool. Backups and restores use it to write files while others are synced. */
+/** The commands that use POOL_THREADS. Backup and restore need them to write some files while syncing others. */
 const POOL_COMMANDS = ['start', 'docker-start', 'backup', 'restore']
 
 /** Runs the command. There is no top-level `await`, because the bundle is CommonJS, which starts faster. */

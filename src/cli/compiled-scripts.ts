@@ -39,9 +39,9 @@ export class CompiledScripts {
   readonly #modules = new Map<string, { exports: Exports }>()
 
   /**
-   * `shownFolder` is the folder that stack traces show. Node.js 20 reads it from the bytecode, so the build passes a
-   * neutral name. `onCompiled` receives each script before it runs. This class keeps no reference to a script, so that
-   * the bytecode can be freed.
+   * `shownFolder` is the folder that stack traces show. Node.js 20 stores it in the bytecode, so the build passes a
+   * placeholder instead of its own path. `onCompiled` receives each script before it runs. This class keeps no
+   * reference to a script, so that the bytecode can be freed.
    */
   constructor(folder: string, shownFolder = folder, onCompiled: (script: CompiledScript) => void = () => {}) {
     this.#folder = folder
@@ -73,7 +73,7 @@ export class CompiledScripts {
     const id = file.toString('latin1', ID_PREFIX.length, ID_PREFIX.length + ID_LENGTH)
     const cachePath = path.replace(/cjs$/, `${id}.cache`)
     const cachedData = existsSync(cachePath) ? readFileSync(cachePath) : undefined
-    // Scripts have only ASCII characters. Join them as bytes: joined strings would be copied into the heap of V8.
+    // Concatenate bytes rather than strings, which V8 would copy into its heap. Scripts are ASCII, so latin1 is safe.
     const code = Buffer.concat([OPENING, file, CLOSING]).toString('latin1')
     const filename = join(this.#shownFolder, name)
     const script = new vm.Script(code, { filename, ...(cachedData === undefined ? {} : { cachedData }) })

@@ -38,7 +38,7 @@ export function repeated<T>(parse: (text: string) => T): (text: string, previous
   return (text, previous = []) => [...previous, parse(text)]
 }
 
-/** Like `repeated`, and commas separate values, too. */
+/** Like `repeated`, but each occurrence of the flag may also hold several comma-separated values. */
 export function listed<T>(parse: (text: string) => T): (text: string, previous?: T[]) => T[] {
   return (text, previous = []) => [...previous, ...text.split(',').map(part => parse(part.trim()))]
 }

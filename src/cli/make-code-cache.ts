@@ -6,7 +6,7 @@ import { type CompiledScript, CompiledScripts } from './compiled-scripts.js'
 // compiled. The cache only shortens starts. If no broker can run, as in a sandbox without network, the build continues
 // without it.
 
-/** Timeout of the broker's start, ms. Usually it takes less than a second. */
+/** The timeout for starting the broker, which usually takes less than a second. */
 const READY_MS_MAX = 60_000
 
 const folder = resolve(process.argv[2]!)
@@ -53,7 +53,7 @@ async function runEmbedded(scripts: CompiledScripts): Promise<void> {
   }
 }
 
-/** Writes the bytecode of all scripts, or of none. */
+/** Writes each script's bytecode file. If one write fails, it removes all the files that it has written. */
 function keep(scripts: readonly CompiledScript[]): void {
   const written: string[] = []
   try {

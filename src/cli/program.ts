@@ -39,7 +39,7 @@ function pairs(option: string, example: string): (text: string, previous: Pairs)
   }
 }
 
-/** How long a command that has ended waits for its last calls to the folder of an object store. */
+/** How long a finished command waits for pending file I/O on a folder-based object store. */
 const HUNG_FOLDER_MS = 3000
 const TIERED_STORAGE = 'folder or s3:// URL for the old records of tiered topics (docs/operate/tiered-storage.md)'
 
@@ -87,7 +87,7 @@ const profile = () => new Option('--profile <profile>', 'a cluster of `ottla pro
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
 
-/** The program without the commands of admin/. */
+/** Defines the command line, except for the admin commands, which are loaded on demand. */
 export function createProgram(around: ProgramContext): { program: Command; cluster: Command } {
   const program = new Command('ottla')
     .description('A broker compatible with Apache Kafka: same protocol, same files')
@@ -115,13 +115,13 @@ export async function run(args: readonly string[], around: ProgramContext): Prom
     const { addAdminCommands } = await import('./admin/commands.js')
     addAdminCommands(program, cluster, process)
   }
-  // `schemas get orders-value --version 2` must not print the version of Ottla and succeed.
+  // Leave --version to the subcommand. Otherwise `schemas get orders-value --version 2` would print Ottla's version.
   if (args[0] === 'schemas') program.enablePositionalOptions()
   await program.parseAsync(args, { from: 'user' })
   if (hasFolderCalls()) setTimeout(endDespiteHungFolder, HUNG_FOLDER_MS).unref()
 }
 
-/** Kills the process if a call to a folder store still hangs. Even `process.exit` would wait for that call. */
+/** Kills the process if file I/O on a folder-based object store still hangs. `process.exit` would hang too. */
 function endDespiteHungFolder(): void {
   if (!hasFolderCalls()) return
   process.stderr.write('ottla: the folder of the object store does not answer, so the process kills itself\n')

@@ -50,7 +50,7 @@ export interface AlterTarget {
   readonly scope: OptionScope
   /** The name in the request: a topic, group, subscription or node id; empty for the whole cluster. */
   readonly resourceName: string
-  /** The error for an illegal topic name; null or absent for a legal one and for other resources. */
+  /** Why `resourceName` is not a legal topic name. Unset if it is legal, or if the resource is not a topic. */
   readonly topicNameProblem?: string | null
   /** The current dynamic options of the resource in the metadata log. */
   readonly current: ConfigMap
@@ -75,12 +75,11 @@ const RESOURCE_SCOPES: Readonly<Record<number, OptionScope>> = {
   32: 'group',
 }
 
-/** The scope of a resource type, or null. Loggers (8) have no options here. */
+/** Maps a config resource type code to its option scope. Returns null for other codes, such as BROKER_LOGGER. */
 export function scopeOfResourceType(resourceType: number): OptionScope | null {
   return RESOURCE_SCOPES[resourceType] ?? null
 }
 
-/** The error for a resource type without a scope. */
 export function unknownResourceType(resourceType: number): AlterError {
   return invalidRequest(`Unknown resource type ${resourceType}`)
 }
@@ -99,7 +98,7 @@ function refused(error: AlterError): Altered {
 
 /** IncrementalAlterConfigs of one resource. The caller checks afterwards whether a topic exists. */
 export function alterIncrementally(target: AlterTarget, operations: readonly ConfigOperation[]): Altered {
-  // As in Kafka, a wrong broker id is reported before invalid operations, other wrong names after them.
+  // Report errors in Kafka's order: a wrong broker id, then invalid operations, then any other bad resource name.
   const malformed = entriesProblem(operations) ?? brokerProblem(target)
   if (malformed !== null) return refused(malformed)
   const applied = applyIncremental(target.scope, target.current, operations)
@@ -109,7 +108,7 @@ export function alterIncrementally(target: AlterTarget, operations: readonly Con
   return checked(target, applied.config, applied.changes)
 }
 
-/** AlterConfigs of one resource: the given options replace all current ones. */
+/** Applies AlterConfigs to one resource: the given options replace all current ones. */
 export function alterLegacy(target: AlterTarget, given: readonly NamedValue[]): Altered {
   const malformed = entriesProblem(given) ?? brokerProblem(target) ?? nameProblem(target)
   if (malformed !== null) return refused(malformed)
@@ -124,7 +123,7 @@ export function alterLegacy(target: AlterTarget, given: readonly NamedValue[]): 
   return checked(target, config, changes)
 }
 
-/** The options of a new topic. If a name occurs twice, the last value wins. */
+/** Validates the options given for a new topic. If a name occurs twice, the last value wins. */
 export function configsOfNewTopic(broker: BrokerConfig, given: readonly NamedValue[]): Altered {
   const missing = given.filter(({ value }) => value === null).map(({ name }) => name)
   if (missing.length > 0) {
@@ -277,7 +276,7 @@ function minIsrProblem(target: AlterTarget, changes: readonly NamedValue[]): str
   return change.value === null ? `Cluster-level ${MIN_ISR} cannot be removed while ELR is enabled.` : null
 }
 
-/** Drops current dynamic options that this broker cannot use, so that they do not prevent other changes. */
+/** Drops already stored options that this broker ignores as invalid, so that they do not block unrelated changes. */
 function withoutStale(
   target: AlterTarget,
   config: ConfigMap,

@@ -36,7 +36,7 @@ export function parseTerms(text: string, units: Units): Term[] | null {
   return length > 0 && length === text.length ? terms : null
 }
 
-/** Whether `billionthsOf` can convert the term: it may have up to 20 digits before the point, and 9 after it. */
+/** Whether `billionthsOf` can convert this amount: at most 20 digits before the decimal point and 9 after it. */
 export function isExact({ amount }: Term): boolean {
   return /^\d{1,20}(\.\d{1,9})?$/.test(amount)
 }
@@ -47,7 +47,7 @@ export function billionthsOf({ amount, unitSize }: Term): bigint {
   return BigInt(whole + fraction.padEnd(9, '0')) * BigInt(unitSize)
 }
 
-/** Says how to write a duration that may be meant in months or years, such as 6mo or 6m. Null for any other text. */
+/** For a duration that may mean months or years, such as 6mo or 6m, returns advice to use days. Otherwise null. */
 export function calendarAdvice(text: string): string | null {
   const terms = parseTerms(text.trim().replace(/(?<=[\d ])m$/, 'M'), CALENDAR_DAYS)
   if (terms === null || !terms.every(isExact)) return null

@@ -59,7 +59,7 @@ function typesProblem(proposed: ConfigMap): string | null {
     const option = brokerOptionOf(name)
     if (option === null) continue
     if (option.rule?.rule === 'list') {
-      // Refuse duplicate list entries here, although properties files and topic options allow them.
+      // A dynamic broker option must not have duplicate list entries, unlike static options and topic options.
       const entries = splitList(trimText(text))
       if (new Set(entries).size < entries.length) return `Configuration '${base(name)}' values must not be duplicated.`
     }

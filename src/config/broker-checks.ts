@@ -30,7 +30,7 @@ function require(values: BrokerValues, option: BrokerOptionName, message: string
   return requirement(option, optionText(values, option), message)
 }
 
-/** An option and the options that bound it; null if there is no such bound. */
+/** An option, followed by the options that hold its minimum and maximum. Null means that there is no limit. */
 type Bounds = readonly [option: BrokerOptionName, min: BrokerOptionName | null, max: BrokerOptionName | null]
 
 const GROUP_BOUNDS: readonly Bounds[] = [

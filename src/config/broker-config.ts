@@ -24,7 +24,7 @@ export interface NodeConfig {
   readonly controllerListeners: readonly Endpoint[]
   /** The addresses in Metadata responses. Port 0 means the port that the listener with the same name received. */
   readonly advertisedListeners: readonly Endpoint[]
-  /** The addresses that a controller registers. */
+  /** The addresses at which other nodes can reach this controller, as published in its registration. */
   readonly advertisedControllerListeners: readonly Endpoint[]
   /** The security protocol of each listener name, including listeners that only other nodes have. */
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>
@@ -140,8 +140,8 @@ export class BrokerConfig {
   }
 
   /**
-   * The configuration with new dynamic options. Invalid options are ignored. An option that contradicts the others
-   * keeps its current value, and all others take effect.
+   * Returns a copy with new dynamic options. Invalid options are ignored. If a new value conflicts with other options,
+   * that option keeps its current value, while the remaining changes still take effect.
    */
   withDynamic(clusterConfig: ConfigMap, brokerConfig: ConfigMap): AppliedConfig {
     const cluster = usableLayer(clusterConfig, false)
@@ -188,8 +188,8 @@ interface LayerChange {
 }
 
 /**
- * Resets the options in `layer` to their `current` values, and returns the changes that it undid. Options of single
- * listeners keep their new values, because they cannot contradict other options.
+ * Resets the options in `layer` to their values in `current`, and returns the changes that it undid. Per-listener and
+ * unknown options keep their new values, because they cannot conflict with other options.
  */
 function undoChanges(layer: Map<string, string>, current: ConfigMap): readonly LayerChange[] {
   const changes = [...new Set([...layer.keys(), ...current.keys()])]

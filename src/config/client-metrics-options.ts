@@ -1,6 +1,5 @@
 import { ANY_LIST, int, list } from './option.js'
 
-/** Every option of a client metrics subscription. */
 export const clientMetricsOptions = {
   metrics: list('', 'Prefixes of the client metrics to collect; * means all.', {
     rule: ANY_LIST,

@@ -22,7 +22,7 @@ function distanceOf(wanted: string, candidate: string): number {
   return isPart ? Math.min(edits, MISSING_PART_DISTANCE) : edits
 }
 
-/** How many characters must be inserted, deleted or replaced to make one text of the other (Levenshtein). */
+/** Returns the Levenshtein distance: the number of single-character edits that turn one text into the other. */
 function editDistance(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, index) => index)
   for (let i = 1; i <= one.length; i++) {

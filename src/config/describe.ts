@@ -19,7 +19,7 @@ export const CONFIG_SOURCES = {
   group: 8,
 } as const
 
-/** A place where a value is set, with the name that it has there. */
+/** One source of an option's value, such as the broker's `log.retention.ms` for a topic's `retention.ms`. */
 export interface DescribedSynonym {
   readonly name: string
   /** Null for secrets. */
@@ -30,13 +30,13 @@ export interface DescribedSynonym {
 /** One option of a resource, in the shape of DescribeConfigsResponse. */
 export interface DescribedConfig {
   readonly name: string
-  /** Null: no value, or a secret. */
+  /** The value; null if the option is unset or secret. */
   readonly value: string | null
   readonly readOnly: boolean
   readonly configSource: number
   readonly isSensitive: boolean
   readonly synonyms: readonly DescribedSynonym[]
-  /** 0 for an unknown option. */
+  /** The ConfigType code; 0 for an unknown option. */
   readonly configType: number
   readonly documentation: string | null
 }
@@ -95,12 +95,11 @@ function shownNames(scope: OptionScope): readonly string[] {
   return inHashOrder(names.map(([name]) => name))
 }
 
-/** Returns the set options that are not always shown, such as unknown ones, in the order of Kafka's hash table. */
+/** Returns the configured names that are not in `shown`, such as unknown options, in the order that Kafka uses. */
 function extraNames(set: Iterable<string>, shown: ReadonlySet<string>): readonly string[] {
   return inHashOrder([...set]).filter(name => !shown.has(name))
 }
 
-/** Keeps the requested options. */
 function withKeys(entries: readonly DescribedConfig[], question: DescribeQuestion): readonly DescribedConfig[] {
   if (question.keys === null || question.keys.length === 0) return entries
   const keys = new Set(question.keys)
@@ -122,8 +121,8 @@ function requested(entries: readonly DescribedConfig[], question: DescribeQuesti
 }
 
 /**
- * Returns the synonyms that DescribeConfigs reports for a broker option: every layer and name that sets it, highest
- * precedence first. As in Kafka, the list begins with the first entry that has exactly this name.
+ * Returns the synonyms that DescribeConfigs reports for a broker option: its dynamic, static and default values under
+ * any of its names, highest precedence first. As in Kafka, entries before the first one called `name` are dropped.
  */
 function brokerMentions(broker: BrokerConfig, name: string, secret: boolean): readonly DescribedSynonym[] {
   const names = brokerSynonyms(name)
@@ -312,8 +311,8 @@ export interface CreatedTopicConfig {
 }
 
 /**
- * The options of a new topic for the response to CreateTopics, sorted by name. Values have the notation in which they
- * were set; hours and minutes are converted to ms.
+ * Lists a new topic's options for the CreateTopics response, sorted by name. Values appear exactly as they were set,
+ * except that hours and minutes are converted to ms.
  */
 export function describeCreatedTopic(broker: BrokerConfig, overrides: ConfigMap): readonly CreatedTopicConfig[] {
   const created: CreatedTopicConfig[] = []
@@ -356,7 +355,7 @@ interface CachedDescription {
 
 const memory = new WeakMap<BrokerConfig, Map<string, CachedDescription>>()
 
-/** Caches descriptions for each BrokerConfig, which is immutable, and for each combination of requested fields. */
+/** Calls `describe`, and caches the result per BrokerConfig (which is immutable) and set of requested fields. */
 function describeCached(
   broker: BrokerConfig,
   what: 'broker' | 'topic',

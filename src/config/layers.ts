@@ -13,15 +13,15 @@ export type ConfigMap = ReadonlyMap<string, string>
 export const EMPTY_CONFIG: ConfigMap = new Map()
 
 /**
- * Combines layers of broker options, the weakest first. A value replaces its synonyms in lower layers: a dynamic
- * log.retention.ms overrides a static log.retention.hours, and vice versa.
+ * Merges layers of broker options; later layers win. A value also replaces its synonyms in earlier layers. For example,
+ * a dynamic log.retention.ms overrides a static log.retention.hours.
  */
 export function overlay(...layers: readonly ConfigMap[]): ConfigMap {
   const [first = EMPTY_CONFIG, ...rest] = layers
   const result = new Map(first)
   for (const layer of rest) {
     for (const [name, value] of layer) {
-      // Remove the synonyms of the option, unless it is for one listener: other listeners still need the general value.
+      // Remove the option's synonyms. Skip that for a per-listener option: other listeners need the general value.
       if (listenerBaseName(name) === null) for (const synonym of brokerSynonyms(name)) result.delete(synonym)
       result.set(name, value)
     }
@@ -69,8 +69,8 @@ export interface UsableLayer {
 }
 
 /**
- * Removes invalid options from a dynamic layer, as Kafka does. The metadata log may contain values of other versions
- * with other rules.
+ * Removes invalid entries from the cluster's or a broker's dynamic options, as Kafka does. The metadata log may contain
+ * values that another software version accepted under different rules.
  */
 export function usableLayer(config: ConfigMap, perBroker: boolean): UsableLayer {
   if (config.size === 0) return { config, ignored: [] }

@@ -58,8 +58,8 @@ export interface ListenerMapSource {
 }
 
 /**
- * The security protocol of each listener name. If the map is not set, controller listeners use PLAINTEXT, unless a
- * listener needs TLS or SASL. Then the map must contain the controller listeners.
+ * Parses `listener.security.protocol.map`. If the user has not set it and no listener uses TLS or SASL, controller
+ * listeners default to PLAINTEXT. Otherwise they must be listed in the map.
  */
 export function readSecurityProtocolMap(source: ListenerMapSource): Read<ReadonlyMap<string, SecurityProtocol>> {
   const option = 'listener.security.protocol.map'
@@ -137,7 +137,7 @@ function endpointConflict(
         `address, listeners: ${shown}, port: ${port}`
       )
     }
-    // An IPv4 and an IPv6 address may share a port. As in Kafka, so may an address and a name.
+    // An IPv4 and an IPv6 listener may share a port. Like Kafka, also allow an IP address together with a host name.
     if (
       versions.filter(version => version !== null).length === 2 &&
       (sharing.length > 2 || versions[0] === versions[1])

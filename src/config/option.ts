@@ -36,7 +36,7 @@ export interface Option<T extends TypedValue> {
   readonly rule: OptionRule | null
   readonly importance: Importance
   readonly mode: DynamicMode
-  /** For tests and experts. DescribeConfigs shows the option only if it is set. */
+  /** Whether the option is meant only for tests and experts. DescribeConfigs hides it unless it is set. */
   readonly internal: boolean
   /** The option can be set dynamically, but not in a properties file. */
   readonly dynamicOnly: boolean
@@ -45,7 +45,7 @@ export interface Option<T extends TypedValue> {
    * first. For a topic or group option: the broker option that supplies its default. May be empty.
    */
   readonly synonyms: readonly string[]
-  /** Whether the option is effective in this broker. For 'partly', `note` says how far. */
+  /** Whether Ottla acts on the option. If it is only 'partly' supported, `note` describes the limits. */
   readonly effective: boolean | 'partly'
   readonly note: string | null
   /** One sentence for the reference page and for DescribeConfigs. */
@@ -59,7 +59,6 @@ export type AnyOption = Option<TypedValue>
 /** The type of the parsed value of an option. */
 export type ValueOfOption<O> = O extends Option<infer T> ? T : never
 
-/** A table of options by name. */
 export interface OptionTable {
   readonly [name: string]: AnyOption
 }
@@ -117,7 +116,7 @@ function defaultText(type: OptionType, value: string | number | boolean): string
   return type === 'DOUBLE' ? formatDouble(value) : longText(value)
 }
 
-/** Returns the function that declares options of one type, whose defaults have the type `Given`. */
+/** Creates a helper such as `int` or `list`, which declares options. `Given` is the type of their defaults. */
 function declarer<Given extends string | number | boolean, Parsed extends TypedValue = Given>(type: OptionType) {
   return <D extends Default<Given>>(byDefault: D, doc: string, details: Details): Option<Value<D, Parsed>> =>
     option(type, byDefault, doc, details)

@@ -57,7 +57,6 @@ export const brokerOptions = {
 
 type BrokerOptions = typeof brokerOptions
 
-/** The name of a broker option. */
 export type BrokerOptionName = keyof BrokerOptions
 
 /** The parsed values of all broker options by name. */
@@ -78,7 +77,6 @@ export function optionsOf(scope: OptionScope): OptionTable {
   return TABLES[scope]
 }
 
-/** The option with that name, or null. */
 export function findOption(scope: OptionScope, name: string): AnyOption | null {
   const table = TABLES[scope]
   return Object.hasOwn(table, name) ? (table[name] as AnyOption) : null
@@ -115,7 +113,7 @@ export function brokerSynonyms(name: string): readonly string[] {
   return [name, MECHANISM_OPTIONS.find(option => base.endsWith(option)) ?? base]
 }
 
-/** The definition of a broker option. A listener option has the definition of the broker's option. */
+/** Looks up a broker option's definition. `listener.name.<listener>.<option>` has the definition of `<option>`. */
 export function brokerOptionOf(name: string): AnyOption | null {
   const exact = findOption('broker', name)
   if (exact !== null) return exact
@@ -123,7 +121,7 @@ export function brokerOptionOf(name: string): AnyOption | null {
     const option = findOption('broker', synonym)
     if (option !== null) return option
   }
-  // Also strip a mechanism from the name, as in listener.name.x.plain.sasl.*: any SASL option may have one.
+  // Any SASL option may also have a mechanism prefix, such as "plain." in listener.name.x.plain.sasl.*. Strip it.
   const ofMechanism = /^[^.]+\.(sasl\..*)$/.exec(listenerBaseName(name) ?? '')
   return ofMechanism === null ? null : findOption('broker', ofMechanism[1]!)
 }

@@ -4,7 +4,7 @@ export interface Problem {
   readonly option: string
   /** Its value as it was set; null if it was not set. Passwords are hidden. */
   readonly value: string | null
-  /** The reason, with Kafka's message if it has one. */
+  /** What is wrong, in Kafka's wording where Kafka has the same check. */
   readonly message: string
   /** For the kind 'requirement', the message to clients begins with "requirement failed", as in Kafka. */
   readonly kind: 'plain' | 'requirement'

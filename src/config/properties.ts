@@ -2,7 +2,7 @@
 export type PropertiesFile =
   | {
       readonly ok: true
-      /** If a name occurs twice, the last value wins. */
+      /** The values by name. If a name occurs twice, the last value wins. */
       readonly properties: ReadonlyMap<string, string>
       /** The number of the line, from 1, on which each property begins. */
       readonly lines: ReadonlyMap<string, number>
@@ -15,7 +15,7 @@ export type PropertiesFile =
       readonly problems: readonly string[]
     }
 
-/** A line with its continuation lines, and the number of the first one. */
+/** A line joined with its continuation lines, and the line number at which it starts. */
 interface LogicalLine {
   readonly text: string
   readonly line: number

@@ -60,7 +60,7 @@ export function resolveVariables(
   return { config: new Map([...given].map(([option, text]) => [option, resolved(option, text)])), problems }
 }
 
-/** The first of `options` whose value has a variable of a provider in `staticConfig`. */
+/** Finds an option whose value refers to one of the configured `config.providers`, as in ${file:...}. */
 export function optionWithVariable(options: ConfigMap, staticConfig: ConfigMap): string | undefined {
   const names = providerNames(staticConfig)
   return [...options].find(([, text]) => names.some(name => text.includes(`\${${name}:`)))?.[0]
@@ -72,7 +72,7 @@ function providerNames(config: ConfigMap): readonly string[] {
 
 function fromProperties(lookup: Lookup): string | undefined {
   const file = parseProperties(readAllowed(lookup.path, lookup), lookup.path)
-  // The error leaves out the problems of the file, because they could quote a secret.
+  // Leave the parse errors out of the message, because they could quote a secret.
   if (!file.ok) throw new Error(`${lookup.path} is not a properties file`)
   return file.properties.get(lookup.key)
 }

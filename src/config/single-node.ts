@@ -18,7 +18,7 @@ const PROTOCOL_MAP = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,
 export interface NodeOptions {
   /** The options that the user has set. */
   readonly properties: ConfigMap
-  /** The defaults of the other options. */
+  /** The defaults for the options that the user has not set. */
   readonly profile: Options
 }
 
@@ -94,7 +94,7 @@ function protocolMapOf(endpoints: readonly Endpoint[]): string {
   return [...new Set(names)].map(name => `${name}:PLAINTEXT,`).join('') + PROTOCOL_MAP
 }
 
-/** The endpoint as clients on this machine reach it. */
+/** Replaces a wildcard host such as 0.0.0.0 with localhost, so that local clients can connect to it. */
 function reachable(endpoint: Endpoint): Endpoint {
   return EVERY_INTERFACE.includes(endpoint.host) ? { ...endpoint, host: 'localhost' } : endpoint
 }

@@ -8,9 +8,8 @@ export interface SystemProperties {
 }
 
 /**
- * The variables that hold options of Kafka's Java process, with the function that splits each into words. A later
- * variable overrides an earlier one. Java itself reads the first two and the last. Kafka's scripts put the others on
- * the command line, in this order.
+ * Maps each environment variable with JVM options to the function that splits it into words. Later variables override
+ * earlier ones. The JVM itself reads the `wordsOfJava` ones; Kafka's start scripts pass the rest as arguments.
  */
 const VARIABLES = {
   JAVA_TOOL_OPTIONS: wordsOfJava,
@@ -27,7 +26,7 @@ const VARIABLES = {
 
 export const JAVA_VARIABLES: readonly string[] = Object.keys(VARIABLES)
 
-/** The system properties that the variables of an environment set. */
+/** Collects the Java system properties (-Dname=value) from the environment variables. */
 export function systemPropertiesOf(environment: Environment): ReadonlyMap<string, string> {
   const words = Object.entries(VARIABLES).flatMap(([variable, wordsOf]) => wordsOf(environment[variable] ?? ''))
   const matches = words.map(word => /^-D([^=]+)=?(.*)$/s.exec(word))

@@ -28,7 +28,7 @@ export interface TopicConfig extends LogConfig {
 /** The subject name strategy for validating keys and for validating values; null turns that validation off. */
 export type SchemaValidation = Readonly<Record<'key' | 'value', SubjectNameStrategy | null>>
 
-/** A value and its text in DescribeConfigs. */
+/** The default of a topic option: its parsed value, and the text that DescribeConfigs shows. */
 export interface TopicDefault {
   readonly value: TypedValue
   readonly text: string | null
@@ -84,7 +84,7 @@ function textDefault(name: TopicOptionName, text: string | null): TopicDefault {
   return parsed?.ok ? { value: parsed.value, text: parsed.text } : { value: null, text: null }
 }
 
-/** Returns the default for a duration that the broker may set in ms, minutes or hours. Its text is always in ms. */
+/** Builds a topic default from a broker duration. It is shown in ms even if it was set in minutes or hours. */
 function durationDefault(broker: BrokerConfig, serverName: string, ms: number): TopicDefault {
   const given = broker.effective.get(serverName)
   const option = brokerOptionOf(serverName)

@@ -22,7 +22,7 @@ const SIZE: Quantity = {
   allowed: 'B, KiB, MiB, GiB and TiB',
 }
 
-/** Infers an option's unit from its name, which also works for options that only Apache Kafka has. */
+/** Patterns that give an option's unit by its name. They also work for Kafka options that Ottla does not know. */
 const MEASURES: readonly (readonly [name: RegExp, quantity: Quantity, unit: string, word: string])[] = [
   [/\.(ms|millis|time\.before\.relogin)$/, TIME, 'ms', 'milliseconds'],
   [/\.(seconds|secs)$/, TIME, 's', 'seconds'],

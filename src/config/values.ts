@@ -1,7 +1,6 @@
 import { formatDouble, parseDouble, trimText } from './java-text.js'
 import { type AnyOption, LONG_MAX_TEXT, type OptionRule, type OptionType, type TypedValue } from './option.js'
 
-/** A valid value and its text. */
 export interface ParsedValue {
   readonly ok: true
   readonly value: TypedValue

@@ -26,7 +26,7 @@ const REMOVED_OPTIONS: Readonly<Record<string, string>> = {
   'metadata.log.segment.min.bytes': 'internal.metadata.log.segment.bytes replaces it',
 }
 
-/** One log line for each option that is unknown or not effective yet. */
+/** Returns a startup warning for each configured option that is unknown or that Ottla does not act on. */
 export function startWarnings(
   config: BrokerConfig,
   given: ConfigMap,

@@ -39,7 +39,7 @@ export class EmbeddedNode implements ClusterNode {
   /** Unrestricted access to this node's schema registry, if it has one. */
   registry: RegistryAccess | null = null
   #brokerPort = 0
-  /** The current broker, from the start of the node until it is told to stop. */
+  /** The starting or running broker. It becomes null as soon as the node is told to stop. */
   #broker: Broker | null = null
   #disk: KillableDisk | null = null
   #starting: NodeStart | null = null
@@ -169,7 +169,7 @@ export class EmbeddedNode implements ClusterNode {
     this.#stopped = Promise.all([this.#stopped, this.#disk!.kill()]).then(() => {})
   }
 
-  /** Aborts a start. Returns the broker that must be stopped; null if there is none. */
+  /** Aborts any start in progress and clears `#broker`. Returns that broker, if any, for the caller to stop. */
   #detachBroker(how: string): Broker | null {
     const broker = this.#broker
     this.#starting?.end(new Error(`node ${this.nodeId} was ${how} before it was ready`))
@@ -179,7 +179,7 @@ export class EmbeddedNode implements ClusterNode {
   }
 }
 
-/** The start of a node, which can be aborted. */
+/** One attempt to start a node. Calling `end` aborts the attempt. */
 class NodeStart {
   readonly ready: Promise<void>
   readonly #ended: Promise<never>

@@ -18,7 +18,7 @@ import type { ClientCertificate, EmbeddedTls, SecurityOptions } from './security
 const NODE_LISTENER = 'NODES'
 const NODE_USER = 'ottla-node'
 const CERTIFICATE_DAYS = 365
-/** Options that cannot be combined with `tls`, `users` or `acls`, because other listeners could bypass them. */
+/** Options that are refused together with `tls`, `users` or `acls`: a custom listener could bypass security. */
 const LISTENER_OPTIONS = ['listeners', 'listener.security.protocol.map', 'controller.listener.names']
 
 /** Turns the arguments `tls`, `users`, `acls` and `superUsers` into Kafka's options and metadata. */

@@ -27,7 +27,6 @@ import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './se
 import { isInTestRunner } from './test-runner.js'
 import { warn, warnOfUnknownArguments } from './warnings.js'
 
-/** The options of `startBroker`. All are optional. */
 export interface StartBrokerOptions extends SecurityOptions, ControlOptions {
   /** The port for clients on 127.0.0.1. By default any free port. */
   readonly port?: number

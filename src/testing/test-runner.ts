@@ -8,7 +8,7 @@ const GLOBAL_MARKS: readonly PropertyKey[] = [
   Symbol.for('TAP private constructor'),
 ]
 
-/** Whether this process runs tests. Environment variables cannot tell, as programs that a test starts inherit them. */
+/** Detects a test runner. It ignores environment variables, because programs started by a test inherit them. */
 export function isInTestRunner(): boolean {
   return hasNodeTest() || hasTestGlobals() || RUNNER_PROGRAM.test(process.argv[1] ?? '')
 }

@@ -101,8 +101,8 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
 }
 
 /**
- * Refuses the options for starting nodes in a subcommand. Otherwise `ottla cluster describe --port 9094` would silently
- * describe the cluster at the default address.
+ * Refuses node startup flags such as --port on an admin subcommand. Otherwise `ottla cluster describe --port 9094`
+ * would ignore the port and describe the cluster at the default address.
  */
 function refuseNodeOptions(cluster: Command, subcommand: Command): void {
   const given = cluster.options.find(option => cluster.getOptionValueSource(option.attributeName()) === 'cli')
@@ -142,8 +142,8 @@ function withOutputFlags(command: Command, host: Host, json = 'print JSON instea
 }
 
 /**
- * Makes `command` run `list` if no subcommand is given. Commander's default subcommand is not used, because it would
- * take a typo for an argument.
+ * Makes `command` run `list` if no subcommand is given. Commander's own default subcommand is not used, because it
+ * would pass a misspelled subcommand to `list` as an argument.
  */
 function listByDefault(command: Command, list: ReturnType<RunTask>): Command {
   return command

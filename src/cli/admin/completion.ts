@@ -1,4 +1,4 @@
-/** Shell completion. The scripts only pass the words to `ottla __complete`, so they work with every later version. */
+/** Shell completion. The shell scripts only call `ottla __complete`, so they need no update when Ottla changes. */
 
 import { homedir } from 'node:os'
 import { Argument, type Command, type Option } from 'commander'
@@ -75,7 +75,7 @@ export function addCompletion(program: Command, stdio: Stdio, env: Environment):
 
 interface Place {
   command: Command
-  /** The option whose value comes next. */
+  /** The flag that is still waiting for its value, if the previous word was such a flag. */
   option: Option | undefined
   argumentCount: number
   readonly values: Map<Option, string>

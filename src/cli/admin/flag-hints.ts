@@ -136,7 +136,7 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
   },
 }
 
-/** Makes a command and its subcommands append the matching hints to their usage errors. */
+/** Adds hints to the usage errors of a command and its subcommands, such as what to use for a Kafka tool's flag. */
 export function addFlagHints(command: Command, family = ''): void {
   const { outputError } = command.configureOutput()
   command.configureOutput({
@@ -151,7 +151,7 @@ export function addFlagHints(command: Command, family = ''): void {
 
 /** Returns the hints for the unknown flags, which Commander leaves in `command.args`. */
 function hintsFor(command: Command, hints: Hints): string[] {
-  // A command's own hint comes later in the table, so it overrides the hint of ANYWHERE for the same flag.
+  // If a flag has two hints, the later one wins. So a command's own hint overrides the general one in ANYWHERE.
   const byFlag = new Map(Object.entries(hints).flatMap(([flags, hint]) => flags.split(' ').map(flag => [flag, hint])))
   const flags = new Set(command.args.map(word => (word.startsWith('--') ? word.split('=')[0]! : word.slice(0, 2))))
   const lines = [...flags].filter(flag => byFlag.has(flag)).map(flag => `  ${flag}: ${byFlag.get(flag)}\n`)

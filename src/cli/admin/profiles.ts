@@ -1,4 +1,4 @@
-/** `ottla profiles`. These commands connect to nothing, and work also if the profile in use is broken. */
+/** `ottla profiles`. These commands open no connection, so they work even if the active profile is broken. */
 import { resolve } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
 import { addressText } from '../../kafka-client/address.js'
@@ -26,7 +26,10 @@ interface AddOptions {
 /** Only the values of these options are shown. Any other may be a secret. */
 const SHOWN =
   /^(bootstrap\.servers|schema\.registry\.url|client\.id|sasl\.mechanism)$|\.(protocol|location|type|file|region)$/
-/** The option names that may be shown. Any other name could be the second line of a wrapped password. */
+/**
+ * Matches the option names that are safe to print. If a password was broken across two lines, its second half parses as
+ * an option name, so unfamiliar names stay hidden.
+ */
 const OPTION_NAME = /^(ssl|sasl|security|bootstrap|client|schema|basic|bearer)(\.[a-z\d]+)+$/
 const PATH_OPTION = /(ssl|sasl)\..*\.(location|file)$/
 

@@ -7,10 +7,10 @@ export type Cell = string | number | null | readonly (string | number)[]
 /** Maps each column heading to a function that returns the column's cell for a row. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>
 
-/** The widest that a column is padded. A longer cell is printed in full, but does not widen the other rows. */
+/** The maximum column width. A longer cell is printed in full, but does not widen its column. */
 const WIDTH_MAX = 80
 
-/** The lines of a table. Numbers are aligned to the right, and '-' stands for nothing. */
+/** Formats rows as the lines of a table. Numbers are right-aligned, and an empty cell is shown as '-'. */
 export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string[] {
   const texts = Object.entries(columns).map(([heading, cellOf]) => {
     const cells = rows.map(cellOf)

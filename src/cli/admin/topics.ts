@@ -158,8 +158,8 @@ interface Forceable {
 }
 
 /**
- * Throws for internal topics. `_schemas` is recognized by its name, because the cluster protects only the topic of its
- * own schema registry. --force allows `_schemas` and the metadata topic of tiered storage.
+ * Refuses to change internal topics. `_schemas` is checked by name, because the cluster does not protect it if it
+ * belongs to an external schema registry. --force allows `_schemas` and `__remote_log_metadata`.
  */
 function expectChangeable(topics: readonly Topic[], { force }: Forceable): void {
   const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC

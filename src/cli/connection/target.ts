@@ -84,7 +84,7 @@ function chooseProfile(flags: TargetFlags, env: Environment): string | null {
   return new Profiles(env).chosen()
 }
 
-/** Returns the environment for `console` and `doctor`: an empty one if their command line names a cluster. */
+/** Returns `env`, or no variables if the flags name a cluster directly. Used by `console` and `doctor`. */
 export function withoutVariablesIfNamed(flags: TargetFlags, env: Environment): Environment {
   const isNamed = flags.profile === undefined && (flags.bootstrapServer ?? flags.commandConfig) !== undefined
   return isNamed ? {} : env

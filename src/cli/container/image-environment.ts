@@ -110,7 +110,7 @@ export function readImageOptions(
   }
 }
 
-/** Returns the variables with options for Java that are set, and warns about those that have no effect. */
+/** Collects the environment variables that hold JVM options, and warns about those that Ottla ignores. */
 function readJavaVariables(variables: Variables, warnings: string[]): Environment {
   const isSet = (name: string): boolean => variableText(variables, name) !== ''
   const given = Object.fromEntries(
@@ -200,7 +200,10 @@ function deriveListeners(variables: Variables): void {
   })
 }
 
-/** Maps each variable that names a file in SECRETS_DIRECTORY to the variable that receives its path or content. */
+/**
+ * Each key is a variable that names a file in SECRETS_DIRECTORY. The file's path (for a store) or its content (for a
+ * password) is assigned to the corresponding variable on the right.
+ */
 const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
   ['KAFKA_SSL_KEYSTORE_FILENAME', 'KAFKA_SSL_KEYSTORE_LOCATION'],
   ['KAFKA_SSL_KEY_CREDENTIALS', 'KAFKA_SSL_KEY_PASSWORD'],
@@ -279,8 +282,8 @@ function variableSource(variables: Variables): ConfigSource {
     const option = SECRET_VARIABLES.has(variable) ? null : optionOfVariable(variable)
     if (option === null) continue
     const isSecret = SECRET_OPTION.test(option)
-    // The line breaks in a secret are escaped. Otherwise the further lines of a key would be unknown options, whose
-    // names are logged.
+    // Escape the line breaks in a secret. Otherwise each further line of a PEM key would be parsed as an option name,
+    // and leak into the log in an "unknown option" warning.
     const line = parseProperties(
       `${option}=${isSecret ? value.replace(/[\r\n]+$/, '').replace(/(?<![\\\r])\r?\n/g, '\\n') : value}`,
       origin,

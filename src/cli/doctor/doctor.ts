@@ -54,7 +54,7 @@ function withCluster(
   return { ...report, findings }
 }
 
-/** Chooses the cluster to examine. An address on the command line disables the variables and the active profile. */
+/** Chooses the cluster to examine. An explicit address overrides environment variables and the active profile. */
 async function clusterOf(address: string | undefined, options: DoctorOptions) {
   const { commandConfig, profile, mskIam } = options
   if (address !== undefined && profile === undefined) return { servers: address, commandConfig }

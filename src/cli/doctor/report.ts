@@ -29,7 +29,7 @@ export function reportJson(report: DoctorReport): string {
     settings: finding.settings ?? {},
     commands: finding.commands ?? [],
   }))
-  // Escape each line, because JSON.stringify leaves some characters that terminals interpret.
+  // Escape each line, because JSON.stringify leaves some terminal control characters unescaped.
   return JSON.stringify({ ...report, findings }, null, 2)
     .split('\n')
     .map(printable)

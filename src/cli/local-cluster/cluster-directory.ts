@@ -1,4 +1,4 @@
-/** The data directory of `ottla cluster --nodes`. All functions throw messages for the user. */
+/** Manages the data directory of `ottla cluster --nodes`. Errors thrown here are worded for the user. */
 import { join } from 'node:path'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
@@ -103,7 +103,8 @@ function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: num
   const owner = readMetaProperties(disk, folder)
   if (owner !== null) expectOwner(folder, owner, { clusterId: kept.clusterId, nodeId: nodeIdOf(kept, index) })
   else if (index < kept.nodes) {
-    // Do not format the folder again: voters with empty logs could elect each other and replace the metadata.
+    // This node was formatted before, so it has lost its data. Do not format it again: voters with empty logs could
+    // elect one of themselves as leader and overwrite the cluster's metadata.
     throw new Error(
       `the data of ${folder} is missing. Mount or restore it. If it is lost and the other nodes have theirs, let ` +
         `the node copy their replicas: ottla format ${folder}.properties --cluster-id ${kept.clusterId}`,

@@ -35,13 +35,16 @@ export interface ClusterShape {
   readonly machine: number
   /** The machines whose first nodes are the voters; empty for a cluster on one machine. */
   readonly voterHosts: readonly string[]
-  /** The replication factor of new topics. */
+  /**
+   * The controller count of a single-machine cluster. It normally follows from `replicas`, so it is stored only after
+   * removing nodes has lowered `replicas`.
+   */
   readonly replicas: number
   /** The number of controllers on a single machine. It is stored once the removal of nodes has lowered `replicas`. */
   readonly controllers?: number
 }
 
-/** The number of node ids reserved for each machine. It is also the distance from client ports to controller ports. */
+/** The number of node ids reserved per machine. A node's controller port is also its client port plus this. */
 const BLOCK = 100
 export const NODES_MAX = BLOCK - 1
 export const VOTERS = 3
@@ -131,7 +134,7 @@ export function nodeIdOf({ machine }: ClusterShape, index: number): number {
   return machine * BLOCK + index + 1
 }
 
-/** Returns the number of controllers on one machine: three or one, since two tolerate no more failures than one. */
+/** Returns the controller count of a single-machine cluster: 3 or 1. Two tolerate no more failures than one. */
 export function controllersOf({ replicas, controllers }: ClusterShape): number {
   return controllers ?? (replicas === VOTERS ? VOTERS : 1)
 }

@@ -80,12 +80,13 @@ export function clusterDirectoryOf({ data, machines }: NodesFlags): string {
   if (data === '' || resolve(data ?? '').includes(',')) {
     throw usage('--data: allowed is one directory, without a comma in its path')
   }
-  // The default directory is relative, so a start from another folder would add an empty voter to the cluster.
+  // Require --data, because the default depends on the working directory. A restart from another directory would not
+  // find its data, and would rejoin the cluster as a voter with an empty log.
   if (machines !== undefined && data === undefined) throw usage('--machines needs --data')
   return resolve(data ?? 'ottla-cluster')
 }
 
-/** Returns the variables that limit each node to its share of memory. By default it would plan for all of it. */
+/** Returns environment variables that divide the memory among the nodes, so that none assumes it has all of it. */
 export function memoryVariables(nodes: number, memoryBytes: number, nodeOptions = ''): Record<string, string> {
   const totalMib = Math.floor(memoryBytes / MIB)
   const shareMib = Math.floor(totalMib / nodes)
@@ -119,8 +120,8 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, { overri
   }
   const kept = checkedStart(disk, directory, found, layout)
   const nodes = configuredNodes(directory, { ...layout, shape: kept }, override)
-  // Store the cluster id before the first folder has it, and count nodes only when they are formatted. Then the next
-  // start continues after a crash at any point.
+  // Save the cluster id before formatting any node, and the node count only after formatting all of them. With this
+  // order, the next start can finish the job after a crash at any point.
   if (kept.nodes === 0) writeNodesFile(disk, directory, kept)
   for (const { folder, properties, config } of nodes) {
     formatNewNode(config, kept.clusterId)

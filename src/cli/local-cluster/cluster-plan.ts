@@ -48,7 +48,6 @@ export class ClusterPlan {
     this.#nodes = nodes.map(node => ({ ...node, state: 'starting', address: null }))
   }
 
-  /** Whether the nodes were told to stop. */
   get isStopping(): boolean {
     return this.#isStopping
   }

@@ -31,14 +31,14 @@ const STOP_TIMEOUT_MS = 30_000
 /** The stop timeout with --nodes. It is longer, because many nodes may sync many partitions to one disk. */
 const NODES_STOP_TIMEOUT_MS = 600_000
 const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http', 'clusterId'] as const
-/** After this time the command prints which nodes it waits for, ms. */
+/** If nodes have not stopped after this long, the command prints which ones it is waiting for. */
 const STOP_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const IS_WINDOWS = process.platform === 'win32'
 /** The ANSI colours of the nodes' prefixes: cyan, yellow, magenta, green, blue. */
 const COLOURS = [36, 33, 35, 32, 34]
 
-/** The properties files of the three nodes in the package. */
+/** Returns the paths of the three default properties files that ship with Ottla. */
 function defaultFiles(folder: URL): readonly string[] {
   return [1, 2, 3].map(node => {
     const path = fileURLToPath(new URL(`broker-${node}.properties`, folder))
@@ -156,7 +156,10 @@ function signalNode(child: ChildProcess | undefined, signal: 'SIGTERM' | 'SIGKIL
   else if (child?.pid !== undefined) signalOnDeno(child.pid, signal)
 }
 
-/** Signals by process id. Deno's `child.kill` works only once, drops the last output, and misreports a clean exit. */
+/**
+ * Sends a signal with `process.kill`. Deno's `child.kill` is unsuitable: it works only once, drops the child's last
+ * output, and misreports a clean exit.
+ */
 function signalOnDeno(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal)
@@ -176,7 +179,7 @@ function startCommand({ args, env }: NodeProcess): string {
   return [...variables, ownCommand(), 'start', ...args.map(quoted)].join(' ')
 }
 
-/** The command that runs this program, which need not be installed globally. */
+/** Returns the shell command that runs Ottla: `ottla` if it was started that way, otherwise `node <path>`. */
 function ownCommand(): string {
   const path = process.argv[1]!
   return basename(path) === 'ottla' ? 'ottla' : `node ${relative(process.cwd(), path)}`

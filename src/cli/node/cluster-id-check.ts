@@ -9,9 +9,9 @@ import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-pe
 import type { Clock, Network } from '../../runtime/ports.js'
 import { printable } from '../../runtime/text.js'
 
-/** The time for connecting and for each request, ms. */
+/** The timeout for connecting and for each request. */
 const TIMEOUT_MS = 3000
-/** A controller delays its response to DescribeCluster for up to ten seconds while the quorum has no leader. */
+/** The DescribeCluster timeout. It is long because a controller without a leader delays its response up to 10 s. */
 const DESCRIBE_TIMEOUT_MS = 15_000
 const CONTROLLER_ENDPOINTS = 2
 
@@ -28,7 +28,7 @@ export interface Answers {
   readonly refusals: readonly Refusal[]
 }
 
-/** The controllers that the options name, without this node if it is a static voter. */
+/** Returns the static voters other than this node or, for a dynamic quorum, all quorum bootstrap servers. */
 export function otherControllers({ nodeId, quorumVoters, quorumBootstrapServers }: NodeConfig): readonly Address[] {
   return quorumVoters.length > 0 ? quorumVoters.filter(voter => voter.nodeId !== nodeId) : quorumBootstrapServers
 }
@@ -79,11 +79,11 @@ export async function askControllers(node: NodeConfig, question: Question): Prom
 }
 
 /**
- * Asks one controller whether it accepts the cluster id.
+ * Asks one controller whether it accepts our cluster id. Returns null if the answer is inconclusive.
  *
  * The probe is a Vote request without partitions, which every node may send and which changes nothing. A controller
- * compares the cluster id before it rejects the request as invalid. After a mismatch, DescribeCluster asks for the
- * controller's id, which needs an extra permission.
+ * checks the cluster id first, so INVALID_REQUEST means that the ids match. After a mismatch, we ask for the
+ * controller's id with DescribeCluster, which needs an extra permission.
  */
 async function ask(address: Address, question: Question): Promise<'accepts' | Refusal | null> {
   const { clusterId } = question
@@ -95,7 +95,8 @@ async function ask(address: Address, question: Question): Promise<'accepts' | Re
       const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
       const response = await peer.send(DescribeCluster, 1, request)
       const told = response.errorCode === ErrorCode.NONE ? response.clusterId : null
-      // If the ids match now, the controller was new too, and has changed its id between the two requests.
+      // The controller refused our cluster id a moment ago. If it now reports that same id, it is a new node too, and
+      // switched ids between the two requests. Treat that as no answer.
       return told === clusterId ? null : { address: peer.address, clusterId: told }
     } catch (error) {
       if (error instanceof UnsupportedVersionError) return { address: peer.address, clusterId: null }

@@ -24,8 +24,8 @@ export async function readinessProblems(config: BrokerConfig): Promise<readonly 
       return []
     }
     const { reasons } = (await json(response)) as { readonly reasons: readonly HealthReason[] }
-    // A missing controller does not make the node unhealthy. A restart would not bring the quorum back, and the next
-    // controller may start only when this one is healthy.
+    // Having no active controller does not make the node unhealthy. Restarting it would not restore the quorum, and the
+    // other controllers' containers may be waiting for this one to become healthy before they start.
     return reasons.every(({ code }) => code === 'no-controller') ? [] : reasons.map(({ message }) => message)
   } catch {
     // Ignore a failed HTTP request. The caller still checks the Kafka listener.

@@ -12,7 +12,7 @@ import { createNodeNetwork } from '../../runtime/node/network.js'
 import { loadRunningConfig } from '../container/image-config.js'
 import { complain, complainOfUsage } from '../output.js'
 
-/** Timeout of connecting and of each request, ms. */
+/** The timeout for connecting and for each request. */
 const TIMEOUT_MS = 4000
 /** All brokers since 4.0 support this version, in which an empty list requests no topics. */
 const METADATA_VERSION = 4
@@ -26,7 +26,7 @@ interface Target {
   readonly brokerId: number | null
   /** The TLS and SASL settings. Missing for a plaintext connection. */
   readonly security?: DialSecurity
-  /** The listener needs a login, but there are no credentials. It then answers only ApiVersions. */
+  /** True if the listener requires a login but we have no credentials. It then answers only ApiVersions. */
   readonly lacksLogin?: boolean
 }
 

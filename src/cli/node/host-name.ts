@@ -51,8 +51,8 @@ export async function advertisedHostName(
 }
 
 /**
- * Finds this machine's canonical name like Java's `getCanonicalHostName`: it resolves the host name, preferring IPv4,
- * and looks up the name of that address. Returns the address itself unless that name resolves back to it.
+ * Finds this machine's canonical name, like Java's `getCanonicalHostName`. Resolves the host name to an address,
+ * preferring IPv4, then does a reverse lookup. If a forward lookup does not confirm the result, returns the address.
  */
 async function canonicalName(service: NameService): Promise<string> {
   const addresses = await service.lookup(service.ownName, { all: true })

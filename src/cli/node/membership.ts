@@ -31,7 +31,7 @@ export type OtherCluster = { readonly joinId: string } | { readonly problem: str
 
 /** Gives a node the id of its cluster: formats new directories, and compares the id with that of the controllers. */
 export class ClusterMembership {
-  /** The disk that the node must use. */
+  /** The disk to run the node with. Until the cluster id is confirmed, it keeps meta.properties provisional. */
   readonly disk: Disk
   readonly #config: BrokerConfig
   readonly #choice: ClusterIdChoice
@@ -119,7 +119,8 @@ export class ClusterMembership {
   #otherCluster(answers: Answers, isRefused: boolean, found: string): OtherCluster | null {
     const isNew = this.#isNew
     const joinId = isNew && this.#choice.given === undefined ? prevailingId(answers.refusals) : null
-    // Adopt the id of even one controller if none accepts ours, because the quorum may need this node for a majority.
+    // Switch to the other controllers' cluster id if they have refused ours. While none accepts ours, a single refusal
+    // is enough, because their quorum may need this node to reach a majority.
     if (joinId !== null && (isRefused || answers.accepting === 0)) return { joinId }
     if (!isRefused) return null
     const remedy = isNew

@@ -36,7 +36,7 @@ export class ParentWatch {
     this.#input?.on('end', onInputEnd).on('error', onInputEnd).resume()
   }
 
-  /** Call it when a write to standard output finds no reader. */
+  /** Handles a broken standard output pipe. Before the node is ready, this is taken as the parent's exit. */
   outputClosed(): void {
     if (!this.#isReady) this.#onEnd(PARENT_ENDED)
   }

@@ -22,7 +22,7 @@ const LATER_SNAPSHOT = /^0*[1-9]\d*-\d+\.checkpoint$/
  * the process ended before it renamed the files.
  */
 export class ProvisionalFormat {
-  /** The disk for the node and for formatting. It shows the provisional files as meta.properties. */
+  /** The disk to format and run the node with. It redirects meta.properties to the provisional file. */
   readonly disk: Disk
   readonly #real: Disk
   readonly #directories: readonly string[]
@@ -57,7 +57,7 @@ export class ProvisionalFormat {
     return this.#isPending
   }
 
-  /** The id that an earlier start assumed; null if there was none. */
+  /** The unconfirmed cluster id that an earlier start used; null if there is none. */
   get assumedId(): string | null {
     return this.#firstId(this.disk)
   }
@@ -83,7 +83,7 @@ export class ProvisionalFormat {
     this.#isPending = false
   }
 
-  /** Removes the assumed id and the empty metadata log, so that the directories can be formatted again. */
+  /** Deletes the unconfirmed cluster id and the empty metadata log, so that the node can be formatted again. */
   discard(): void {
     const disk = this.#real
     const lockPath = `${this.#metadataDirectory}/${lockName}`

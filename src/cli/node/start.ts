@@ -45,7 +45,7 @@ export interface ReadyMessage {
 
 /** Exit status if a broker cannot start, or fails later. */
 const FAILED = 1
-/** A node that is not ready after this time logs what it waits for, ms. */
+/** If the node is not ready after this long, it logs what it is waiting for. */
 const START_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -82,9 +82,9 @@ export async function start(file: string | undefined, options: StartOptions, onR
 export interface StopRequests {
   /** Resolves with the reason of the first request: a signal, or the end of the parent process. */
   readonly first: Promise<string>
-  /** Resolves with the second signal: the user does not want to wait. */
+  /** Resolves when a second signal arrives, which means that the user does not want to wait for the shutdown. */
   readonly second: Promise<void>
-  /** Makes a request that does not come from a signal. */
+  /** Requests a stop for a reason other than a signal. */
   readonly ask: (reason: string) => void
 }
 
@@ -170,7 +170,7 @@ interface StartingNode extends ReadyActions {
   readonly logging: Logging
 }
 
-/** Announces the node once it is ready. Resolves with the reason to end the node, which may come before that. */
+/** Logs when the node is ready. Resolves as soon as there is a reason to stop it, even during startup. */
 async function serve(
   { config, node, started, logging, onReady, readyNote }: StartingNode,
   stopRequest: Promise<string>,
@@ -195,7 +195,7 @@ async function serve(
   return Promise.race([stopRequest, node.failed, otherCluster])
 }
 
-/** Ends a node after a request to stop, a failure or a problem of its start. Resolves with the exit status. */
+/** Shuts a node down after a stop request, a runtime failure or a startup problem. Resolves with the exit status. */
 async function endNode(
   node: ProcessNode,
   reason: string | Error | Problem,

@@ -43,7 +43,10 @@ export interface NewQuorum {
   readonly lost: readonly number[]
 }
 
-/** Writes the new snapshot, and returns the folder with a copy of the old files. The directory must be locked. */
+/**
+ * Backs up the metadata folder, then writes the snapshot that starts the new quorum. Returns the path of the backup.
+ * The caller must hold the log directory's lock.
+ */
 export function writeNewQuorum(
   disk: Disk,
   { folder, voter, image, spans, after, lost }: NewQuorum,
@@ -55,12 +58,13 @@ export function writeNewQuorum(
   const log = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID, startOffset: 0, endOffset: null }
   const copy = setFolderAside(disk, folder, {
     ...log,
-    // 'loss' makes monitoring report the copy. It is the only way to undo a mistaken recovery.
+    // The kind 'loss' makes this copy show up in monitoring. Only the copy can undo a mistaken recovery.
     kind: 'loss',
     reason: 'recover-quorum replaced it',
     timeMs: nowMs,
   })
-  // Writing the history first is safe in a crash: its new span is ignored until the new snapshot exists.
+  // Add the recovery to the history file before writing the snapshot. A crash in between is harmless, because the new
+  // history entry is ignored until its snapshot exists.
   const recovery = { ...id, startOffset: spans.at(-1)!.endOffset, timeMs: nowMs, isFromStart: true, lost }
   writeHistoryFile(disk, folder, { spans: [...spans, recovery], followsRecovery: false })
   const content = { id, lastContainedLogTimestamp: nowMs, kraftVersion: 1, voters: [voter] }
@@ -110,7 +114,7 @@ function withoutLost(partition: PartitionImage, lost: readonly number[], hasElr:
   }
 }
 
-/** The partitions whose complete replicas were all on lost nodes. */
+/** Returns the partitions whose in-sync and eligible leader replicas were all on lost nodes. */
 export function orphanedPartitions(image: MetadataImage, lost: readonly number[]): string[] {
   return [...image.topics.all()].flatMap(({ name, partitions }) =>
     partitions.flatMap(({ isr, elr }, number) =>

@@ -133,7 +133,7 @@ function stateLines(survivor: Survivor): string[] {
   ]
 }
 
-/** Says when the quorum was founded and recovered. Two nodes' offsets are comparable only if these lines match. */
+/** Lists the times of the quorum's creation and recoveries. Offsets are comparable only if nodes agree on these. */
 function historyLines({ history: { spans } }: MetadataOnDisk): string[] {
   const at = (timeMs: number) => dateOf(timeMs).toISOString()
   return [

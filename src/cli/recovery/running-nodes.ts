@@ -23,7 +23,8 @@ export async function findRunningNodes(
     for (const { host, port } of addresses) places.set(addressText({ host, port }), { host, port, name })
   }
   add(null, node.quorumBootstrapServers)
-  // Probe only the first listener, which other nodes use. The rest may be behind a load balancer that always accepts.
+  // Probe only each controller's first listener, the one that other nodes use. Other listeners may be behind a load
+  // balancer, which accepts connections even when the node is down.
   for (const { id, endpoints } of image.cluster.controllers.values()) add(id, endpoints.slice(0, 1))
   for (const { key, endpoints } of voters ?? []) add(key.id, endpoints.slice(0, 1))
   for (const voter of node.quorumVoters) add(voter.nodeId, [voter])

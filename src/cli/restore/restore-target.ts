@@ -1,4 +1,4 @@
-/** The nodes that the flags of `ottla restore` describe. All functions throw messages for the user. */
+/** Works out from the flags of `ottla restore` which nodes to restore. Errors thrown here are worded for the user. */
 
 import { unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
@@ -45,7 +45,8 @@ export async function resolveRestoreTarget(flags: RestoreTargetFlags): Promise<R
   }
   // With --standalone and --brokers, further controllers may be restored separately and join this node later.
   const mayBeJoined = target.nodes[0]!.quorum.kind === 'standalone' && flags.brokers !== undefined
-  // Derive topic ids from the label only if other machines need the same ids, because a label may be reused.
+  // Topic ids are derived from the label, so that separately restored nodes agree on them. If there are no such nodes,
+  // add a random salt, so that reusing a label does not repeat the ids.
   const sharesLabel = Boolean(flags.label) && (isPartial || mayBeJoined)
   const drawn = createNodeRandom().uuid()
   return { ...target, sharesLabel, label: flags.label || drawn, salt: sharesLabel ? '' : drawn }
@@ -83,7 +84,7 @@ function checked(loaded: LoadedConfig): BrokerConfig {
   throw new Failure(loaded.lines.join('; '))
 }
 
-/** Describes the nodes for `ottla cluster --nodes`. Without --brokers, every machine gets the same number of nodes. */
+/** Builds the restore target for --nodes. Without --brokers, it assumes the same node count on every machine. */
 function severalNodes(flags: RestoreTargetFlags) {
   if (flags.data === undefined) throw usage('--nodes needs --data')
   const layout = parseLayout(flags)

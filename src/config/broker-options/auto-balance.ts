@@ -1,6 +1,6 @@
 import { atLeast, between, boolean, int, long, string } from '../option.js'
 
-/** The attributes of all options below. Kafka accepts unknown dynamic options, so they work in a mixed cluster too. */
+/** Shared by the options below. Kafka accepts unknown dynamic options, so a mixed cluster can store them too. */
 const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true } as const
 
 /** Automatic balancing. The values of the active controller apply. */

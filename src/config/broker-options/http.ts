@@ -33,7 +33,6 @@ export const httpOptions = {
   }),
 }
 
-/** The web console. */
 export const consoleOptions = {
   'console.listener': string(
     null,

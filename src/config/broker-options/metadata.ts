@@ -1,6 +1,5 @@
 import { atLeast, int, long, string } from '../option.js'
 
-/** Broker options of the metadata log. */
 export const metadataOptions = {
   'metadata.log.max.record.bytes.between.snapshots': long(
     20_971_520,

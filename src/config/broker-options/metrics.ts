@@ -1,6 +1,5 @@
 import { ANY_LIST, atLeast, int, list, long, string } from '../option.js'
 
-/** Broker options of metrics. */
 export const metricsOptions = {
   'metrics.num.samples': int(2, 'Samples kept for a metric.', {
     rule: atLeast(1),

@@ -2,7 +2,6 @@ import { atLeast, FILLED_LIST, int, list, long, string } from '../option.js'
 
 const INT_MAX = 2_147_483_647
 
-/** Broker options of listeners and connections. */
 export const networkOptions = {
   listeners: list('PLAINTEXT://:9092', 'Addresses to listen on, as NAME://host:port; no host means all interfaces.', {
     rule: FILLED_LIST,

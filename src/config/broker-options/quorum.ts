@@ -1,6 +1,5 @@
 import { atLeast, boolean, int, list } from '../option.js'
 
-/** Broker options of the controller quorum. */
 export const quorumOptions = {
   'controller.quorum.voters': list('', 'Voters of a static controller quorum, as id@host:port.', {
     rule: { rule: 'voters' },

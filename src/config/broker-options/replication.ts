@@ -1,6 +1,5 @@
 import { atLeast, boolean, int, long, oneOf, string } from '../option.js'
 
-/** Broker options of replication. */
 export const replicationOptions = {
   'controller.socket.timeout.ms': int(30_000, 'Time limit of requests from the broker to the controller.', {
     importance: 'MEDIUM',

@@ -1,6 +1,5 @@
 import { ANY_LIST, className, double, int, list, long, password, string } from '../option.js'
 
-/** Broker options of SASL mechanisms. */
 export const saslOptions = {
   'sasl.mechanism.inter.broker.protocol': string('GSSAPI', 'SASL mechanism between brokers.', {
     importance: 'MEDIUM',

@@ -1,6 +1,5 @@
 import { ANY_LIST, atLeast, between, boolean, int, list, long, oneOf, string } from '../option.js'
 
-/** Broker options of the server as a whole. */
 export const serverOptions = {
   'broker.id': int(-1, 'Older name of node.id; when both are set they must be equal.', { importance: 'HIGH' }),
   'message.max.bytes': int(1_048_588, 'Largest record batch accepted, in bytes after compression.', {

@@ -2,7 +2,6 @@ import { ANY_LIST, atLeast, between, boolean, className, FILLED_LIST, int, list,
 
 const INT_MAX = 2_147_483_647
 
-/** Broker options of share groups and streams groups. */
 export const shareStreamsGroupsOptions = {
   'group.share.session.timeout.ms': int(
     45_000,

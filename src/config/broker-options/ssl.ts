@@ -1,6 +1,5 @@
 import { ANY_LIST, boolean, className, list, oneOf, password, string } from '../option.js'
 
-/** Broker options of TLS. */
 export const sslOptions = {
   'ssl.client.auth': string('none', 'Whether client certificates are required, requested or ignored.', {
     rule: oneOf(['required', 'requested', 'none']),

@@ -14,7 +14,7 @@ import {
 export const AIVEN_PLUGIN = 'io.aiven.kafka.tieredstorage.RemoteStorageManager'
 export const BACKEND_OPTION = 'storage.backend.class'
 
-/** The credential providers of the AWS SDK that Ottla's default search for credentials already covers. */
+/** The AWS SDK credential providers whose sources Ottla checks by default anyway. */
 const SEARCHED_PROVIDERS = /\.(Default|EnvironmentVariable|Profile|WebIdentityTokenFile|Container)CredentialsProvider$/
 
 const NO_EFFECT: readonly (readonly [RegExp, string])[] = [

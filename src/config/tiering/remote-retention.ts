@@ -1,4 +1,4 @@
-/** Kafka's rules for the local retention and the copy lag, of a topic and of the defaults of a broker. */
+/** Validates the local retention and copy lag options of topics and brokers, with Kafka's rules. */
 import type { LogTiering } from '#storage/log/tiering-types.js'
 import { retentionMsOf } from '../durations.js'
 import { longText } from '../option.js'
@@ -45,7 +45,7 @@ export function logTieringOf(values: TopicValues): LogTiering {
   })
 }
 
-/** Kafka's error for a topic with `remote.storage.enable=true`, or null. */
+/** Validates the options of a tiered topic. Returns Kafka's error message, or null if they are valid. */
 export function tieredTopicProblem(values: TopicValues): string | null {
   if (values['cleanup.policy'].some(policy => policy !== 'delete')) {
     return 'Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.'
@@ -63,7 +63,7 @@ export function retentionChangeProblem(before: BrokerValues, after: BrokerValues
   return both!.every(isSame) ? null : firstOf([...both!.map(localProblem), ...both!.map(lagProblem)])
 }
 
-/** The error for the defaults of a broker that starts with tiered storage, or null. */
+/** Checks at startup that the broker's local retention does not exceed its total retention. */
 export function brokerRetentionProblem(values: BrokerValues): Problem | null {
   for (const limits of [brokerLimits(values, 'bytes'), brokerLimits(values, 'ms')]) {
     const message = localProblem(limits)

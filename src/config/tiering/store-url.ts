@@ -26,7 +26,7 @@ export interface BucketLocation {
   readonly partBytes?: number | undefined
   /** A fixed access key, or 'instance' to allow fetching credentials from the instance metadata service. */
   readonly credentials?: AccessKey | 'instance' | undefined
-  /** The encryption that the server is asked for. Without it, the default of the bucket applies. */
+  /** The server-side encryption to request. Without it, the bucket's default applies. */
   readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
   readonly kmsKeyId?: string | undefined
   /** 'off' ignores the proxy environment variables. 'always' uses the proxy even for the local network. */
@@ -60,7 +60,7 @@ export function parseStoreUrl(text: string): StoreLocation {
   throw new StoreUrlError(`${scheme}:// is not supported; ${FORMS}${hint}`)
 }
 
-/** Refuses a path that looks like a typo. It would become a new folder that holds the only copy of records. */
+/** Refuses a path that looks like a typo. Otherwise the only copy of records could end up in an unintended folder. */
 function checkedPath(text: string): string {
   if (/^\s*["']/.test(text)) throw new StoreUrlError('the location begins with a quote; only a shell removes quotes')
   if (/^~([\\/]|$)/.test(text)) throw new StoreUrlError('only a shell replaces ~; write the whole path')

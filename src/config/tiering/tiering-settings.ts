@@ -38,7 +38,7 @@ export interface TieringSettings {
 
 interface Reading {
   readonly settings: TieringSettings | null
-  /** The option that keeps tiered storage from working although it is enabled, if any. */
+  /** If tiered storage is enabled but cannot work, the option that is to blame. Otherwise null. */
   readonly unusable: UnusableOption | null
   /** The full names of the options of the plugins that have no effect. */
   readonly unused: readonly string[]
@@ -57,7 +57,7 @@ export function storeOptionsOf(url: string): Readonly<Record<string, string>> {
   return { [ENABLE]: 'true', [URL_OPTION]: url }
 }
 
-/** Why a node has no tiered storage although it is enabled; otherwise null. */
+/** Explains why tiered storage is unusable although it is enabled. Returns null if there is no such problem. */
 export function whyNoStore(config: BrokerConfig): string | null {
   const { unusable } = readingOf(config)
   return unusable === null ? null : `${unusable.option} ${unusable.message}`
@@ -184,7 +184,7 @@ export function isTieringOption(config: BrokerConfig, name: string): boolean {
   return name === ENABLE || name === URL_OPTION || prefixesOf(config).some(prefix => name.startsWith(prefix))
 }
 
-/** The warning for an option that is set at the start, or null. */
+/** Returns a startup warning if this tiered storage option is set but has no effect; otherwise null. */
 export function tieringWarning(config: BrokerConfig, name: string): string | null {
   const { unusable, unused } = readingOf(config)
   if (!config.get(ENABLE)) return name === ENABLE ? null : `option ${name} has no effect without ${ENABLE}=true`

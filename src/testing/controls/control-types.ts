@@ -16,7 +16,6 @@ export interface HttpControls extends TestControls, Partial<PartitionControls> {
   node(nodeId: number | null): NodeSwitch
 }
 
-/** An operation in an ACL. */
 export type AclOperationName =
   | 'all'
   | 'read'

@@ -33,7 +33,7 @@ export class Controls {
   readonly #nodes: NodeSet
   readonly #traffic: Traffic
   readonly #producer = new OwnProducer()
-  /** One function for each running call of `DataControls`, which makes that call reject. */
+  /** Callbacks that abort the `DataControls` calls in progress, one per call. */
   readonly #interrupts = new Set<(reason: string) => void>()
   readonly #options: ControlsOptions
   #releaseProcess: (() => void) | null = null
@@ -84,7 +84,7 @@ export class Controls {
     const node: HttpControls['node'] = nodeId => {
       const found = this.#nodes.node(nodeId)
       const stop = (): Promise<void> => {
-        // Keep the process alive for the request that restarts the node. The HTTP servers alone would let it exit.
+        // Keep the process alive, so that a later HTTP request can restart the node. Our HTTP servers do not do that.
         if (this.#options.keepsAlive && !this.#isClosed) this.#releaseProcess ??= keepProcessAlive()
         return found.stop()
       }
@@ -93,7 +93,7 @@ export class Controls {
     return async () => (await import('./http/routes.js')).controlRoutes({ ...controls, node })
   }
 
-  /** Creates a node that the controls work on. Start it with `lifecycle.start`. */
+  /** Creates a node that is wired to these test controls. Start it with `lifecycle.start`. */
   createBroker(config: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
     const { nodeId, quorumVoters } = config.node
     return createBroker(config, this.#traffic.portsOf(nodeId, this.lifecycle.portsOf(config, ports), quorumVoters))

@@ -10,7 +10,7 @@ import { SamePorts } from './lifecycle/same-ports.js'
 import { unsyncedDisk } from './lifecycle/unsynced-disk.js'
 
 export interface SingleNodeOptions extends ControlsOptions {
-  /** A directory that is deleted when the process ends. */
+  /** The temporary data directory, if any. If all data is stored there, fsync is skipped. */
   readonly temporary: string | undefined
 }
 

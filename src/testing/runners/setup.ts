@@ -13,8 +13,8 @@ const HOOK_TIMEOUT_MS = 60_000
 const DATA_METHODS: readonly PropertyKey[] = ['produce', 'records', 'groupStable', 'trace']
 
 /**
- * Starts a broker or cluster before the tests and closes it after them. Test files are read before their hooks run, so
- * the result is a proxy that forwards to the instance once it has started. `name` is the public function, for errors.
+ * Starts a broker or cluster before the tests and closes it after them. The instance does not exist until `beforeAll`
+ * runs, so this returns a proxy for it. `name` is the caller's name for error messages, such as 'setupBroker'.
  */
 export function setup<Instance extends { close(): Promise<void> }>(
   name: string,
@@ -38,7 +38,7 @@ export function setup<Instance extends { close(): Promise<void> }>(
     // Wait for the start, which may still run if `beforeAll` timed out. That hook has already reported any error.
     const started = await starting?.catch(() => undefined)
     if (started === undefined) return
-    // Drop the references: a worker that runs many test files keeps each file's proxy in memory.
+    // Drop the references so that the broker can be freed. A test worker keeps the proxy of every file it has run.
     starting = undefined
     instance = undefined
     problem = 'was closed after the tests of its block'
@@ -68,8 +68,8 @@ export function setup<Instance extends { close(): Promise<void> }>(
 }
 
 /**
- * Copies arrays and plain objects of another realm into this one, also from a promise. The broker runs outside the
- * sandbox of a test, and `toStrictEqual` compares prototypes.
+ * Deep-copies a value, or a promise's result, into the test's JavaScript realm. The broker runs outside the test
+ * sandbox, so its arrays and objects have different prototypes and would fail `toStrictEqual`.
  */
 export function inOwnRealm(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Object || ArrayBuffer.isView(value)) return value

@@ -21,7 +21,7 @@ interface Verified {
   readonly lines: readonly string[]
 }
 
-/** Compares a backup with the cluster and prints the result. With `isStrict`, changes since the backup fail too. */
+/** Compares a backup with the cluster and prints the result. With `isStrict`, any later change is an error too. */
 export async function verifyAgainst(
   session: AdminSession,
   { store, manifest, data, lines }: Verified,

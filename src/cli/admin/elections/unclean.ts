@@ -18,7 +18,7 @@ import { counted, instantText } from '../table.js'
 import type { ElectionOptions } from './commands.js'
 
 interface Loss extends Leaderless {
-  /** The node that will lead, and the end of its log. */
+  /** The node that will become the leader. `end` is its log end offset. */
   readonly leader: number | null
   readonly end: number | null
   /** The groups whose committed offset is beyond the end of the new leader's log. */
@@ -125,7 +125,7 @@ function resultOf(loss: Loss, elected: number): string[] {
   const { topic, partition, end, groups, leader } = loss
   const reset = (group: string) =>
     `ottla groups reset-offsets ${shellWord(group)} --topic ${topic} --partition ${partition} --to ${end}`
-  // Give no advice for the group of a backup: it consumes nothing, and only reports the saved offsets.
+  // Skip the groups of `ottla backup`. They consume nothing; their offsets only show how far a backup has got.
   const advice = groups
     .filter(({ group }) => backupNameOf(group) === null)
     .map(({ group }) => `  So that ${group} skips no new records, stop it and run: ${reset(group)}`)

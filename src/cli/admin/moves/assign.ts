@@ -125,7 +125,7 @@ function diskAssignments(
   })
 }
 
-/** Changes the replication factor. Internal topics are allowed, because every key stays in its partition. */
+/** Changes a topic's replication factor. This is safe for internal topics too, as no key changes its partition. */
 export async function changeFactor(
   session: AdminSession,
   flags: MoveFlags & { readonly replicationFactor: number },

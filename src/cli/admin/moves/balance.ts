@@ -103,7 +103,7 @@ export async function cancel(session: AdminSession, flags: MoveFlags): Promise<v
     if (!(await session.confirm(action, data, lines))) return
   }
   if (moving.length === 0 && !isTaken) {
-    // Remove throttles although nothing is moving: a node that was down during the cleanup may still have one.
+    // Remove throttles although nothing is moving: a node that was down when earlier moves ended may still have one.
     await removeThrottles(client).catch(unlessDenied)
     return session.show([], ['No partition is moving.'])
   }

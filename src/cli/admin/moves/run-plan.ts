@@ -30,9 +30,9 @@ export interface Job {
   readonly planOf: MakePlanAsync
   /** Describes the job's remaining changes other than moves, such as a cordon. Throws Failure to refuse the job. */
   readonly stepsOf?: (layout: ClusterLayout) => readonly string[] | Promise<readonly string[]>
-  /** Returns warnings about the first plan. It may refuse the job with a Failure. */
+  /** Checks the plan before the user confirms it, and returns warnings. Throws Failure to refuse the job. */
   readonly review?: (layout: ClusterLayout, plan: Plan) => readonly string[]
-  /** Explains why the plan does not reach its goal. Any sentences that it returns are printed instead of `done`. */
+  /** Explains any imbalance that will remain after the moves. If there is any, this text replaces `done`. */
   readonly explainImbalance?: (layout: ClusterLayout, plan: Plan) => Promise<readonly string[]>
   /** Carries out the plan. The default is `carryOut(client, planOf, options)`. */
   readonly carry?: (options: CarryOptions) => Promise<MoveTotals>

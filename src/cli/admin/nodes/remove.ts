@@ -96,7 +96,7 @@ async function inspectNodes(client: Client, quorum: WatchedQuorum, ids: readonly
   return leavers
 }
 
-/** Returns the nodes of `ids` that are brokers of the layout or still hold replicas. */
+/** Keeps those of `ids` that are still listed as brokers or still hold replicas. */
 function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Location[] {
   const isThere = (id: number) =>
     nodes.some(node => node.id === id) || partitions.some(({ replicas }) => replicas.includes(id))
@@ -173,8 +173,8 @@ async function moveLateReplicas(client: Client, ids: readonly number[], options:
 }
 
 /**
- * Unregisters the node as a controller, because a stale registration blocks feature upgrades. Brokers do not list
- * registered controllers, so the request is sent for every node. Returns advice for the user.
+ * Removes the node's controller registration, because a stale one blocks feature upgrades. Brokers cannot tell us which
+ * controllers are registered, so this is tried for every removed node. Returns advice for the user.
  */
 async function forgetController(client: Client, { id, isRunning, isVoter, hasTraces }: LeavingNode): Promise<string[]> {
   const outcome = await unregisterController(client, id)

@@ -86,7 +86,7 @@ export async function remove(session: AdminSession, _options: unknown, node: num
   await session.show(data, [`Node ${node} is no longer a voter.`, ...closingLines(voters, true)])
 }
 
-/** Waits until the node has the whole metadata log: as a voter, or else as an observer. */
+/** Waits until the node has caught up with the metadata log, whether it is a voter or an observer. */
 async function untilCaughtUp(session: AdminSession, node: number, directoryId: string | undefined) {
   const { client, terminal } = session
   for (let progress = -1; ; ) {

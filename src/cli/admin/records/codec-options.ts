@@ -50,8 +50,8 @@ export async function codecOf(session: AdminSession, flags: CodecFlags, topic: s
 }
 
 /**
- * Opens the codec for `produce`. If a schema file is registered under the topic's subject, records are written with its
- * schema id, because the consumers of such a topic fail on a payload without an id.
+ * Opens the codec for `produce`. If the user's schema file is registered under the topic's subject, each record gets
+ * its schema id. Consumers that use the registry could not decode a record without one.
  */
 export async function openWritingCodec(session: AdminSession, flags: CodecFlags, topic: string): Promise<RecordCodec> {
   const registry = await session.registry()
@@ -103,7 +103,7 @@ async function schemaIn(file: string, flags: CodecFlags, part: Part): Promise<Sc
     const read = await readSchemaFile(file, { importPaths: flags.protoPath })
     const { schema } = read
     if (message !== undefined && schema.type !== 'PROTOBUF') throw usage(`--${part}-message is only for Protobuf`)
-    // This call refuses an unknown message before the first record is read.
+    // `indexesOf` throws for an unknown Protobuf message name, so a typo is reported before any record is read.
     if (message !== undefined) schema.indexesOf?.(message)
     return read
   } catch (error) {

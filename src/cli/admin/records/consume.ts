@@ -54,7 +54,8 @@ async function read(session: AdminSession, options: ConsumeOptions, topics: read
   } finally {
     selection.report()
   }
-  // Warn of records that open transactions hide, unless the limit was reached. With `--from -N`, always warn.
+  // Warn that open transactions hide records, unless the record limit was reached anyway. With `--from -N`, always
+  // warn, because the user asked for the newest records, and those are the hidden ones.
   const isMissing = !selection.isDone || (options.from !== undefined && 'beforeEnd' in options.from)
   const warning = isMissing ? hiddenWarning(hidden) : null
   if (warning !== null) warn(warning)

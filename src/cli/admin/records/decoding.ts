@@ -1,4 +1,4 @@
-/** The codecs of the topics that `consume` reads, and what it does when their registry fails. */
+/** Holds a codec for each topic that `consume` reads, and handles schema registry outages. */
 import { Deadline, Retry } from '../../../base/retry.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
 import { ID_HEADERS, readSchemaId } from '../../../serde/framing.js'

@@ -14,7 +14,7 @@ export interface ImportedRecord extends NewRecord, InputPlace {
 export class ImportProgress {
   /** The number of valid records so far. */
   count = 0
-  /** The line on which the current entry begins. `item` is the entry's number within that line. */
+  /** The input line on which the current record begins. If the line has several records, `item` counts them. */
   line = 0
   item = 0
   readonly #start: InputPlace
@@ -33,8 +33,8 @@ export class ImportProgress {
     const start = this.#start
     if (line >= start.line) return this.hasStarted
     if (lastLine === Infinity) entry.read()
-    // Refuse a start line inside a record: a missing quote may have merged several records into this entry. A valid
-    // record may end on the start line, as with `},{` in a JSON array.
+    // This entry begins before --start-line. Refuse to skip it if it extends into the lines to import: a missing quote
+    // may have merged several records into it. Only a valid record may end on the start line, as in `},{`.
     if (lastLine > start.line || (lastLine === start.line && !isReadable(entry))) {
       throw new FormatError(`the import cannot start at line ${start.line}, which is part of this record`)
     }
@@ -64,7 +64,7 @@ export class ImportProgress {
     return refused === null ? '' : lineText(refused as ImportedRecord)
   }
 
-  /** How to continue after the producer has stopped. Empty if the command can simply be run again. */
+  /** Tells the user how to resume an interrupted import. Returns '' if no record was acknowledged yet. */
   advice(producer: Producer): string {
     const [first] = (producer.unconfirmed as ImportedRecord[]).sort((a, b) => a.index - b.index)
     if (producer.acknowledged === 0) return ''

@@ -7,7 +7,7 @@ import { counted } from '../table.js'
 /** With --follow, a transaction gets a warning only after it has blocked the consumer for this long. */
 const WARNING_DELAY_MS = 1000
 
-/** Offsets that the command would read if no transaction were open. */
+/** A range of offsets that the command cannot read yet because of an open transaction. */
 export interface HiddenRange extends TopicPartition {
   readonly start: number
   readonly end: number
@@ -22,7 +22,7 @@ export function hiddenWarning(hidden: readonly HiddenRange[]): string | null {
   return `an open transaction hides ${records}${more}; add --uncommitted to see them`
 }
 
-/** Warns once for each partition in which a command with --follow waits for the end of a transaction. */
+/** With --follow, warns once per partition when an open transaction blocks the consumer. */
 export class TransactionWatch {
   readonly #warn: (message: string) => void
   readonly #waits = new Map<PartitionCursor, { readonly offset: number; readonly patience: Deadline }>()

@@ -91,7 +91,7 @@ export class RecordPrinter {
     const line = this.#csv?.row(record, codec) ?? recordToJson(record, codec)
     this.#problem = codec.problem
     for (const part of ['key', 'value'] as const) {
-      // `codec.problem` covers only schema errors, so check a part with an explicit format such as long separately.
+      // `codec.problem` reports only schema errors, so check keys and values with a fixed format, such as long, here.
       if (!/^(auto|schema)$/.test(codec.decodingOf(part))) this.#problem ??= codec.content(record, part)?.problem
     }
     if (this.#unseenColumns.length > 0) {

@@ -42,7 +42,7 @@ interface Import {
   readonly progress: ImportProgress
 }
 
-/** Where the records of an import go. */
+/** The destination of imported records. */
 interface Sink {
   add(record: ImportedRecord, partition: number | undefined): void
   /** Handles an invalid record. It may throw to end the import. */

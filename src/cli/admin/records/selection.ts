@@ -120,7 +120,8 @@ export class Selection {
     const result = this.#filter(record, codec)
     if (typeof result === 'boolean') return result
     const { group } = this.#options
-    // With a group, stop at a record that the filter cannot evaluate. It may be a match, which a commit would skip.
+    // With --group, stop at a record that the filter cannot evaluate. The record might match, and committing a later
+    // offset would skip it for good.
     if (group !== undefined) throw new Failure(`group '${group}' stays at ${placeOf(record)}: ${result}`)
     this.#problems.add(codec?.problem === undefined ? 'unfiltered' : 'undecoded', record, result)
     return false

@@ -1,4 +1,4 @@
-/** Finds the registry, the versions and the files that a command of `ottla schemas` names. */
+/** Resolves the registry, version and file arguments of the `ottla schemas` commands. */
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
 import { FormatError, type SchemaType } from '../../../serde/formats/format.js'
 import { NO_REGISTRY, nullFor, type RegistryAccess } from '../../../serde/registry/registry-calls.js'
@@ -51,7 +51,7 @@ export async function isNewSubject(registry: RegistryAccess, subject: string): P
 
 /** Returns a "did you mean" suffix for an unknown subject. For a topic name, it suggests TOPIC-value. */
 export async function similarSubject(registry: RegistryAccess, subject: string): Promise<string> {
-  // Listing the subjects also detects a registry URL with a wrong path, at which every subject would seem new.
+  // This request also fails if the registry URL has a wrong path. Otherwise its 404s would pass for new subjects.
   const names = (await subjectNames(registry, '', false).catch(nullFor(403))) ?? []
   return suggestion(names.includes(`${subject}-value`) ? `${subject}-value` : subject, names)
 }

@@ -96,7 +96,10 @@ async function differences(before: Side, after: Side): Promise<string[]> {
   })
 }
 
-/** Splits a schema into the sections of the diff, such as its text and each reference. Keys are heading suffixes. */
+/**
+ * Splits a schema into sections that are diffed separately, such as its text and each reference. Maps the suffix of
+ * each section's heading, such as ', type', to its lines.
+ */
 async function sectionsOf(side: Side, withContract: boolean): Promise<Map<string, string[]>> {
   const { type, references } = side
   const format = isSchemaType(type) ? await loadFormat(type) : null

@@ -153,7 +153,7 @@ export async function remove(
   await session.show(data, [`Deleted ${action}.`])
 }
 
-/** Returns an error that names the schemas which reference these versions, or null. A registry's error omits them. */
+/** If other schemas reference these versions, returns an error naming them. The registry's own error does not. */
 async function usageError(registry: RegistryAccess, subject: string, versions: readonly number[]) {
   for (const version of versions) {
     const users = (await readUsage(registry, subject, version).catch(nullFor(403)))?.versions ?? []

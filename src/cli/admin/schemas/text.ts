@@ -3,7 +3,7 @@ import { FormatError } from '../../../serde/formats/format.js'
 import { type Json, parseJson, printJson } from '../../../serde/formats/json-text.js'
 import type { Terminal } from '../terminal.js'
 
-/** A nested list or object of at most this many characters stays on one line, as most fields of a schema do. */
+/** A nested list or object is printed on one line if it fits into this many characters. */
 const WIDTH = 90
 
 /** Splits a schema into lines. Avro and JSON schemas are indented first, because registries store them on one line. */

@@ -20,7 +20,7 @@ interface EntryBatch {
   readonly entry: SetAsideEntry
   readonly bytes: Buffer
   readonly batch: BatchDescription
-  /** Whether records are missing between the previous batch and this one, or the two belong to different logs. */
+  /** True if this batch does not continue the previous one: offsets are not consecutive, or the logs diverged. */
   readonly followsBreak: boolean
 }
 
@@ -33,11 +33,11 @@ interface Range {
 type Uncommitted = 'aborted' | 'open'
 
 /**
- * Reads the records of the entries of one topic, by partition and offset. It reads the files twice, first for the ends
- * of transactions, and keeps one batch in memory.
+ * Reads one topic's records from set-aside entries (saved pieces of logs), ordered by partition and offset. A first
+ * pass over the files finds out how each transaction ended. Only one batch is in memory at a time.
  *
- * Entries may overlap: each replica has its own, and a crash makes a replica repeat its truncation. Batches with the
- * same offset and leader epoch are equal, so only the first of them is read.
+ * Entries may overlap: each replica saves its own, and may save the same records again after a crash. Batches with the
+ * same offset and leader epoch are identical, so only the first of them is read.
  */
 export class EntryReader {
   /** The numbers of records that were skipped because their transaction is aborted or open. */
@@ -56,7 +56,7 @@ export class EntryReader {
     const ordered = entries.toSorted(
       (a, b) => a.partition - b.partition || a.startOffset - b.startOffset || a.timeMs - b.timeMs,
     )
-    // Group by topic id: a stray log may belong to an earlier topic with the same name, offsets and epochs.
+    // Group by topic id. A deleted topic of the same name may have used the same offsets and epochs for other records.
     const logs = groupBy(ordered, ({ topicId, path, partition }) => `${topicId ?? path} ${partition}`)
     for (const ofLog of logs.values()) yield* this.#visibleBatches(ofLog)
   }
@@ -92,7 +92,7 @@ export class EntryReader {
     let endOffset = -1
     let lastEpoch = -1
     for (const entry of entries) {
-      /** The offset range that contains the previous batch of this entry; null after damage or a duplicate batch. */
+      /** The range in `seen` that consecutive batches extend. After damage or a duplicate, null starts a new one. */
       let range: Range | null = null
       for (const bytes of this.#entryBatches(entry, () => (range = null))) {
         const batch = describeBatch(bytes, 0)
@@ -132,7 +132,10 @@ export class EntryReader {
   }
 }
 
-/** Numbers the transactions in a sequence of batches. A marker cannot end a transaction across missing records. */
+/**
+ * Gives each transaction in a sequence of batches its own number. After a gap in the log, every producer starts a new
+ * transaction, because a marker after the gap may not belong to the records before it.
+ */
 class TransactionNumbers {
   readonly #byProducer = new Map<number, number>()
   #count = 0

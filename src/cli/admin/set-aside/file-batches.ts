@@ -5,7 +5,7 @@ import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt } from '#sto
 const CHUNK_BYTES = 1024 * 1024
 /** A batch header that claims more bytes than this counts as damaged. */
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
-/** A segment has no offset further from its base offset than this. */
+/** The largest possible difference between a record's offset and its segment's base offset. */
 const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 
 /** The intact batches of a segment file. After damage it calls `onDamage`, and searches for the next intact batch. */

@@ -116,7 +116,10 @@ function selectEntries(disk: Disk, { topic, partition, id, kind }: Options, path
     .filter(entry => partition?.includes(entry.partition) !== false && id?.includes(entry.id) !== false)
 }
 
-/** Resolves a log directory or a properties file to log directories. A wrong path throws instead of seeming empty. */
+/**
+ * Returns `path` if it is a log directory, or the directories it lists if it is a properties file. Otherwise throws,
+ * so that a mistyped path is not reported as having no entries.
+ */
 function logDirectoriesAt(disk: Disk, path: string): string[] {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true
   return (isFile ? configuredDirectories(path) : [path]).map(directory => {

@@ -64,7 +64,7 @@ async function abortHanging(session: AdminSession, start: Start): Promise<void> 
   const lines = [...hangingLines([row]), ...(fences ? [warning] : [])]
   const action = `abort the hanging transaction at ${place}`
   if (!(await session.confirm(action, { ...row, fenced: fences, aborted: false }, lines))) return
-  // Check the transaction again in each attempt: the producer may have continued while the prompt was open.
+  // Recheck the transaction before each attempt: its producer may have resumed while the user was confirming.
   let isSent = false
   await client.retrying(async () => {
     let now = await abortable(client, start)

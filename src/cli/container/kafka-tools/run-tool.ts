@@ -19,7 +19,10 @@ import { kafkaTopics } from './topics.js'
 const TIMEOUT_MS = 60_000
 const RETRY_MS = 250
 
-/** Maps each Kafka script to its stand-in, or to the command to suggest. docker/add-programs links these names. */
+/**
+ * Maps each Kafka script name to our emulation of it or, if there is none, to the Ottla command to suggest instead.
+ * docker/add-programs creates a link for each name.
+ */
 const SCRIPTS = new Map<string, Tool | string>([
   ['cub', cub],
   ['kafka-acls', 'ottla acls'],

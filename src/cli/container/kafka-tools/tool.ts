@@ -64,15 +64,14 @@ export function positiveNumber(what: string, text: string | undefined, max = 2 *
   throw usage(`${what} must be a whole number from 1 to ${max}`)
 }
 
-/** The work that a tool's command line asks for. */
 export interface ToolTask {
   /** How long to wait for a cluster that is still starting, ms. By default as long as Kafka's admin client. */
   readonly waitMs?: number
-  /** Does the work, waiting for the cluster until `deadline` at most. Resolves with the escaped lines to print. */
+  /** Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print. */
   run(client: Client, deadline: number): Promise<readonly string[]>
 }
 
-/** The part of one of Kafka's scripts that health checks and init containers use. */
+/** An emulation of a Kafka script. It covers only what health checks and init containers need. */
 export interface Tool {
   /** The options besides --bootstrap-server and --command-config. */
   readonly options: OptionKinds

@@ -40,7 +40,7 @@ export function inspectVolumes({ node }: BrokerConfig, disk: Disk): Volumes {
   }
 }
 
-/** Formats the volumes if it is known to which cluster they belong. Resolves with a line for the log. */
+/** Tries to format the volumes, to create a cluster or join one. Resolves with the outcome and a log message. */
 export async function tryToFormat(
   config: BrokerConfig,
   replicas: number,

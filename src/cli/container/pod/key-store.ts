@@ -8,10 +8,10 @@ const LIFETIME_DAYS = 90
 const RENEWAL_MS = 30 * DAY_MS
 
 /**
- * Keeps the key store of a node up to date with the mounted TLS Secret. The node reloads the file when it changes.
+ * Keeps a node's key store up to date with the mounted TLS Secret. The node reloads the file when it changes.
  *
- * If the Secret has an authority, the pod issues its own certificate. Helm could not do that: it does not know the
- * address of a load balancer or of the pod's machine, and it does not run when a certificate expires.
+ * If the Secret holds a certificate authority, the pod issues its own certificate. Helm cannot do that: it does not
+ * know the address of a load balancer or of the pod's machine, and it does not run when a certificate expires.
  */
 export class KeyStore {
   readonly #pod: Pod

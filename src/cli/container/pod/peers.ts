@@ -30,7 +30,7 @@ export async function fetchReadiness(host: string, port: number): Promise<Readin
 
 /** Whether DNS says that a pod or Service does not exist. Any other failure of the lookup gives false. */
 export function isGone(host: string): Promise<boolean> {
-  // The final dot turns off the search domains, in which a wildcard might match.
+  // The trailing dot disables DNS search domains, where a wildcard record could make a missing host resolve.
   return lookup(`${host}.`).then(
     () => false,
     ({ code }: NodeJS.ErrnoException) => code === 'ENOTFOUND',

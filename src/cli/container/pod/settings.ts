@@ -13,9 +13,9 @@ export interface PodSettings {
   /** The user with which the nodes log in. */
   readonly nodeUser: string
   readonly superUsers: readonly string[]
-  /** Whether the TLS Secret has an authority, with which the pod issues its own certificate. */
+  /** Whether the TLS Secret holds a certificate authority. If so, the pod issues its own certificate. */
   readonly hasAuthority: boolean
-  /** The names of the Services and further hosts that an issued certificate covers. */
+  /** The Service names and extra host names to include when the pod issues its own certificate. */
   readonly hosts: readonly string[]
   readonly logDirs: readonly string[]
   readonly options: Readonly<Record<string, string | number | boolean>>
@@ -36,7 +36,7 @@ export interface ExternalSettings {
   readonly host: string
   /** The port of a load balancer. */
   readonly port: number
-  /** The node port of node 0; null if Kubernetes chooses the ports. */
+  /** The Kubernetes NodePort of broker 0; null if Kubernetes chooses the ports. */
   readonly firstNodePort: number | null
   readonly nodeAddress: 'InternalIP' | 'ExternalIP'
 }

@@ -34,7 +34,8 @@ export async function removeLeavingNodes(settings: PodSettings, steps: ShrinkSte
   const own = brokers.filter(({ brokerId, host }) => host.startsWith(`${name}-${brokerId}.`))
   const leaving = ascending(own.map(({ brokerId }) => brokerId).filter(id => id >= replicas))
   if (leaving.length === 0) return steps.say('No node leaves.')
-  // Never remove a controller: it would rejoin the voters, and the quorum would lose its majority when its pod stops.
+  // Never remove a controller. While its pod still runs, it would rejoin the voters automatically, and the quorum would
+  // then lose its majority when the pod stops.
   if (leaving[0]! < CONTROLLERS) throw new Error(`a cluster with ${CONTROLLERS} controllers cannot shrink to one node`)
   if ((await steps.remove(leaving)) !== 0) throw new Error(`cannot remove ${leaving.join(', ')}, so all pods stay`)
 }

@@ -65,8 +65,9 @@ export async function start(pod: Pod): Promise<number> {
 }
 
 /**
- * Waits until the node may start: it is not paused, and its volumes are formatted. Meanwhile it answers the probes of
- * Kubernetes and the questions of node 0. Resolves with false if the pod is stopped first.
+ * Waits until the node may start: it is not paused, and its volumes are formatted. Meanwhile, a temporary HTTP server
+ * answers Kubernetes probes and tells node 0 whether the volumes are empty. Resolves with false if the pod is stopped
+ * first.
  */
 async function prepareVolumes(pod: Pod, config: BrokerConfig, logger: Logger, stop: StopRequests): Promise<boolean> {
   const { nodeId } = config.node

@@ -6,7 +6,7 @@ import { complain } from '../../output.js'
 import { fetchReadiness, isGone, type Readiness, withClient } from './peers.js'
 import { nodeIdOf, PORTS, type Pod } from './settings.js'
 
-/** A node that has been unready for this long serves nobody, and may stop. Elections and brief fencing end sooner. */
+/** A node that has been unready for this long may stop at once. The time is longer than a normal election. */
 const UNREADY_MS_MAX = 20_000
 const PAUSE_MS = 1000
 
@@ -19,7 +19,7 @@ export interface StopChecks {
   isSafe(): Promise<boolean>
 }
 
-/** Waits until stopping is safe, the node serves nobody, or the chart is uninstalled. Returns false on timeout. */
+/** Waits until stopping is safe, the node is not serving, or the chart is uninstalled. Returns false on timeout. */
 export async function waitUntilSafe(waitMs: number, checks: StopChecks): Promise<boolean> {
   const began = checks.now()
   for (let readyAt = began; checks.now() - began < waitMs; await checks.pause()) {

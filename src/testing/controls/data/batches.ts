@@ -7,7 +7,7 @@ import { counted } from '../../../runtime/text.js'
 import type { InputRecord, TopicRecords } from './record-input.js'
 
 const BATCH_BYTES_MAX = 256 * 1024
-/** The most extra bytes that the timestamp and offset deltas take in a record after the first of a batch. */
+/** The most that a record's size can grow when its timestamp and offset deltas are not 0. */
 const DELTA_BYTES_MAX = 12
 
 export interface ProducerIdentity {

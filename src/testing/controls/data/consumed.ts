@@ -42,7 +42,7 @@ class Lags {
   /** For each partition, the offset of a record known to be unconsumed. It saves reading the log on every retry. */
   readonly #unconsumed = new Map<string, number>()
 
-  /** Describes the lag; null if there is none. */
+  /** Returns a line that describes the group's lag on this partition, or null if the group has caught up. */
   async of(partition: PartitionRequests, committed: number | undefined): Promise<string | null> {
     const end = await partition.offset('end')
     if ((committed ?? 0) >= end) return null

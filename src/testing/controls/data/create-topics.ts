@@ -27,7 +27,7 @@ export async function createTopics(operation: Operation, topics: readonly InputT
   await applyTopics(operation, topics)
 }
 
-/** Returns a message if the topic exists with more partitions or another replication factor; otherwise null. */
+/** Reports an existing topic that has more partitions than requested, or a different replication factor. */
 export function conflictOf({ image }: Operation, { name, partitions, replicationFactor }: InputTopic): string | null {
   const existing = image.topics.byName(name)?.partitions
   if (existing === undefined) return null
@@ -138,7 +138,10 @@ export async function setConfig(
   expectAccepted(responses[0]!, resource.place.at('config'))
 }
 
-/** Throws if the controller refused a change. The code `outdated` means that another caller made it, so retry. */
+/**
+ * Throws if the controller refused a change. `outdated` is the error code which means that another caller got there
+ * first, such as TOPIC_ALREADY_EXISTS. That code and retriable ones throw NotYet, so that the caller retries.
+ */
 export function expectAccepted(
   { errorCode, errorMessage }: { readonly errorCode: number; readonly errorMessage: string | null },
   place: Place,

@@ -13,7 +13,7 @@ import { FORMATS, RecordCollector, type RecordsQuery } from './read-records.js'
 import { parseRecords } from './record-input.js'
 import { parseTopic, parseTopicName, parseTopics } from './topic-input.js'
 
-/** The default timeout of waits. It is below the 5 s of Jest and Vitest, so that users see this error, not theirs. */
+/** The default wait timeout. It is below the 5 s test timeout of Jest and Vitest, so that users see our error. */
 const WAIT_MS = 4000
 /** The default timeout of writes. It is long enough for a leader election. */
 const WRITE_MS = 30_000
@@ -117,7 +117,7 @@ function topicNamesOf(given: unknown, place: Place): string[] {
   return [...new Set(names)]
 }
 
-/** Checks a group id, and returns it for messages. */
+/** Validates a group id, and formats it for error messages. */
 function shownGroup(given: unknown): string {
   const group = at('group').text(given)
   if (Buffer.byteLength(group) > GROUP_BYTES_MAX) throw at('group').error(`longer than ${GROUP_BYTES_MAX} bytes`)

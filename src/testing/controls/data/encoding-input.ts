@@ -8,7 +8,7 @@ export const ENCODING_FIELDS = ['Format', 'Schema', 'Subject', 'Message'].flatMa
 /** The options for writing. Only writers choose a schema version; readers find the schema by each record's id. */
 export const WRITING_FIELDS = [...ENCODING_FIELDS, 'keyVersion', 'valueVersion']
 
-/** Marks the options of a call that came over HTTP. Such a call must not read files, and its results are RawJson. */
+/** A key that is set in a call's options if it came over HTTP. Such a call returns RawJson and may read no files. */
 export const OVER_HTTP = Symbol('over HTTP')
 
 /** Options whose names are checked, but not their values. */
@@ -18,8 +18,8 @@ export interface SchemaSupport {
   /** Returns unrestricted access to the schema registry of a running node; null if there is no registry. */
   readonly registry: () => RegistryAccess | null
   /**
-   * Whether `produce` and `records` use a topic's subjects by default. True only with the start option `schemas`: other
-   * programs expect plain JSON and text, even in a topic that has a subject.
+   * Whether `produce` and `records` apply a topic's registered schemas by default. True only if the broker was started
+   * with `schemas`. Tests that do not use that option expect plain JSON and text, even if the topic has a subject.
    */
   readonly usesSubjects: boolean
 }

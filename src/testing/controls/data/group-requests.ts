@@ -66,7 +66,7 @@ export async function listGroups(operation: Operation, states: readonly string[]
   return [...new Set(groups.map(({ groupId }) => groupId))].sort()
 }
 
-/** Retries `attempt` with the group's current state. If the group does not exist, the timeout lists those that do. */
+/** Retries `attempt` with the group's latest state. If the group is missing, the timeout error lists all groups. */
 export function watchGroup<T>(
   operation: Operation,
   groupId: string,

@@ -15,8 +15,8 @@ import { NotYet, type Operation } from './operation.js'
 const FIRST_FETCH_MS_MAX = 1000
 
 /**
- * Waits until a group is stable. A member without a committed offset then still has to look up the latest offset, and
- * would skip a record that the test produces before that. So this also waits for a fetch of each such partition.
+ * Waits until a group is stable and has started fetching. Stable alone is not enough: on a partition without a
+ * committed offset, the member still has to look up the latest offset, and would skip any record produced before that.
  */
 export async function groupStable(operation: Operation, groupId: string, members: number | null): Promise<StableGroup> {
   let stable: StableGroup | null = null
@@ -57,8 +57,8 @@ function stableMember({ memberId, clientId, assignment }: GroupView['members'][n
 }
 
 /**
- * Finds a subscribed topic whose partitions are not all assigned. Consumer and share groups notice new topics only at a
- * heartbeat, and a share group with members is always Stable.
+ * Finds a subscribed topic with unassigned partitions. The state Stable does not rule that out: consumer and share
+ * groups notice new topics only at a heartbeat, and a share group with members is always Stable.
  */
 function unassignedTopic({ image }: Operation, { type, members, subscribed }: GroupView): string | undefined {
   if (type !== 'consumer' && type !== 'share') return undefined
@@ -69,7 +69,7 @@ function unassignedTopic({ image }: Operation, { type, members, subscribed }: Gr
   return [...subscribed].find(name => assigned.get(name)!.size < (image.topics.byName(name)?.partitions.length ?? 0))
 }
 
-/** Watches for the first fetches of a share group, which fix the group's start offsets. */
+/** Watches for a share group's first fetch of each partition. That fetch sets the group's start offset. */
 function firstShareFetches(operation: Operation, groupId: string, group: GroupView): Pick<FirstFetches, 'areMissing'> {
   const until = now() + FIRST_FETCH_MS_MAX
   const hasStarted = ({ topic, index }: Partition) =>
@@ -80,8 +80,8 @@ function firstShareFetches(operation: Operation, groupId: string, group: GroupVi
 }
 
 /**
- * Watches for a group's first fetch of each partition. A Fetch request does not name its group, so this waits until as
- * many connections fetch a partition as there are groups to which it is assigned.
+ * Watches for a group's first fetch of each partition. A Fetch request does not name its group, so this counts
+ * connections instead: if a partition is assigned to three groups, it waits until three connections have fetched it.
  */
 class FirstFetches {
   readonly #until = now() + FIRST_FETCH_MS_MAX
@@ -128,7 +128,10 @@ function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[
   )
 }
 
-/** Lists the consumer fetches that wait on a partition. A temporary entry gives access to its private linked list. */
+/**
+ * Lists the consumer fetches that are waiting on a partition. The head of that linked list is private, so this inserts
+ * a dummy entry at the front, walks the list from there, and removes the dummy again.
+ */
 function waitingFetches(partition: Partition): FetchOperation[] {
   const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
   const fetches: FetchOperation[] = []

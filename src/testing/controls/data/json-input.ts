@@ -6,7 +6,10 @@ export class RawJson {
   readonly rawJSON: string
   readonly #value: number | undefined
 
-  /** If `value` is given, `JSON.stringify` writes it instead of `text`. So without a schema, YAML's 9.90 is 9.9. */
+  /**
+   * `value` is the parsed number, if `JSON.stringify` should write that instead of `text`. For example, 9.90 in a YAML
+   * seed reaches a schema's encoder as 9.90, but is written as 9.9 in plain JSON.
+   */
   constructor(text: string, value?: number) {
     this.rawJSON = text
     this.#value = value
@@ -17,7 +20,7 @@ export class RawJson {
   }
 }
 
-/** JSON text interleaved with raw bytes. The bytes are encoded later, because each schema type has its own notation. */
+/** JSON text with its binary values left as Buffers. They become hex or Base64 once the schema type is known. */
 export type JsonPieces = readonly (string | Buffer)[]
 
 export const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/

@@ -11,7 +11,8 @@ export const isContent: IsVerbatim = (path, first) => {
   if (inRecord === undefined) return isSchemas(path)
   const [field, ...inside] = inRecord
   if (field !== 'headers') return inside.length === 0 && (field === 'key' || field === 'value')
-  // An array means a repeated header, so keep its items as text instead of the whole array.
+  // `first` is the value's first character. Keep each non-string header value unparsed. An array stands for a repeated
+  // header, so apply that rule to its items instead.
   return first !== '"' && (inside.length === 1 ? first !== '[' : inside.length === 2 && typeof inside[1] === 'number')
 }
 
@@ -21,13 +22,19 @@ function isSchemas(path: Path): boolean {
   return path.length === 3 && path[0] === 'records' && SCHEMA_OPTIONS.includes(`${path[2]}`)
 }
 
-/** Returns the part of a path after records[0], records.TOPIC[0] or records.TOPIC.records[0], or undefined. */
+/**
+ * Returns the part of a path that is inside a record: records.orders[0].value.id gives value.id. Returns undefined
+ * unless the path begins with records[N], records.TOPIC[N] or records.TOPIC.records[N].
+ */
 export function pathInRecord(path: Path): Path | undefined {
   const at = path[0] === 'records' ? path.findIndex(step => typeof step === 'number') : -1
   return at === -1 || at > (path[2] === 'records' ? 3 : 2) ? undefined : path.slice(at + 1)
 }
 
-/** Wraps the unparsed texts that `isContent` selected in RawJson. Takes a list of records, or an object with one. */
+/**
+ * Converts the keys, values and schemas that the parser left as text to RawJson, or to strings if they are quoted.
+ * `given` is a list of records, or an object with a `records` list.
+ */
 export function withContents<T>(given: T): T {
   if (Array.isArray(given)) return given.map(record => marked(record, ['key', 'value'])) as T
   const entry = marked(given, ['schemas', ...SCHEMA_OPTIONS]) as T & { readonly records?: unknown }

@@ -165,7 +165,7 @@ export class Operation {
     return this.#askController(node => node.callController(api, request))
   }
 
-  /** Waits until `image` has all committed metadata, and for a short time until the other nodes have it too. */
+  /** Waits until `image` has all committed metadata. Then gives the other nodes a short time to catch up too. */
   async catchUp(): Promise<void> {
     await this.retry(() => this.#askController(node => node.catchUp()))
     const { offset } = this.image

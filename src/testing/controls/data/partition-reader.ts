@@ -20,7 +20,7 @@ export class PartitionReader {
     this.#uncommitted = uncommitted
   }
 
-  /** Yields the records of each batch, from the end of the last call to the current end. May throw NotYet. */
+  /** Yields the records added since the previous call, batch by batch. Throws NotYet if the caller should retry. */
   async *read(): AsyncGenerator<StoredRecord[]> {
     const partition = this.#partition
     // Get the end with ListOffsets. Unlike Fetch, it fails instead of reporting a new leader's stale high watermark.

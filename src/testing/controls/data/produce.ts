@@ -14,8 +14,8 @@ import { parseTopic } from './topic-input.js'
 const EPOCH_MAX = 0x7ffe
 
 /**
- * An idempotent producer, so that retries write no duplicates. Calls for one topic run in their order. Each call has a
- * new epoch and starts at sequence number 0, whatever happened to earlier calls or to the logs.
+ * The producer behind `produce`. It is idempotent, so retries write no duplicates. Calls for one topic run in order.
+ * Each call uses a new producer epoch and starts at sequence 0, so failed calls and reset logs cannot affect it.
  */
 export class OwnProducer {
   /** For each topic with writes in progress, the promise of the latest call. The next call waits for it. */

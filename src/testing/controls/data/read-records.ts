@@ -39,7 +39,7 @@ export class RecordCollector {
   readonly #query: RecordsQuery
   readonly #decoder: RecordDecoder | null
   readonly #partitions = new Map<number, { readonly reader: PartitionReader; readonly records: AnyRecord[] }>()
-  /** The first records, for the message after a timeout. */
+  /** The first few records as text, to be shown in the timeout error. */
   readonly #lines: string[] = []
   #topicId: string | null = null
   #count = 0

@@ -24,7 +24,7 @@ export interface InputRecord {
 }
 
 export interface PendingRecord {
-  /** The fields that only the codec reads, such as `keyFormat` or a timestamp as text, each as JSON. */
+  /** The JSON text of each record field that is left to the codec, such as `keyFormat` or a string timestamp. */
   readonly fields: ReadonlyMap<string, string>
   /** The key to encode. Undefined for null and for bytes, which are always written unchanged. */
   readonly key: PendingContent | undefined
@@ -33,7 +33,7 @@ export interface PendingRecord {
 
 export interface PendingContent {
   readonly json: JsonPieces
-  /** The bytes to write if no format or schema applies, or the error to throw in that case. */
+  /** The bytes to write if no format or schema applies. If the content cannot be written that way, the error. */
   readonly plain: Buffer | TypeError
 }
 
@@ -58,7 +58,8 @@ function parseRecord(given: unknown, index: number, place: Place, mayHaveSchema:
   const others = Object.keys(own).filter(name => !RECORD_FIELDS.includes(name) && own[name] !== undefined)
   if (own.value === undefined && others.length === 0) throw place.error('a record needs a value; null is a tombstone')
   if (typeof own.timestamp === 'string') others.push('timestamp')
-  // With a field such as `headersBase64`, leave `headers` to the codec too, because it merges the two.
+  // The codec parses the fields in `others`. It merges a field such as `headersBase64` with `headers`, so it needs
+  // both.
   if (own.headers !== undefined && others.some(name => name.startsWith('header'))) others.push('headers')
   const { key = null, value = null, partition } = own
   const [headers, timestamp] = ['headers', 'timestamp'].map(name => (others.includes(name) ? undefined : own[name]))

@@ -19,7 +19,10 @@ export class ActiveFault {
     this.#random = rule.seed | 0
   }
 
-  /** Decides whether a matching request is hit, and counts it. Users' seeds rely on this exact random sequence. */
+  /**
+   * Decides at random whether the fault hits a matching request, and counts the hit. Do not change the generator:
+   * users' tests rely on a given `seed` producing the same hits.
+   */
   tryHit(): boolean {
     // The random generator is a counter, scrambled by the finalizer of MurmurHash3.
     this.#random = (this.#random + 0x9e3779b9) | 0

@@ -20,7 +20,7 @@ import type { Effect, FaultRule } from './fault-rule.js'
 /** The combined effect of all faults on one request. */
 export interface FaultPlan {
   readonly hits: readonly ActiveFault[]
-  /** The effect of the last hit, where any other effect wins over a delay; null without hits. */
+  /** The effect of the last fault that hit, or null. It is a delay only if no fault with another effect hit. */
   readonly effect: Effect | null
   /** If set, this response is sent, and the node never sees the request. */
   readonly response?: ApiBody
@@ -73,7 +73,8 @@ export function planFaults(
   const rest =
     withoutItems(body, layout, failures, nameOf) ?? (api.name === 'Metadata' ? { ...body, topics: [] } : null)
   if (rest === null) return { hits, effect, response: amend({}) }
-  // Set maxWaitMs to 0, because a broker answers a Fetch at once if a partition has an error.
+  // A broker answers a Fetch at once if any partition fails. The node does not see the partitions with injected errors,
+  // so set maxWaitMs to 0 to get the same effect.
   return { hits, effect, amend, request: api.name === 'Fetch' ? { ...rest, maxWaitMs: 0 } : rest }
 }
 
@@ -101,7 +102,7 @@ function matching(items: readonly ApiItem[], rule: FaultRule, layout: ApiLayout,
   return found.flatMap(item => (topics.partition(item.topic ?? '', partition) ? [{ ...item, partition }] : []))
 }
 
-/** Keeps only the items for which the response has an error field. */
+/** Keeps only the topics, partitions or groups for which the response has an error code field. */
 function failable(
   items: readonly ApiItem[],
   rule: FaultRule,

@@ -82,7 +82,10 @@ export class NetworkCuts {
   }
 }
 
-/** Wraps a TLS engine so that TLS connections can be cut too. TLS takes over the socket of the plain connection. */
+/**
+ * Wraps a TLS engine so that network cuts also affect TLS connections. TLS takes over the raw socket and bypasses the
+ * plain connection's wrapper, so the TLS connection needs its own wrapper.
+ */
 function belowCuts(engine: TlsEngine): TlsEngine {
   return {
     cipherSuites: engine.cipherSuites,

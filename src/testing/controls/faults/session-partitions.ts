@@ -14,7 +14,7 @@ export class SessionPartitions {
   /** The partition entries that the client last sent, by topic name or id and then by partition index. */
   readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, ApiBody> }>()
   #count = 0
-  /** The session epoch expected next; null if the session is unknown, as when it began on another connection. */
+  /** The next expected fetch session epoch. Null for an unknown session, such as one from another connection. */
   #nextEpoch: number | null = null
 
   onFetch(request: ClientRequest, frame: Buffer): void {

@@ -30,7 +30,7 @@ interface Exchange {
   readonly request: ClientRequest
   readonly entry: RequestEntry
   readonly plan: FaultPlan | null
-  /** The number of faults added before this request arrived. It shows whether a fault was added while it waited. */
+  /** The value of `FaultList.added` when the request arrived, to detect faults added while it waits. */
   readonly faultsAdded: number
 }
 

@@ -63,7 +63,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     return this.#trace.read(parseRequestFilter('trace', checkOptions('trace', options, FILTER_OPTIONS), this.#nodeIds))
   }
 
-  /** Removes all faults and cuts, and clears the trace. Call it before stopping nodes too: cuts keep sockets open. */
+  /** Clears all faults, network cuts and the trace. Call it before stopping nodes, as a cut keeps sockets open. */
   reset(): void {
     this.#faults.clear()
     this.#cuts.heal()

@@ -6,7 +6,7 @@ import { OVER_HTTP, WRITING_FIELDS } from '../data/encoding-input.js'
 import { RawJson } from '../data/json-input.js'
 import { BODY, controlRoute } from './control-route.js'
 
-/** A long response is made in pieces of about this many characters, because the length of a string is limited. */
+/** Long responses are built in chunks of about this many characters, to stay below the maximum string length. */
 const PIECE_LENGTH = 64 * 1024
 
 /** The routes for topics, records and groups. A waiting call is aborted when its HTTP client disconnects. */
@@ -49,7 +49,7 @@ function listResponse<T>(items: readonly T[], toJson: (item: T) => string): Http
   return { ...json([]), body: [...body, Buffer.from(`${piece}]\n`)] }
 }
 
-/** A record in the form in which `produce` accepts it: bytes are Base64, and JSON keeps its digits. */
+/** Serializes a record so that `produce` accepts it again: bytes become Base64, and numbers are not rounded. */
 function recordJson(record: TopicRecord<unknown, unknown>, hasBytes: boolean): string {
   const encode = (bytes: unknown) => (bytes === null ? null : Buffer.from(bytes as Uint8Array).toString('base64'))
   const members = Object.entries(record).map(([name, content]) => {

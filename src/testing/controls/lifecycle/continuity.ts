@@ -41,7 +41,8 @@ export class Continuity {
         offset = await runOnActive(nodes, command)
         return offset !== -1
       })
-    // Wait until all brokers are unfenced: a second controller election during the start expires their sessions.
+    // Wait until all brokers are unfenced. If the active controller changed during startup, their sessions have
+    // expired.
     await until('the heartbeats of the brokers', () =>
       nodes.every(({ broker, image }) => broker === null || !image().cluster.broker(broker.replicas.nodeId)?.fenced),
     )
@@ -68,7 +69,10 @@ export class Continuity {
     return { records: [{ type: 'ProducerIdsRecord', version: 0, value }], response: nextOffset }
   }
 
-  /** Restores each partition's saved leader and ISR with a higher epoch. That is safe: no replica lost a record. */
+  /**
+   * Gives each partition the leader and ISR that it had in the snapshot, with a leader epoch above any that clients
+   * have seen. Reinstating the ISR is safe, because each replica still has all its records from the snapshot.
+   */
   #electAgain(partitions: readonly { topicId: string; index: number; was: PartitionImage }[]): Command<number> {
     return ({ image, nextOffset }) => {
       const records: MetadataRecord[] = []

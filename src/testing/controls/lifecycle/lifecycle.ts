@@ -52,7 +52,7 @@ export class Lifecycle implements LifecycleControls {
   readonly #gate = new RestartGate()
   readonly #continuity = new Continuity()
   readonly #snapshots = new WeakMap<Snapshot, SavedState>()
-  /** By node id, a getter for the metadata of the node's latest run, even if the node has stopped. */
+  /** Maps each node id to a getter for the node's latest metadata. The getter still works after the node stops. */
   readonly #images = new Map<number, () => MetadataImage>()
   /** The state to which `reset` returns, or the error that prevented saving it. */
   #initial: SavedState | Error = new RefusedError('the broker has not started yet')
@@ -91,7 +91,7 @@ export class Lifecycle implements LifecycleControls {
     }
   }
 
-  /** Starts a node, which must have been created with the result of `portsOf`. */
+  /** Starts a broker. It must have been created with the network, clock and logger that `portsOf` returns. */
   start(broker: Broker): Promise<void> {
     const started = broker.start()
     const { parts, nodeId } = broker
@@ -195,8 +195,8 @@ export class Lifecycle implements LifecycleControls {
   }
 
   /**
-   * Throws if a node of the cluster runs in another process. A node that is restored alone loses acknowledged records,
-   * and one that skips time alone disagrees with the others.
+   * Throws if any node runs in another process, out of reach of these controls. Restoring only some nodes would lose
+   * acknowledged records, and advancing only some clocks would make the nodes disagree about the time.
    */
   #expectWholeCluster(): void {
     for (const { image, config, quorum } of this.#serving) {
@@ -225,7 +225,7 @@ export class Lifecycle implements LifecycleControls {
     const image = newestImage(this.#serving)
     if (image === undefined) throw new RefusedError('no node is running')
     for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
-      // Write a checkpoint, because a start offset from DeleteRecords may so far be only in memory.
+      // Checkpoint the log start offsets, because one that DeleteRecords has moved may not be on disk yet.
       if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
     }
     const open = this.#serving.flatMap(({ directories }) => directories.all)
@@ -267,7 +267,7 @@ export class Lifecycle implements LifecycleControls {
       this.#isRestoring = false
       await this.#gate.open()
     }
-    // Clients in this process must see that their connections are closed before the test uses them again.
+    // Yield to the event loop, so that in-process clients notice their closed connections before the test continues.
     for (let turn = 0; turn < 2; turn++) await nextTurn(clock)
   }
 

@@ -29,8 +29,9 @@ export interface DatedSegment {
 }
 
 /**
- * Tracks how old records are in virtual time. A record ages only by the advances after its append. Its timestamp cannot
- * show that: clients use real time, so after an advance of eight days every new record would look that old.
+ * Tracks the age of records in virtual time. A `clock.advance` must age only the records that already exist. Record
+ * timestamps are not enough for that: clients use real time, so after an advance of eight days even a new record would
+ * look eight days old. So each advance stores a "mark": the end offset of each log at that moment.
  */
 export class LogAges {
   /** The marks of each log in offset order, keyed by topic id and partition. */

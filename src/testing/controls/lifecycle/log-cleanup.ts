@@ -16,14 +16,18 @@ export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
   }
 }
 
-/** Runs retention and compaction for a span of virtual time. The node's own periodic cleanup uses real time. */
+/**
+ * Runs retention and compaction after the virtual clock has jumped from the time `from` to `wallTime`. The node's own
+ * periodic cleanup does not see the jump, because it uses real time.
+ */
 export async function cleanLogs(node: NodeParts, ages: LogAges, from: Millis, wallTime: Millis): Promise<void> {
   await node.broker?.replicas.cleaner.exclusively(async () => {
     for (const partition of userReplicas(node)) {
       enforceRetention(node, partition, ages, wallTime)
       if (!partition.config.cleanupPolicy.compact || !node.config().get('log.cleaner.enable')) continue
       try {
-        // Compact twice: the first pass starts a tombstone's `delete.retention.ms`, and the second can remove it.
+        // Compact twice: the first pass starts each tombstone's `delete.retention.ms` timer, and the second pass
+        // removes the expired tombstones.
         const first = Math.min(from + partition.config.minCompactionLagMs, wallTime)
         for (const time of new Set([first, wallTime])) await compactAll(node, partition, ages, time)
       } catch (error) {
@@ -72,7 +76,7 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
   const endOffset = Math.min(partition.lastStableOffset, young?.baseOffset ?? segments.at(-1)?.endOffset ?? 0)
   const options = node.config()
   const pace = (): Promise<void> => nextTurn(node.ports.clock)
-  // Repeat until done, because a round ends early if its keys do not fit into the offset map.
+  // Compact in several passes if necessary: a pass ends early when the offset map is full.
   for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
     const plan = planCompaction(log.state, offset, endOffset, Number.POSITIVE_INFINITY)
     if (plan.cleanableBytes === 0) return

@@ -2,8 +2,8 @@ import { FrameCounter } from '../../../base/frame-counter.js'
 import type { Connection, ConnectionHandler } from '../../../runtime/ports.js'
 
 /**
- * A plaintext client connection that can pass to the restarted node during a reset. An idle one has no state in the
- * node, so it can stay open. That spares the client a reconnect, which takes librdkafka up to two seconds.
+ * A plaintext client connection that can be handed over to the restarted node during a reset. A node keeps no state for
+ * an idle connection, so it can stay open. That avoids a reconnect, which takes librdkafka up to two seconds.
  */
 export class MovableConnection implements Connection {
   readonly remoteAddress: string
@@ -13,7 +13,7 @@ export class MovableConnection implements Connection {
   readonly #keep: (connection: MovableConnection) => boolean
   readonly #requests = new FrameCounter()
   readonly #responses = new FrameCounter()
-  /** Null while no node has the connection. */
+  /** The handler of the node that owns the connection; null during the handover to the restarted node. */
   #handler: ConnectionHandler | null = null
   #isStarted = false
   #isEnding = false
@@ -82,7 +82,8 @@ export class MovableConnection implements Connection {
     const isAnswered = this.#requests.begun === this.#responses.begun && this.#responses.isBetweenFrames
     const isIdle = isAnswered && this.bytesWaiting === 0 && !this.#isEnding && this.#handler !== null
     if (isIdle && this.#keep(this)) {
-      // Tell the old node that the connection is closed. Otherwise it would keep the new node in memory through it.
+      // Tell the old node that the connection has closed, so that it drops its reference. The connection will point to
+      // the new node, so that reference would keep the new node from being garbage-collected.
       void Promise.resolve(this.#handler).then(handler => handler?.onClose(null))
       this.#handler = null
       this.#inner.resume()

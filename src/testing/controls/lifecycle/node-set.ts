@@ -12,7 +12,7 @@ export interface NodeSet {
   directories(): readonly string[]
   /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
   kill(): Promise<void>
-  /** Saves the list of nodes. Call the returned function after `kill` to restore that list and start its nodes. */
+  /** Remembers the current set of nodes. The returned function starts that set again; call it after `kill`. */
   save(): () => Promise<void>
 }
 

@@ -14,15 +14,15 @@ interface Owner {
 /** A listening port. It refers only to the node's current run, so that earlier runs can be garbage-collected. */
 interface Port extends Owner {
   options: ListenOptions
-  /** Null while the port is being opened. */
+  /** The underlying listener; null while the port is still being opened. */
   listener: Listener | null
-  /** Hands a connection to the node; null between the end of the node and its next start. */
+  /** Hands a connection to the node. It is null while the node is down. */
   accept: Accept | null
 }
 
 /**
- * Keeps the ports of nodes open while they restart, so that no other process takes them and no client is refused.
- * Clients wait until the data is complete. Only the nodes can reach each other meanwhile.
+ * Keeps the nodes' ports open during a restart, so that no other process takes them and no client is refused. While the
+ * gate is shut, client connections wait for the restore to finish, but the nodes can connect to each other.
  */
 export class RestartGate {
   /** The listening ports, in the order in which they were opened. */
@@ -51,7 +51,7 @@ export class RestartGate {
     this.#isShut = true
   }
 
-  /** Lets the clients in, and closes the ports that no node has taken again. */
+  /** Passes the waiting clients to their nodes, and closes the ports on which no restarted node listens. */
   async open(): Promise<void> {
     this.#isShut = false
     this.#ownConnections.clear()
@@ -62,7 +62,8 @@ export class RestartGate {
   }
 
   async #listen(network: Network, owner: Owner, options: ListenOptions, accept: Accept): Promise<Listener> {
-    // Reuse the first matching port. Nodes open listeners in a fixed order, so port 0 maps to the same port again.
+    // Reuse the first matching port that was kept open. A node always opens its listeners in the same order, so each
+    // listener on port 0 gets its previous port back.
     const isSame = (kept: Port): boolean =>
       kept.accept === null &&
       kept.nodeId === owner.nodeId &&

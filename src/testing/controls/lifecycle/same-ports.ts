@@ -1,6 +1,6 @@
 import type { Network } from '../../../runtime/ports.js'
 
-/** Gives a restarted node the ports that it first got for port 0. Listeners are matched by their opening order. */
+/** Keeps OS-assigned ports stable across restarts: a node's nth listener on port 0 always gets the same port. */
 export class SamePorts {
   readonly #ports: number[] = []
 

@@ -35,8 +35,8 @@ const PARTITION_FILES = new Set([
 const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
 const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
 /**
- * Files that a snapshot omits: temporary files of background work, and quorum-state. With quorum-state, the restarted
- * voters would first wait for their old leader.
+ * Files that a snapshot omits: temporary files, and quorum-state. If quorum-state were restored, the voters would wait
+ * for their old leader before electing a new one, which would slow down every reset.
  */
 const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$|\/quorum-state$/
 

@@ -23,7 +23,7 @@ export function saveObjects(disk: Disk, folder: string, bytesBefore: number): Sa
   return saved
 }
 
-/** Replaces the objects after all nodes were killed. */
+/** Resets the tiered storage folder to the saved objects. Call it after all nodes have been killed. */
 export async function restoreObjects(disk: Disk, folder: string, saved: SavedObjects): Promise<void> {
   // A thread may still be deleting a file for a node that was killed.
   await folderCallsEnded()

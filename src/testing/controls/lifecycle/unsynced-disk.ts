@@ -17,8 +17,8 @@ function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
 
 /** Wraps a disk so that it skips every fsync. Use it only for data that is deleted when the process ends. */
 export function unsyncedDisk(disk: Disk): Disk {
-  // Files are overwritten in place, because ext4 starts writing to the device when a file is replaced by a rename, or
-  // emptied and written again.
+  // Overwrite files in place. Replacing a file by a rename, or truncating and rewriting it, makes ext4 flush it to the
+  // device even without an fsync.
   const overwrite = (path: string, content: Uint8Array): void => {
     const file = disk.open(path, { create: true })
     try {

@@ -16,7 +16,7 @@ export class VirtualClock implements Clock {
     this.#real = real
   }
 
-  /** How far this clock is ahead. */
+  /** How far this clock is ahead of real time. */
   get skippedMs(): Millis {
     return this.#skippedMs
   }

@@ -7,8 +7,8 @@ import { newestImage, settleReplication } from './settle.js'
 import { VirtualClock } from './virtual-clock.js'
 
 /**
- * An advance covers its first hour in steps that double from this length, because one timeout can start another. For
- * example, a group's offsets begin to expire only after its last session has timed out.
+ * The first step of a clock advance. The first hour passes in doubling steps rather than in one jump, because one
+ * timeout can start another. For example, a group's offsets begin to expire only after its last session has timed out.
  */
 const FIRST_STEP_MS = 1000
 const STEPPED_MS_MAX = 3_600_000
@@ -55,7 +55,7 @@ export class VirtualTime {
     const from = this.clock.wallTime()
     if (this.#nodes().length === 0) this.#missedFrom ??= from
     const deadline = this.#real.now() + COORDINATORS_MS_MAX
-    // Wait for coordinators that are still loading, so that their session timeouts start before the first step.
+    // Wait for coordinators that are still loading, so that their session timers start before the clock jumps.
     await this.#checkTimeouts(deadline)
     for (let done = 0; done < ms; ) {
       const step = Math.min(ms - done, done < STEPPED_MS_MAX ? Math.max(done, FIRST_STEP_MS) : ms)
@@ -66,12 +66,12 @@ export class VirtualTime {
     for (const node of this.#nodes()) await cleanLogs(node, this.#ages, from, this.clock.wallTime())
   }
 
-  /** Marks the logs before a single broker stops, so that its records also age by advances during the stop. */
+  /** Records the log end offsets before the broker stops, so that clock advances during the stop age its records. */
   beforeStop(): void {
     this.#closeSegments()
   }
 
-  /** Catches up on the timeouts, retention and compaction of advances made while the broker was stopped. */
+  /** If the clock was advanced while the broker was stopped, runs the missed timeouts, retention and compaction. */
   async afterStart(): Promise<void> {
     const from = this.#missedFrom
     if (from === null) return
@@ -80,7 +80,7 @@ export class VirtualTime {
     for (const node of this.#nodes()) await cleanLogs(node, this.#ages, from, this.clock.wallTime())
   }
 
-  /** Rolls and marks all user logs, because retention and compaction work only on closed segments. */
+  /** Rolls the user topics' logs and records their end offsets. Retention and compaction need closed segments. */
   #closeSegments(): void {
     const image = newestImage(this.#nodes())
     const logs = this.#nodes().flatMap(node => {

@@ -25,14 +25,14 @@ export interface EncodingPlan {
   readonly choice: PartChoice | null
 }
 
-/** Chooses how to write a key or value. `hasIdHeader` says that a header has its schema id. May throw FormatError. */
+/** Chooses how to encode a key or value, or throws FormatError. `hasIdHeader`: the schema id is in a header. */
 export type EncodingPlanner = (input: TextInput, part: Part, hasIdHeader: boolean) => EncodingPlan
 
 export function isMarked({ format, subject, schemaId, message, original }: TextInput): boolean {
   return (format ?? subject ?? schemaId ?? message ?? original) !== undefined
 }
 
-/** Points an input that names a schema to `schemaId`. Any other input is returned unchanged. */
+/** If a key or value specifies its own schema, replaces that with `schemaId`. Otherwise returns it unchanged. */
 export function withSchemaId(input: TextInput, schemaId: number): TextInput {
   if (!namesSchema(input)) return input
   const { original, schemaId: before } = input
@@ -97,7 +97,7 @@ class PendingEncoder {
       const input = read[part]
       if (input instanceof Uint8Array) encoded[part] = bufferOf(input)
       else if (input !== null) Object.assign(encoded, await this.#encode(input, pending![part]!, part, encoded.headers))
-      // The content is an object whose `toJSON` returned null, so write its plain JSON.
+      // A null `input` despite pending content means that the object's `toJSON` returned null. Write it as plain JSON.
       else if (pending![part]) encoded[part] = plainOf(pending![part])
     }
     return { ...record, ...encoded, timestamp: read.timestamp ?? record.timestamp }

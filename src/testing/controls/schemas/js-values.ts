@@ -28,7 +28,10 @@ export function unwrapped(given: unknown): unknown {
   )
 }
 
-/** Converts JSON to plain values. `convert` gets each number, and the value at the same path in `typed`. */
+/**
+ * Converts parsed JSON to plain JavaScript values, passing each number through `convert`. `typed` is an optional tree
+ * of the same shape; `convert` also receives the number's counterpart in it.
+ */
 function mapNumbers(json: Json, typed: unknown, convert: (number: JsonNumber, typed: unknown) => unknown): unknown {
   if (json instanceof JsonNumber) return convert(json, typed)
   if (Array.isArray(json)) return json.map((item, at) => mapNumbers(item, Array.isArray(typed) && typed[at], convert))

@@ -9,7 +9,7 @@ export const TURN_ON = 'start with registry: true, --registry PORT or the option
 /** Parsed schemas, keyed by their text. All brokers of the process share this cache, even across resets. */
 let parsed: SchemaCache | undefined
 
-/** Wraps the nodes' registry so that requests are retried while it is unavailable. Returns null if there is none. */
+/** Wraps the schema registry so that requests are retried while it is unavailable. Null without a registry. */
 export function retryingRegistry(operation: Operation, current: SchemaSupport['registry']): RegistryAccess | null {
   if (current() === null) return null
   const attempt: RegistryAccess['request'] = async (...request) => {

@@ -45,7 +45,7 @@ export class RecordDecoder {
     })
   }
 
-  /** Looks up the schemas of a record, and tells whether it belongs to the result. */
+  /** Loads the schemas that a record needs, and returns whether the record passes the filter. */
   async accepts(partition: number, record: StoredRecord): Promise<boolean> {
     if (++this.#seen % RECORDS_PER_TURN === 0) await yieldToOthers()
     const codec = this.#codec
@@ -108,7 +108,8 @@ export class RecordDecoder {
     if (isNumber && !Number.isFinite(Number(text))) return isOverHttp ? text : Number(text)
     if (isOverHttp) return new RawJson(text)
     if (format === 'float' || format === 'double') return Number(text)
-    // Return a long decimal as a string for Avro, which accepts that as input. Other formats need a raw JSON number.
+    // Return a decimal that is too precise for a double in a form that `produce` accepts again: a string for Avro, and
+    // a raw JSON number for other formats.
     return parseExactly(text, digits => (format === 'AVRO' ? digits : { rawJSON: digits }), typed)
   }
 }
@@ -116,7 +117,7 @@ export class RecordDecoder {
 interface DecoderSettings {
   readonly choices: Choices
   readonly filter: RecordFilter | null
-  /** Whether a key or value is decoded if it has a schema id, although no option asks for that. */
+  /** Whether keys and values that carry a schema id are decoded by default. */
   readonly usesSubjects: boolean
   readonly isOverHttp: boolean
 }

@@ -13,7 +13,7 @@ export type SchemaFields = { readonly [N in (typeof SCHEMA_FIELDS)[number] | 're
 /** Tells schema text from a file path: text begins with `"` or `[`, or has a brace, a semicolon or a line break. */
 const SCHEMA_TEXT = /^\s*["[]|[{;\n]/
 
-/** The schema fields that may hold a list of types. DATA lists the fields that hold literal values. */
+/** The schema fields that may hold a list of types. The fields in DATA, below, hold literal values instead. */
 const TYPE_LISTS = ['type', 'items', 'values']
 const DATA = ['default', 'const', 'enum', 'examples']
 

@@ -26,7 +26,7 @@ export interface SchemaDetails {
   readonly type?: 'AVRO' | 'PROTOBUF' | 'JSON'
   /** Additional folders in which imports and named types are searched. */
   readonly importPaths?: readonly string[]
-  /** Resolves imports to earlier subjects in `schemas` instead of files. `version` defaults to the last one. */
+  /** Maps each import `name` to a subject defined earlier in `schemas`. `version` defaults to the latest. */
   readonly references?: readonly { readonly name: string; readonly subject: string; readonly version?: number }[]
 }
 
@@ -69,7 +69,7 @@ export interface WritingOptions extends EncodingOptions {
   readonly valueVersion?: number
 }
 
-/** How one record is written, unless the options of the call say otherwise. */
+/** Encoding settings for a single record. The options passed to `produce` take precedence over them. */
 export interface RecordEncoding {
   readonly keyFormat?: Exclude<ContentFormat, 'auto'> | undefined
   readonly valueFormat?: Exclude<ContentFormat, 'auto'> | undefined

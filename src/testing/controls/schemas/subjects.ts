@@ -15,14 +15,14 @@ import { detailsOf, readSchema, SCHEMA_FIELDS, type SchemaFields } from './schem
 export interface SeedVersion {
   readonly subject: string
   readonly file: SchemaFile
-  /** Explicit references to other subjects of the seed; null if imports were resolved from files. */
+  /** The `references` that the user listed, resolved to schemas in this seed. Null if imports come from files. */
   readonly named: readonly { readonly name: string; readonly target: SeedVersion }[] | null
   readonly place: Place
 }
 
 export interface SeedSubject {
   readonly level: string | null
-  /** Oldest first; at least one. */
+  /** The subject's versions, oldest first. There is at least one. */
   readonly versions: readonly SeedVersion[]
   readonly place: Place
 }

@@ -16,7 +16,7 @@ import { applyAccess, checkAccess } from './seed-access.js'
 import { needsRecords, writeRecords } from './seed-records.js'
 
 export interface SeedTimeouts {
-  /** The timeout of each step, such as waiting until enough brokers have started. */
+  /** The timeout for each step of applying a seed, such as waiting until enough brokers have started. */
   readonly stepMs: Millis
   /** How long to wait for the leaders of existing topics before starting without checking their records. */
   readonly leadersMs: Millis
@@ -25,9 +25,9 @@ export interface SeedTimeouts {
 const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
 
 /**
- * Checks a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several nodes
- * run it at once. An invalid seed rejects with TypeError before anything changes. The exception is an incompatible
- * schema, which is found while the schemas are registered, as the first change.
+ * Validates a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several
+ * nodes run it at once. An invalid seed rejects with TypeError before anything changes. Only an incompatible schema is
+ * detected later, during registration; by then, other schemas may have been registered.
  */
 export async function applySeed(
   seed: Seed,
@@ -48,14 +48,16 @@ export async function applySeed(
     await check(operation, seed, missing)
     if (seed.schemas !== null) {
       const records = await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry)
-      // Check again with the real schema ids: a partly written seed is recognized by the hash of its final bytes.
+      // Recheck which records are missing, now that they contain their real schema ids. A partly written seed is
+      // recognized by a hash of the encoded records, and the ids change that hash.
       missing = await missingRecords(begin(timeouts.leadersMs), records)
       operation.restartTimeout()
     }
     await setClusterConfig(operation, seed, 'apply')
     await applyAccess(operation, seed)
     const created = await applyTopics(operation, seed.topics)
-    // Check existing topics again: they may have got more partitions, or other nodes may have written the records.
+    // Recheck which records the pre-existing topics lack. Since the first check, partitions may have been added, or
+    // another node may have written the records.
     const older = missing.filter(({ topic }) => !created.has(topic))
     const stillMissing = new Set(await missingRecords(begin(timeouts.leadersMs), older))
     for (const input of missing) {
@@ -65,7 +67,10 @@ export async function applySeed(
   })
 }
 
-/** Registers the seed's schemas, first with the short timeout of `brief`. Returns the records that can be written. */
+/**
+ * Registers the seed's schemas, and returns the seed's records with their real schema ids. If the schemas topic is
+ * still leaderless when the short operation `brief` times out, skips the schemas and the records that need them.
+ */
 async function registerSchemas(
   operation: Operation,
   brief: Operation,

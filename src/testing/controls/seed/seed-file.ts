@@ -15,9 +15,9 @@ import type { ScalarForm } from './yaml-document.js'
 
 const MIB = 1024 * 1024
 const SEED_BYTES_MAX = 64 * MIB
-/** The limit for YAML is lower, because its parser needs over a hundred times a file's size in memory. */
+/** The size limit for YAML seeds. It is low because parsing takes over 100 times the file's size in memory. */
 const YAML_LENGTH_MAX = 4 * MIB
-/** Names are limited because a string in a Kafka request has at most 32767 bytes. */
+/** The maximum length of a name. It stays below the 32767 bytes that a string in a Kafka request can hold. */
 const NAME_BYTES_MAX = 32_000
 const SECTIONS = ['topics', 'schemas', 'records', 'config', 'users', 'acls'] as const
 const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
@@ -99,7 +99,7 @@ function clusterConfigOf(given: unknown, place: Place): ConfigMap {
 
 function usersOf(given: unknown, place: Place): SeedUser[] {
   return place.entries(given, "{ alice: 'secret' }").map(([name, password]) => {
-    // The message leaves out the name: after a typing mistake, as in { alice:secret }, it contains the password.
+    // Keep the user name out of the error. YAML reads the typo { alice:secret } as one name, password included.
     if (typeof password !== 'string' || password === '')
       throw place.unnamed(name).error('a user needs a password, as text')
     expectName(name, place.at(name))

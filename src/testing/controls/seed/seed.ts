@@ -27,7 +27,7 @@ export interface Seed {
 export interface SeedSchemas {
   /** The topics whose records have schema ids. */
   readonly topics: readonly string[]
-  /** Registers the schemas that are missing. Returns the records of the seed with the real ids. */
+  /** Registers the missing schemas. Returns the seed's records, encoded with the ids that the registry assigned. */
   register(operation: Operation, registry: SchemaSupport['registry']): Promise<readonly TopicRecords[]>
 }
 
@@ -56,7 +56,7 @@ export interface SeedAcl {
 
 type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 
-/** The seed for the arguments `topics`, `schemas` and `records`. Rejects with TypeError. */
+/** Builds a seed from the start options `topics`, `schemas` and `records`. Rejects with TypeError if invalid. */
 export async function seedOfArguments(sections: Sections): Promise<Seed> {
   const place = new Place([])
   return completeSeed({ file: null, place, config: new Map(), users: [], acls: [], ...parseContent(sections, place) })
