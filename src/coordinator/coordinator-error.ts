@@ -9,7 +9,7 @@ export function codeOf(error: unknown): ErrorCode {
 /** Translates an error of a shard, of its log or of transaction verification into the code that clients expect. */
 export function coordinatorError(code: ErrorCode): ErrorCode {
   switch (code) {
-    // The transaction coordinator did not respond. After this error, clients retry without looking for the coordinator.
+    // Transaction verification got no response. Pick an error that makes the client retry without FindCoordinator.
     case ErrorCode.NETWORK_EXCEPTION:
       return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:

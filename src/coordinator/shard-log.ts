@@ -2,19 +2,17 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import type { ShardLimits } from './shard-machine.js'
 
 export interface AppendedTransaction {
-  /** Whether the batch may exceed `batchBytesMax`. An atomic change of a large group needs that. */
+  /** Whether the batch may exceed `batchBytesMax`, because it holds an atomic group change that cannot be split. */
   readonly isUnlimited?: boolean
   /** For markers: the version of the transaction protocol (0, 1 or 2). */
   readonly transactionVersion?: number
-  /** For transactional records: the proof that the transaction was verified, which its first append needs. */
+  /** Proves that the coordinator has verified the transaction. Needed for its first append to this partition. */
   readonly guard?: VerificationGuard | null
 }
 
 /** The log of a shard: the partition that this broker leads. */
 export interface ShardLog extends ShardLimits {
-  /** The log start offset. */
   readonly startOffset: number
-  /** The log end offset. */
   readonly endOffset: number
   /** The partition's leader epoch, which is also the coordinator epoch. It can rise without a change of leader. */
   readonly leaderEpoch: number
@@ -35,6 +33,6 @@ export interface ShardLog extends ShardLimits {
    * TRANSACTION_COORDINATOR_FENCED. `transaction`: what the log must know about a marker or transactional records.
    */
   append(batch: Buffer, transaction?: AppendedTransaction): { readonly baseOffset: number; readonly lastOffset: number }
-  /** Calls `done` once all records before `endOffset` are committed. The call may be synchronous, or never come. */
+  /** Calls `done` once all records before `endOffset` are committed. That may happen synchronously, or never. */
   whenCommitted(endOffset: number, done: () => void): void
 }

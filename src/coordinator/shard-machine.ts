@@ -28,7 +28,7 @@ export interface VerifiedProducer {
   readonly guard: VerificationGuard | null
 }
 
-/** The end of a producer's transaction in this partition, as the transaction coordinator has decided. */
+/** A commit or abort marker from the transaction coordinator. It ends a producer's transaction in this partition. */
 export interface TransactionMarker {
   readonly producerId: number
   readonly producerEpoch: number
@@ -39,7 +39,7 @@ export interface TransactionMarker {
   readonly transactionVersion: number
 }
 
-/** An event of a shard. `wallTimeMs` is for stored timestamps; deadlines use the `now` of `step`. */
+/** An input of a shard's state machine. Use `wallTimeMs` only for stored timestamps, never for deadlines. */
 export type ShardEvent<Command> =
   | { readonly type: 'command'; readonly ticket: Ticket; readonly command: Command; readonly wallTimeMs: Millis }
   /** The machine's `deadline` has been reached. */
@@ -49,12 +49,12 @@ export type ShardEvent<Command> =
 
 export type ShardEffect<Response, Rec extends ShardRecord> =
   /**
-   * Appends records and replays them at once. Atomic records go into one batch; the machine has checked that they fit
-   * (see `ShardLimits`). Others may be split over several batches.
+   * Appends records to the log and applies them to the state at once. With `atomic`, they go into one batch, so the
+   * machine must have checked that they fit (see `ShardLimits`). Otherwise they may span several batches.
    *
-   * With a `producer`, the records are part of its transaction. They go into a batch of their own and are replayed
-   * after it is written. Only a command may do that: if the log refuses the batch, for example because the producer is
-   * fenced, the command fails with that error, and its further effects are dropped.
+   * With a `producer`, the records belong to that producer's transaction. They get their own batch, and are applied
+   * only after the log has accepted it. If the log refuses the batch, say because the producer is fenced, the current
+   * command fails and its remaining effects are dropped. So only a command, never a timer, may append such records.
    */
   | {
       readonly type: 'append'

@@ -13,7 +13,7 @@ interface Loads {
   running: number
 }
 
-/** The shards of one coordinator, by partition. `lead` and `resign` follow the leadership of the partitions. */
+/** Runs a coordinator's shards, one per partition that this broker leads. `lead` starts one, `resign` stops it. */
 export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
   readonly #kind: ShardKind<Command, Response, Rec>
   readonly #clock: Clock
@@ -68,7 +68,6 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
     return shard.writeMarker(marker)
   }
 
-  /** The state of each shard, by partition. */
   states(): ReadonlyMap<number, ShardState> {
     return new Map([...this.#shards].map(([partition, shard]) => [partition, shard.state]))
   }

@@ -30,7 +30,7 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly createMachine: (partition: number, log: ShardLog) => ShardMachine<Command, Response, Rec>
   /** Decodes a record. Returns null for an unknown type, which stays in the log; throws for invalid bytes. */
   readonly decode: (key: Uint8Array | null, value: Uint8Array | null) => Rec | null
-  /** How long a response may wait until the records before it are committed (`offsets.commit.timeout.ms`). */
+  /** How long a response may wait for the shard's earlier writes to be committed (`offsets.commit.timeout.ms`). */
   readonly commitTimeoutMs: Millis
   /** How much is read at a time while loading (`offsets.load.buffer.size`). */
   readonly loadBytesMax: number
@@ -98,7 +98,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   readonly #waiting = new Map<Ticket, Waiter<Response>>()
   #mailbox: Mailbox<ShardRequest<Command>> | null = null
   #afterLoad: { readonly command: Command; readonly waiter: Waiter<Response> }[] = []
-  /** The timer for the deadline of an active machine, or for the next attempt to load the shard. */
+  /** While the shard is active, fires at the state machine's next deadline. After a failure, triggers the reload. */
   #timer: { readonly at: Millis; readonly timer: Timer } | null = null
 
   /** The records that the machine has applied but that are not in the log yet, and the size of their batch. */
@@ -271,7 +271,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#dropAndRetry(ErrorCode.NOT_COORDINATOR)
   }
 
-  // Dropping
+  // Dropping the state
 
   #dropAndRetry(code: ErrorCode): void {
     this.#drop(code)
@@ -318,7 +318,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     })
   }
 
-  /** Runs `work`, appends its records and sets the timer. If appending fails, the state is reloaded from the log. */
+  /** Runs `work`, flushes the records that it produced, and resets the timer. A failed append reloads the shard. */
   #carryOut(work: () => void): void {
     const incarnation = this.#incarnation
     try {
@@ -337,7 +337,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#setTimer()
   }
 
-  /** Performs the effects of a step. If the step handled a command, `command` is its ticket. */
+  /** Performs the effects that the state machine returned. `command` identifies the command that caused them. */
   #apply(effects: readonly ShardEffect<Response, Rec>[], command: Ticket | null = null): void {
     for (const effect of effects) {
       switch (effect.type) {
@@ -363,7 +363,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #setTimer(): void {
     const at = this.#machine!.deadline
     if (this.#timer !== null) {
-      // Keep a timer that fires too early. That is cheaper than moving the timer at every heartbeat.
+      // If the deadline has moved later, let the timer fire early. That is cheaper than resetting it at every
+      // heartbeat.
       if (this.#timer.at <= at) return
       this.#timer.timer.cancel()
       this.#timer = null
@@ -460,8 +461,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /**
-   * Appends a batch of `count` records that the machine has not applied yet. If the log refuses the batch without
-   * writing anything, fails the request of `ticket` and returns false. The shard needs no reload in that case.
+   * Appends a batch of `count` records. If the log refuses it without writing anything, fails the request `ticket` and
+   * returns false. The state machine has not applied the records yet, so it still matches the log and needs no reload.
    */
   #writeOrFail(batch: Buffer, count: number, ticket: Ticket, transaction: AppendedTransaction): boolean {
     this.#flush()
@@ -490,8 +491,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   // Responses
 
   /**
-   * Responses wait until the records before them are committed, so clients never see state that can be lost. In
-   * particular, committed offsets never decrease.
+   * Sends a response once all records appended so far are committed. So clients never see state that a failover could
+   * undo, such as a consumer offset that later moves back.
    */
   #respond(ticket: Ticket, respond: (waiter: Waiter<Response>) => void): void {
     if (this.#nextOffset <= this.#committedOffset) {
@@ -522,7 +523,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     this.#watchHeld()
   }
 
-  /** Fails responses that have waited too long with REQUEST_TIMED_OUT. Their records may still be committed later. */
+  /** Sets the timer that fails responses whose records are not committed in time. The records may still commit. */
   #watchHeld(): void {
     this.#heldTimer?.cancel()
     this.#heldTimer = null

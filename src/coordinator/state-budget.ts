@@ -40,7 +40,7 @@ export class StateBudget {
 /** Tracks how much of the memory budget one shard uses. */
 export interface StateAccount {
   readonly bytes: number
-  /** The reason for log messages when `hasRoomFor` returns false. */
+  /** The text to log when `hasRoomFor` returns false. */
   readonly fullMessage: string
   hasRoomFor(bytes: number): boolean
   /** Like `hasRoomFor` with a 25% higher limit, so that existing members get assignments when the budget is full. */

@@ -6,7 +6,7 @@ import { handler } from '../request/handler.js'
 
 type Components = DescribeClientQuotasRequest['components']
 
-/** The match types, indexed by their code. They match one name, the default entity, or any entity of the type. */
+/** The match types by code. EXACT matches one name, DEFAULT the default entity, and SPECIFIED any entity. */
 const MATCH_TYPES = ['EXACT', 'DEFAULT', 'SPECIFIED'] as const
 
 /**

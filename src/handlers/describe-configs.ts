@@ -38,8 +38,8 @@ type Result = DescribeConfigsResponse['results'][number]
 const resourceTypes: readonly number[] = Object.values(ResourceType)
 
 /**
- * The most unconfigured groups and client metrics subscriptions that one request may describe. Any name is valid for
- * them and returns all defaults, so without a limit a small request could cause a huge response.
+ * The limit, per request, on groups and client metrics subscriptions that have no options set. Any made-up name returns
+ * all the defaults, so without a limit a small request could cause a huge response.
  */
 const UNSET_RESOURCES_MAX = 1000
 const TOO_MANY = `more than ${UNSET_RESOURCES_MAX} resources without options of their own in one request`

@@ -20,7 +20,7 @@ export interface DescribeLogDirsServices {
   readonly clock: Clock
 }
 
-/** How long the response waits for the free space to be measured. After that, it has the previous measurement. */
+/** How long to wait for a fresh measurement of free disk space before responding with the previous one. */
 const MEASURING_MS_MAX: Millis = 500
 
 interface DescribedPartition {
@@ -125,7 +125,7 @@ function add(
   })
 }
 
-/** How far a log is behind the high watermark, or a future log behind the current log. -1 if the replica is offline. */
+/** A log's lag behind the high watermark, or -1 if offline. A future log is measured against the current log. */
 function offsetLagOf(replica: Partition | undefined, { logEndOffset }: PartitionLog, isFutureKey: boolean): number {
   if (replica === undefined || replica.isOffline) return -1
   return isFutureKey ? replica.log.logEndOffset - logEndOffset : Math.max(0, replica.highWatermark - logEndOffset)

@@ -105,7 +105,7 @@ async function ensured(coordinators: CoordinatorLocator, topic: string): Promise
   try {
     await coordinators.ensureInternalTopic(topic)
   } catch (error) {
-    // An ApiError is ignored: the partition then has no leader, and the response says so.
+    // Ignore a failed creation. The caller then finds no partition leader and returns COORDINATOR_NOT_AVAILABLE.
     if (!(error instanceof ApiError)) throw error
   }
 }

@@ -15,7 +15,7 @@ const DEBUGGING_CONSUMER = -2
 const READ_UNCOMMITTED = 0
 const READ_COMMITTED = 1
 
-/** The most lookups of a request that run in parallel. Parallel disk reads are faster, but each may hold a batch. */
+/** The limit on parallel offset lookups per request. Each lookup may hold a record batch in memory. */
 const LOOKUPS_AT_ONCE_MAX = 8
 
 /** The first version with OFFSET_NOT_AVAILABLE, the error of a new leader without a high watermark (KIP-207). */

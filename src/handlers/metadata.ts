@@ -75,9 +75,9 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
 })
 
 /**
- * Lists the unfenced brokers for a response. If all brokers are fenced, as when the whole cluster shuts down, it lists
- * this broker anyway. Clients with librdkafka 2.10 and later forget every broker that is not in a response, even their
- * bootstrap servers, and some never reconnect.
+ * Lists the unfenced brokers for a response. If all are fenced, as during a cluster shutdown, it lists this broker
+ * anyway. An empty list would make librdkafka 2.10+ forget all brokers, even its bootstrap servers, and some clients
+ * would never reconnect.
  */
 function brokersFor(cluster: ClusterImage, listenerName: string, brokerId: number): readonly BrokerRegistration[] {
   const reachable = reachableBrokers(cluster, listenerName)
@@ -188,9 +188,10 @@ function errorCodeOf(error: unknown): ErrorCode {
 }
 
 /**
- * Chooses the error for a topic that is still missing after auto-creation returned the code `created`. If the creation
- * may yet succeed, the error is LEADER_NOT_AVAILABLE. A refusal gives UNKNOWN_TOPIC_OR_PARTITION, as in Kafka. But a
- * name that differs from an existing topic only by case is reported as invalid, so that the client stops retrying.
+ * Chooses the client's error for a topic that is still missing after auto-creation. `created` is the creation's error
+ * code. If the creation may yet succeed, returns LEADER_NOT_AVAILABLE. If it was refused, returns
+ * UNKNOWN_TOPIC_OR_PARTITION, as Kafka does. The exception is a name that differs from an existing topic only by case:
+ * INVALID_TOPIC_EXCEPTION then stops the client from retrying.
  */
 function missingTopicError({ topics }: MetadataImage, name: string, created: ErrorCode): ErrorCode {
   if (created === ErrorCode.REQUEST_TIMED_OUT || created === ErrorCode.NOT_CONTROLLER) {

@@ -51,7 +51,7 @@ interface FetchOptions {
   readonly permissions: Permissions
 }
 
-/** Fetches each group in the order of the request. Requests for all offsets of the same group share one result. */
+/** Fetches the groups' offsets, in request order. Entries that ask for all offsets of one group share one lookup. */
 async function fetchGroups(
   services: OffsetServices,
   asked: readonly AskedGroup[],

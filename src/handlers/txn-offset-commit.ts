@@ -60,7 +60,7 @@ export const txnOffsetCommit = handler(
 
 interface Verdict {
   readonly errorCode: ErrorCode
-  /** The proof of verification for the log. It is null if the transaction already has offsets in the partition. */
+  /** Proves to the log that the transaction was verified. Null on error, or if it is already open in that log. */
   readonly guard: VerificationGuard | null
 }
 

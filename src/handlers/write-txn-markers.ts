@@ -27,7 +27,7 @@ export interface WriteTxnMarkersServices {
 
 type Marker = WriteTxnMarkersRequest['markers'][number]
 
-/** Appending yields to the event loop after this time. */
+/** How long markers are appended before yielding to the event loop. */
 const SLICE_MS: Millis = 5
 /**
  * The longest time that the response waits for replication. A coordinator sends one request at a time, so one slow
@@ -99,7 +99,7 @@ class MarkerAppends implements Parkable {
   readonly deadline: Millis
   parkedAt = -1
   readonly #services: WriteTxnMarkersServices
-  /** The writes by producer id, because Kafka's coordinators expect one result for each producer. */
+  /** The marker appends, grouped by producer id: Kafka's coordinators expect one result per producer. */
   readonly #appends = new Map<number, MarkerAppend[]>()
   #missing = 0
   #respond: (() => void) | null = null
@@ -156,7 +156,8 @@ class MarkerAppends implements Parkable {
       const { log } = partition
       const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
       if (waiting !== null) {
-        // Do not write the marker if the request has timed out: the producer's next transaction may have begun.
+        // After the wait, skip the marker if the request has timed out. The coordinator may have resent it by then, and
+        // a late duplicate could end the producer's next transaction.
         const retry = (): void => (append.isOver ? undefined : this.#write(append, marker, batch))
         void whileInPlace(partition, waiting).then(retry, fail)
         return
@@ -188,7 +189,8 @@ class MarkerAppends implements Parkable {
     if (this.#missing === 0) return this.#response()
     return new Promise(resolve => {
       this.#respond = () => resolve(this.#response())
-      // Start the timeout. If too many requests wait for one, this request waits for its markers without a timeout.
+      // Parking starts the timeout. If too many requests are parked, it fails, and this request waits without a
+      // timeout.
       this.#services.replicas.parking.park(this)
     })
   }

@@ -19,5 +19,5 @@ export function anonymousSession(clientAddress: string, securityProtocol: Securi
   return { principal: ANONYMOUS, clientAddress, securityProtocol, mechanism: null }
 }
 
-/** The session of requests that a node sends to itself. They need no permission. Compare it by identity. */
+/** The session of a node's requests to itself, which bypass authorization. Test for it with `===`. */
 export const OWN_SESSION: Session = anonymousSession('127.0.0.1')

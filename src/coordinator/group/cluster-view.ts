@@ -36,7 +36,7 @@ export class ClusterView {
     return this.#image().features.level(FEATURES[type])
   }
 
-  /** The options of a group, with the broker's defaults and limits. Returns the same object until they change. */
+  /** Returns a group's options, with the broker's defaults and limits applied. Cached until an option changes. */
   optionsOf(groupId: string): GroupValues {
     const { broker } = this
     const overrides = this.#image().configs.of(ResourceType.GROUP, groupId)

@@ -63,7 +63,7 @@ export interface GroupCoordinator {
     operation: GroupOperation<Result>,
     failed: Failed<Failure>,
   ): Promise<Result | Failure>
-  /** Calls `run` for each group, in the order of Kafka's responses. A group that is named twice shares one result. */
+  /** Calls `run` for each group. The results are ordered as in Kafka's responses. Duplicate ids share one result. */
   runEach<Result>(
     groupIds: readonly string[],
     operation: (turn: GroupTurn, groupId: string) => Result,
@@ -103,7 +103,7 @@ export interface GroupCoordinatorControl {
   /** Loads and serves a partition of `__consumer_offsets` after this broker has become its leader. */
   lead(partition: number, log: ShardLog): void
   resign(partition: number): void
-  /** The machines of the loaded partitions. Callers must not change them. */
+  /** The state machines of the loaded `__consumer_offsets` partitions. Callers must not change them. */
   machines(): readonly GroupMachine[]
   /** Calls the listener whenever a group begins to rebalance. */
   watchRebalances(listener: RebalanceListener): void

@@ -49,7 +49,7 @@ export function list(turn: GroupTurn, ticket: Ticket, { states, types }: ListGro
   response(turn, 'list', ticket, { groups })
 }
 
-/** The name of a state in the filter of ListGroups. Kafka spells one of them differently there. */
+/** Converts a group state to its spelling in the state filter of ListGroups. */
 function filterNameOf(state: string): string {
   return state === 'NotReady' ? 'not_ready' : state.toLowerCase()
 }

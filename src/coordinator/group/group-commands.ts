@@ -170,7 +170,7 @@ export interface DeleteOffsetsCommand {
 
 export interface DescribedGroup {
   readonly groupId: string
-  /** The error message if there is no classic group of this name. */
+  /** Null if the classic group exists. Otherwise the error message for the client. */
   readonly missing: string | null
   readonly groupState: string
   readonly protocolType: string

@@ -1,6 +1,6 @@
 import type { Millis } from '../../runtime/ports.js'
 
-/** The options of groups. Always read them from here, because they can change while the broker runs. */
+/** The group options. Do not cache their values, because they can change while the broker runs. */
 export interface GroupConfig {
   /** `group.min.session.timeout.ms` and `group.max.session.timeout.ms`. */
   readonly sessionTimeoutMsMin: Millis

@@ -32,7 +32,7 @@ import { OffsetStore } from './offset-store.js'
 import type { TableContent } from './record-table.js'
 import type { GroupRecord } from './records.js'
 
-/** A placeholder for `replay`, which uses a record's log position and producer only for committed offsets. */
+/** A dummy origin for replaying group records. `replay` needs the real origin only for offset commits. */
 const NO_ORIGIN: RecordOrigin = { offset: -1, producerId: -1 }
 
 /**
@@ -109,7 +109,7 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
     switch (content.type) {
       case 'offset':
         this.#tables.offsets.replay(content, origin)
-        // Offsets of an unknown group create a group without members or protocol.
+        // An offset commit for an unknown group implicitly creates an empty classic group.
         if (content.value !== null && !this.#tables.groups.has(content.groupId)) {
           putGroup(this.#tables, new ClassicGroup(content.groupId, content.value.commitTimestampMs))
         }
@@ -146,7 +146,8 @@ export class GroupMachine implements ShardMachine<GroupCommand, GroupResponse, G
     let group = this.#tables.groups.get(content.groupId)
     if (group === undefined || group.type === 'classic' || group.type !== content.type) {
       if (content.value === null) return
-      // This may replace an empty classic group, which is created when a compacted log has the group's offsets first.
+      // After compaction, a group's offsets may precede its other records. Replaying those offsets has created an empty
+      // classic group, which is replaced here.
       group = rules.create(content.groupId)
       putGroup(this.#tables, group)
     }

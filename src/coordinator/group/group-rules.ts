@@ -47,7 +47,7 @@ export interface GroupRules<G extends GroupBase> {
     group: G,
     command: CommitCommand | CommitTransactionalCommand,
   ): ErrorCode | PartitionCheck
-  /** Checks the sender of an OffsetFetch. For administrators and before version 9, the id is null and the epoch -1. */
+  /** Checks the member id and epoch of an OffsetFetch. Admin clients and versions below 9 have null and -1. */
   fetchError(group: G, memberId: string | null, memberEpoch: number): ErrorCode
   deleteOffsetsError(group: G): ErrorCode
   /** Whether a member subscribes to the topic. If so, the topic's offsets do not expire and cannot be deleted. */
@@ -79,8 +79,8 @@ export type ClassicCommand = JoinCommand | SyncCommand | HeartbeatCommand | Leav
 export interface ModernGroupRules<G extends GroupBase, Content extends TableContent> extends GroupRules<G> {
   /** Creates an empty group when its first record is replayed. In a compacted log, that can be any kind of record. */
   create(groupId: string): G
-  /** Applies a record to the group. For the group's own tombstone, it must call `dropGroup`. */
+  /** Applies a record to the group. If the record deletes the whole group, this method must call `dropGroup`. */
   replay(tables: GroupTables, group: G, content: Content): void
-  /** Serves a request of the classic protocol in a non-empty group. Without this method, such requests are refused. */
+  /** Handles a classic-protocol request to a non-empty group. Group types without this method refuse such requests. */
   serveClassic?(turn: GroupTurn, ticket: Ticket, group: G, command: ClassicCommand): void
 }

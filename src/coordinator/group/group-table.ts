@@ -40,7 +40,6 @@ export function putGroup(tables: GroupTables, group: Group): void {
   tables.account.take(tables.rulesOf(group).bytesOf(group))
 }
 
-/** Removes a group if it exists. */
 export function dropGroup(tables: GroupTables, groupId: string): void {
   const group = tables.groups.get(groupId)
   if (group === undefined) return

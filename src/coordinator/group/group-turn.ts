@@ -28,11 +28,11 @@ export function groupAlarm(onDue: (turn: GroupTurn) => void): Alarm<GroupDue> {
   return alarm({ type: 'call', onDue })
 }
 
-/** The start of a rebalance. */
+/** The event that is reported when a group starts to rebalance. */
 export interface Rebalance {
   readonly groupId: string
   readonly groupType: GroupType
-  /** The group epoch or generation that ends. */
+  /** The group epoch or generation before the rebalance. */
   readonly epoch: number
   readonly reason: string
 }
@@ -44,20 +44,22 @@ export interface GroupTables {
   readonly config: GroupConfig
   readonly limits: ShardLimits
   readonly groups: Map<string, Group>
-  /** The peak number of groups. It determines the size of Kafka's hash table, and so the order of ListGroups. */
+  /** The peak number of groups. ListGroups needs it to reproduce the iteration order of Kafka's hash table. */
   readonly most: { groups: number }
   readonly cluster: ClusterView
   readonly onRebalance: RebalanceListener | null
   /** Returns the rules for a group's type. It is passed in here to avoid an import cycle. */
   readonly rulesOf: (group: Group) => GroupRules<Group>
-  /** Replays a record at once. Only `write` calls this. */
+  /** Applies a new record to the in-memory state, before it reaches the log. Only `write` calls this. */
   readonly replay: (record: GroupRecord) => void
   readonly offsets: OffsetStore
   readonly deadlines: Deadlines<GroupDue>
   readonly account: StateAccount
 }
 
-/** One step of a group shard: its state, the time, and the effects so far. */
+/**
+ * The context of one step of the group state machine: the shard's state, the time, and the effects collected so far.
+ */
 export interface GroupTurn extends GroupTables {
   readonly now: Millis
   readonly wallTimeMs: Millis
@@ -96,12 +98,12 @@ export function write(turn: GroupTurn, records: readonly GroupRecord[]): void {
   }
 }
 
-/** Appends records to the log. Unlike with `write`, the state changes only after the current step. */
+/** Appends records to the log. `write` applies records at once; these are applied only after the command returns. */
 export function append(turn: GroupTurn, records: readonly GroupRecord[], atomic: boolean): void {
   if (records.length > 0) turn.effects.push({ type: 'append', records, atomic })
 }
 
-/** Appends records as part of a transaction. If the log refuses them, the step's later effects are dropped. */
+/** Appends records in a producer's transaction. If the log refuses them, the command fails with the log's error. */
 export function appendInTransaction(
   turn: GroupTurn,
   records: readonly GroupRecord[],

@@ -1,7 +1,7 @@
 /**
- * The intervals of `group.fast.rebalance.enable`. A member learns of a change only from the response to its next
- * heartbeat, so the broker asks for heartbeats more often than configured. The intervals grow with the group: it sends
- * at most 1,000 additional heartbeats a second, and 5,000 while it changes.
+ * Shortens the heartbeat and assignment intervals if `group.fast.rebalance.enable` is set. Members learn of changes
+ * only from heartbeat responses, so frequent heartbeats speed up rebalances. Larger groups get longer intervals, so
+ * that a group sends at most 1,000 extra heartbeats per second, or 5,000 during a rebalance.
  */
 import type { Millis } from '../../runtime/ports.js'
 import type { GroupTurn } from './group-turn.js'
@@ -28,8 +28,8 @@ export function pacedHeartbeatMs(turn: GroupTurn, group: PacedGroup, configuredM
 }
 
 /**
- * The shortest time between two assignments. With fast rebalances it is 0 for a small group. It grows with the group,
- * because a new assignment for each joining member would take quadratic time.
+ * The minimum interval between two assignor runs. With fast rebalances it is 0 for a small group and grows with the
+ * group size, because running the assignor for every joining member would take quadratic time.
  */
 export function pacedAssignmentMs(turn: GroupTurn, group: PacedGroup, configuredMs: Millis): Millis {
   if (turn.config.isFastRebalanceEnabled !== true) return configuredMs

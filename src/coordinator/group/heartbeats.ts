@@ -42,7 +42,7 @@ export function requireRoom(turn: GroupTurn, groupId: string, records: readonly 
   }
 }
 
-/** An assignment in the form that requests, responses and records have. */
+/** An assignment in the format of protocol messages and log records. */
 export type PartitionList = readonly { readonly topicId: string; readonly partitions: readonly number[] }[]
 
 /** Partitions by topic id, with or without epochs. */

@@ -13,8 +13,8 @@ const SIZE_OPTIONS = {
 type ModernGroup = GroupBase & { readonly type: ModernGroupType }
 
 /**
- * Limits the number of members times the size of the group id. One batch can repeat the group id three times for each
- * member, and the batch must fit into a segment.
+ * The limit for (member count × bytes in the group id). One batch can hold three records per member, each with the
+ * group id in its key, and that batch must fit into a log segment.
  */
 const GROUP_ID_BYTES_MAX = 16_000_000
 

@@ -34,7 +34,7 @@ interface Watched {
   readonly client: string
   /** The open connections that this member has used, by id. Each value removes the connection's close listener. */
   readonly connections: Map<number, () => void>
-  /** When the member last asked for its assignment. Earlier fetches of its partitions came from another member. */
+  /** When the member last asked for its assignment. Fetches before this time are not attributed to the member. */
   assignedAt: Millis
   closedAt: Millis
   /** When the last connection that fetched this member's partitions was closed, or null if none was seen. */
@@ -49,14 +49,14 @@ interface Fetching {
   closedAt: Millis | null
 }
 
-/** The interval of checks while members are disconnected. */
+/** How often disconnected members are checked for removal. */
 const CHECK_MS: Millis = 50
 /**
- * In a stable group, a disconnected member is removed only after this many times the disconnect timeout, because
- * healthy clients may pause for seconds before they reconnect.
+ * A multiplier of the disconnect timeout for stable groups. They wait longer before removing a disconnected member,
+ * because healthy clients may pause for seconds before they reconnect.
  */
 const STABLE_TIMEOUTS = 10
-/** The most members, and partitions per connection, that are tracked. Untracked members expire with their session. */
+/** Limits on tracked members, and on tracked partitions per connection. Beyond them, the session timeout applies. */
 const MEMBERS_MAX = 10_000
 const PARTITIONS_MAX = 100_000
 
@@ -110,7 +110,7 @@ export class MemberConnections {
     if (isOpen) watched.connections.set(connectionId, cancel)
   }
 
-  /** Records a heartbeat in a consumer or streams group. The first one counts as the request for an assignment. */
+  /** Records a consumer or streams group heartbeat. A member's first heartbeat is treated like a SyncGroup. */
   onHeartbeat(groupId: string, memberId: string, connection: MemberConnection): void {
     this.onRequest(groupId, memberId, connection, !this.#members.has(memberKey(groupId, memberId)))
   }

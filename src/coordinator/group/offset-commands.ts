@@ -88,7 +88,7 @@ function commitError(turn: GroupTurn, command: CommitCommand | CommitTransaction
     // A commit without a generation is allowed for an unknown group, and creates the group.
     if (command.generationId < 0) return ErrorCode.NONE
     if (!command.knowsMemberEpochs) return ErrorCode.ILLEGAL_GENERATION
-    // UNKNOWN_MEMBER_ID makes the client rejoin, whereas GROUP_ID_NOT_FOUND makes it give up.
+    // With fast rebalances, return UNKNOWN_MEMBER_ID so that the client rejoins. GROUP_ID_NOT_FOUND makes it give up.
     return turn.config.isFastRebalanceEnabled === true ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
   }
   const check = rulesOf(group).admitCommit(turn, group, command)
@@ -200,7 +200,7 @@ function fetchTopic(
       return { partitionIndex, ...none, errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT }
     }
     const value = committed?.get(partitionIndex)
-    // Ignore the offset of a deleted topic with the same name.
+    // If the topic ids differ, the topic was deleted and recreated since the commit, so ignore the offset.
     const isOther =
       value !== undefined && [value.topicId, topicId].every(id => id !== ZERO_UUID) && value.topicId !== topicId
     if (value === undefined || isOther) return { partitionIndex, ...none, errorCode: ErrorCode.NONE }

@@ -11,8 +11,8 @@ export interface StoredOffset extends CommittedOffset {
 export const OFFSET_LEVEL_BYTES = 230
 
 /**
- * Estimates the memory of an offset. The group id and topic name are charged for every offset, although they are stored
- * once: deleting a group builds one tombstone per offset at the same time, and each tombstone has both names.
+ * Estimates the memory of a committed offset. It includes the group id and topic name, although offsets share those
+ * strings. That reserves room for deleting the group, which builds a tombstone with both names for every offset.
  */
 export function offsetBytes(groupId: string, topic: string, value: Pick<CommittedOffset, 'metadata'>): number {
   return 136 + groupId.length + topic.length + 2 * value.metadata.length
@@ -75,7 +75,7 @@ class OffsetTable<V> {
   }
 }
 
-/** Builds a stored offset. To save memory, it reuses equal strings of `neighbour`, an offset of the same topic. */
+/** Builds a stored offset. To save memory, it shares strings with `neighbour`, another partition's offset. */
 function storedOffset(value: CommittedOffset, recordOffset: number, neighbour: StoredOffset | undefined): StoredOffset {
   const { offset, leaderEpoch, commitTimestampMs, expireTimestampMs } = value
   const metadata = value.metadata === neighbour?.metadata ? neighbour.metadata : value.metadata
@@ -180,7 +180,7 @@ export class OffsetStore {
           this.#release(producerId, groupId, topic, partition)
           this.#close(producerId, groupId, topic, partition)
           if (!isCommitted) continue
-          // Keep the offset whose record is later in the log, because compaction will keep that record too.
+          // Another commit may have been written after this transactional one. The later record wins, as in compaction.
           const current = this.get(groupId, topic, partition)
           if (current === undefined || stored.recordOffset > current.recordOffset) {
             this.#commit(groupId, topic, partition, stored)
@@ -212,7 +212,7 @@ export class OffsetStore {
     else producers.add(producerId)
   }
 
-  /** Removes a pending offset. Also removes the producer's table if it becomes empty. */
+  /** Removes an offset of an open transaction, and the producer's entry in `#pending` if that was its last offset. */
   #release(producerId: number, groupId: string, topic: string, partition: number): void {
     const table = this.#pending.get(producerId)
     const pending = table?.remove(groupId, topic, partition)

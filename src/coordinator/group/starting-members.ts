@@ -2,7 +2,7 @@ import type { RequestContext } from '../../request/request-context.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import type { Group } from './group-types.js'
 
-/** The longest wait for further consumers, measured from the first sign that a consumer is starting. */
+/** The longest delay of a JoinGroup, measured from the first request of any of the starting consumers. */
 const WAIT_MS_MAX: Millis = 300
 /** The limit for groups that are starting at the same time. Further groups do not wait. */
 const GROUPS_MAX = 1000
@@ -10,7 +10,10 @@ const GROUPS_MAX = 1000
 interface Start {
   /** The open connections that sent FindCoordinator, by id. Each value removes the connection's close listener. */
   readonly seekers: Map<number, () => void>
-  /** The number of consumers to wait for: the peak size of `seekers`. A total would count librdkafka clients twice. */
+  /**
+   * How many consumers to wait for: the peak size of `seekers`. Counting all connections, including closed ones, would
+   * count each librdkafka client twice.
+   */
   expected: number
   readonly joins: (() => void)[]
   readonly timer: Timer
@@ -19,7 +22,8 @@ interface Start {
 /**
  * Delays JoinGroup so that consumers that start together all join the first generation. Otherwise the fastest consumer
  * forms a generation alone, and the rest wait for its next heartbeat. Unlike `group.initial.rebalance.delay.ms`, the
- * delay lasts only while another client is expected, because it has sent FindCoordinator or has got a member id.
+ * delay ends as soon as all expected clients have joined. A client is expected once it has sent FindCoordinator or has
+ * been given a member id.
  */
 export class StartingMembers {
   readonly #clock: Clock

@@ -1,10 +1,10 @@
 /**
- * Computes the target assignment of a consumer, share or streams group, and writes it.
+ * Computes and writes the target assignment of a consumer, share or streams group.
  *
- * A small group gets its target in the step that asks for it. For a large group the assignor takes seconds, so it
- * continues in slices while the shard serves other requests, like Kafka's assignors in the background. It works on the
- * members as they were at the start, and the target is written for the group epoch of that time. If the group has
- * changed meanwhile, its epoch is higher, and a later heartbeat starts the next assignment.
+ * A small group is assigned at once, during the heartbeat. For a large group the assignor can take seconds, so it runs
+ * in short slices, and the shard serves other requests in between. The assignor works on a snapshot of the members, and
+ * its result is written with the group epoch of that snapshot. If the group has changed meanwhile, its epoch is higher,
+ * so a later heartbeat starts the next assignment.
  */
 import type { Millis } from '../../runtime/ports.js'
 import { completed, type Work } from './assignors/assignor.js'
@@ -13,9 +13,9 @@ import type { GroupRecord } from './records.js'
 
 /** The steps that an assignor runs before it pauses. They take about ten milliseconds. */
 const SLICE_STEPS = 20_000
-/** The pause between two slices. With 0, the next slice would run at once, before any waiting request. */
+/** How long the assignor pauses to let other requests run. With 0 it would resume ahead of those requests. */
 const PAUSE_MS: Millis = 1
-/** An estimate of the memory that the assignor keeps after each slice. */
+/** An estimate of how much a running assignor's memory grows with every `SLICE_STEPS` steps. */
 const SLICE_BYTES = 512 * 1024
 /** Encoding this many bytes of a record counts as one step of work. */
 const BYTES_PER_STEP = 8
@@ -25,7 +25,7 @@ export interface AssignedGroup<Target> {
   readonly assignmentEpoch: number
   readonly members: ReadonlyMap<string, unknown>
   readonly targets: ReadonlyMap<string, Target>
-  /** Whether an assignor is running in slices. */
+  /** Whether an assignor is still computing the group's next target assignment. */
   isAssigning: boolean
 }
 
@@ -54,7 +54,8 @@ export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Targ
   const proceed = (now: GroupTurn): void => {
     now.account.give(bytes)
     group.isAssigning = false
-    // Give up if the group was deleted or converted during the pause, or if its last member has left.
+    // Give up if the group was deleted or changed its type during the pause. Also give up if its assignment epoch has
+    // changed, which happens when the last member leaves.
     if (!Object.is(now.groups.get(group.groupId), group) || group.assignmentEpoch !== assignmentEpoch) return
     let result = slice(work)
     bytes += SLICE_BYTES
@@ -104,8 +105,8 @@ function writeTargets<Target>(
       if (target !== group.targets.get(memberId)) write(turn, [records.get(memberId) ?? job.recordOf(memberId, target)])
       continue
     }
-    // If a static member was replaced meanwhile, its successor gets the new target. A replacement does not raise the
-    // group epoch, so no later assignment would do that.
+    // A static member may have rejoined under a new member id while the assignor ran. Give the target to the new id
+    // now: such a rejoin does not bump the group epoch, so the assignor will not run again.
     const successor = job.successorOf?.(memberId)
     if (successor !== undefined && !targets.has(successor)) write(turn, [job.recordOf(successor, target)])
   }
@@ -123,7 +124,7 @@ export function indexInstanceIds(
   }
 }
 
-/** Caches a lookup by name, so that an assignor sees the same topics before and after a pause. */
+/** Caches a topic lookup, so that a long-running assignor gets consistent answers while the metadata changes. */
 export function stableLookup<T>(find: (name: string) => T | undefined): (name: string) => T | undefined {
   const found = new Map<string, T | undefined>()
   return name => {

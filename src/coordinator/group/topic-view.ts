@@ -8,7 +8,7 @@ export interface GroupTopic {
   readonly partitionCount: number
 }
 
-/** The topics and racks of the cluster, as far as assignments depend on them. */
+/** The part of the cluster metadata that assignments depend on: topics, partitions and racks. */
 export class TopicView {
   readonly #image: () => MetadataImage
   #hashes = new WeakMap<TopicImage, bigint>()

@@ -25,7 +25,7 @@ export interface ShareUpdate {
 export interface ShareSnapshot extends ShareUpdate {
   readonly stateEpoch: number
   readonly createTimestamp: number
-  /** When the snapshot was written. It differs from `createTimestamp` if the state was rewritten to allow pruning. */
+  /** When the snapshot was written. An idle state is rewritten with a new time, so that old records can be deleted. */
   readonly writeTimestamp: number
 }
 

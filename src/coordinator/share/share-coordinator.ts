@@ -80,7 +80,7 @@ export class ShareCoordinator {
 
   topicsDeleted(topicIds: ReadonlySet<string>): void {
     for (const partition of this.states().keys()) {
-      // A failure can be ignored, because the periodic snapshot of idle partitions also removes deleted topics.
+      // Ignore a failure: the periodic check for old snapshots also removes the state of deleted topics.
       this.#shards.submitWhenLoaded(partition, { type: 'topics-deleted', topicIds }).catch(codeOf)
     }
   }

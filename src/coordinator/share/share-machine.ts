@@ -11,7 +11,7 @@ import { memoryBytes, type StoredState, StoredStates, updated } from './stored-s
 export type ShareCommand =
   | StateOperation
   | { readonly type: 'topics-deleted'; readonly topicIds: ReadonlySet<string> }
-  /** Asks for the offset before which the log may be pruned. The answer comes once the log so far is committed. */
+  /** Asks for the oldest offset still needed. The response waits until the snapshots written so far are committed. */
   | { readonly type: 'needed-offset' }
 
 /** The response is a number for 'needed-offset', and a `StateOutcome` otherwise. */
@@ -135,7 +135,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareShardRespon
     return this.#store(stored, update, draft) ?? DONE
   }
 
-  /** Writes an update, or a snapshot that includes it. Returns the refusal if the state would become too large. */
+  /** Writes an update record, or a full snapshot if one is due. Returns an error if the state would be too large. */
   #store(stored: StoredState, update: ShareUpdate, { records, wallTimeMs }: Draft): StateOutcome | null {
     const { key, state } = stored
     const countMax = 2 * (state.stateBatches.length + update.stateBatches.length)
@@ -159,8 +159,8 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareShardRespon
   }
 
   /**
-   * Returns the refusal if a state needs too much memory or does not fit into one snapshot. Without a snapshot, the log
-   * could never be pruned.
+   * Returns an error if a state with this many state batches exceeds the memory budget or the record size limit. A
+   * state must fit into one snapshot record, because only a new snapshot allows its older records to be deleted.
    */
   #sizeRefusal(key: ShareKey, stored: StoredState | undefined, stateBatches: number): StateOutcome | null {
     if (!this.#fits(key, stateBatches)) {
@@ -174,9 +174,9 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareShardRespon
   }
 
   /**
-   * Writes a fresh snapshot for each share partition whose snapshot is old, because the log can be pruned only up to
-   * the oldest snapshot. Skips that if all snapshots are such rewrites already. Also removes the state of deleted
-   * topics.
+   * Rewrites old snapshots at the end of the log, because the log can be pruned only up to the oldest snapshot in use.
+   * If every snapshot is already such a copy, the shard is idle and nothing is rewritten. For a deleted topic, it
+   * writes a tombstone instead.
    */
   #snapshotCold({ records, wallTimeMs }: Draft): void {
     const all = this.#states.all()

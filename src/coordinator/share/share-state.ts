@@ -47,7 +47,7 @@ export interface StateSummary extends StateResult {
   readonly leaderEpoch: number
   /** The start offset, or -1 if there is no state or the group has not consumed the partition yet. */
   readonly startOffset: number
-  /** Acknowledged and archived records from the start offset on; -1 if unknown. */
+  /** The number of acknowledged or archived records at or after the start offset; -1 if unknown. */
   readonly deliveryCompleteCount: number
 }
 
@@ -57,7 +57,7 @@ export interface StateSummary extends StateResult {
  * The promises do not reject: a failure is an error code.
  */
 export interface ShareStateClient {
-  /** Replaces the state by an empty one that begins at `startOffset`, which may be -1. */
+  /** Resets a share partition to an empty state at `startOffset`. With -1, `share.auto.offset.reset` applies. */
   initialize(key: ShareKey, stateEpoch: number, startOffset: number): Promise<StateResult>
   /** Reads the state, and fences partition leaders whose epoch is lower than `leaderEpoch`. */
   read(key: ShareKey, leaderEpoch: number): Promise<StateRead>
@@ -72,7 +72,7 @@ export function coordinatorKeyOf({ groupId, topicId, partition }: ShareKey): str
   return `${groupId}:${topicId}:${partition}`
 }
 
-/** Reads `group:topicId:partition`, the key in FindCoordinator. The group may contain colons. Null if it is invalid. */
+/** Parses the FindCoordinator key `group:topicId:partition`, or returns null. The group id may contain colons. */
 export function parseCoordinatorKey(text: string): ShareKey | null {
   const parts = text.split(':')
   // Kafka ignores colons at the end.

@@ -20,7 +20,7 @@ export interface StateRouterParts {
   readonly nodeId: number
   readonly local: Pick<ShareCoordinator, 'run'>
   readonly clients: Pick<BrokerClients, 'call'>
-  /** The broker that coordinates a key; -1 if there is none now, and null if the internal topic does not exist. */
+  /** Returns the broker id of a key's coordinator: -1 if there is no leader, null if the state topic is missing. */
   readonly coordinatorOf: (coordinatorKey: string) => number | null
   readonly createTopic: () => Promise<void>
   readonly hasPartition: (key: ShareKey) => boolean

@@ -5,11 +5,11 @@ import { mergeBatches } from './state-batches.js'
 
 export interface StoredState {
   readonly key: ShareKey
-  /** The last snapshot with all later updates. */
+  /** The latest snapshot, with all later updates applied. */
   readonly state: ShareSnapshot
-  /** The offset of the first record that is needed to restore `state`. */
+  /** The offset in `__share_group_state` of the oldest record that is needed to restore `state`. */
   readonly offset: number
-  /** The highest leader epoch so far. Unlike `state.leaderEpoch`, it survives a new initialization. */
+  /** The highest leader epoch so far. Unlike `state.leaderEpoch`, InitializeShareGroupState does not reset it. */
   readonly leaderEpochMax: number
   /** Counts the update records. When it reaches the configured limit, the next change is written as a snapshot. */
   readonly updates: number

@@ -6,7 +6,7 @@ import type { MarkerOrder } from './marker-order.js'
 /** The most partitions in one request. The leader appends the markers of all of them at once. */
 const PARTITIONS_MAX = 1000
 const BACK_OFF = doubling(10, 1000)
-/** The queue length from which entries of finished transactions are swept out of the queue. */
+/** Entries of finished transactions are purged from the queue only once it is at least this long. */
 const SWEEP_LENGTH_MIN = 1024
 
 /** A transaction whose markers are still being written. */
@@ -124,7 +124,7 @@ export class LeaderQueue implements Parkable {
     return this.#ready.splice(0, end).filter(({ open }) => !open.isOver)
   }
 
-  /** Removes and returns the entries in which a partition has moved to another leader. */
+  /** Removes and returns the queued markers that include a partition whose leader has changed. */
   takeMoved(isMoved: (part: MarkerPart) => boolean): readonly MarkerPart[] {
     const moved = this.#ready.filter(isMoved)
     if (moved.length > 0) this.#ready = this.#ready.filter(part => !isMoved(part))

@@ -8,7 +8,7 @@ import type { InitializeCommand } from './transaction-commands.js'
 import { isActive, type TransactionState, transition } from './transitions.js'
 
 const EPOCH_MAX = 32_767
-/** The highest epoch that a producer gets. One more is reserved, so that the coordinator can fence the producer. */
+/** The highest epoch given to a producer. It leaves room for one more bump, to fence that producer. */
 export const CLIENT_EPOCH_MAX = EPOCH_MAX - 1
 
 /** The transaction version from which the epoch increases with each transaction. */
@@ -36,8 +36,8 @@ export function unknownMetadata(producerId: number): TransactionMetadata {
 }
 
 /**
- * The metadata after InitProducerId: the producer has a new epoch, or a new id if its epochs are exhausted. Returns
- * null if a new producer id is needed, and an error code if another producer has taken over.
+ * Returns the metadata after InitProducerId: a bumped epoch, or a new producer id if the epochs are exhausted. Returns
+ * null if a new id is needed but the command has none, and PRODUCER_FENCED if another producer has taken over.
  */
 export function initialized(
   before: TransactionMetadata,

@@ -6,8 +6,8 @@ interface TopicEntry extends TopicPartitions {
 }
 
 /**
- * The partitions of a transaction, as an immutable set. They are sorted by Java hash slot, because Kafka writes them in
- * that order: it keeps them in a HashSet and groups them by topic in a HashMap. The sorting also allows binary search.
+ * The partitions of a transaction, as an immutable set. They are sorted by their bucket in Java's hash tables, so that
+ * our records list them in the same order as Kafka's. The sorting also allows binary search.
  */
 export interface PartitionSet {
   readonly count: number
@@ -45,7 +45,7 @@ export function hasPartition(set: PartitionSet, name: string, partition: number)
   return topic !== undefined && contains(topic, partition, hashMapCapacity(set.count))
 }
 
-/** Returns the topics in the order of Kafka's DescribeTransactions: by their first partition in a Java HashSet. */
+/** Orders the topics as Kafka's DescribeTransactions does: as they first appear in a Java HashSet of the partitions. */
 export function inSetOrder(set: PartitionSet): readonly TopicPartitions[] {
   const capacity = hashMapCapacity(set.count)
   return set.topics.toSorted((a, b) => firstSlot(a, capacity) - firstSlot(b, capacity))

@@ -45,7 +45,7 @@ export interface PartitionVerifierOptions {
   readonly timeoutMs: Millis
 }
 
-/** How many calls may wait for a response. */
+/** The maximum number of verifications that may wait for a coordinator's response. */
 const WAITING_MAX = 100_000
 /** How many transactions go into one request. */
 const TRANSACTIONS_MAX = 1000
@@ -161,7 +161,7 @@ interface CoordinatorQueue {
   calls: Call[]
 }
 
-/** Takes the calls for the next request. A request names each transactional id only once, so a second call waits. */
+/** Dequeues the verifications for the next request: at most one per transactional id. The rest stay queued. */
 function takeCalls(queue: CoordinatorQueue): Map<string, Call> {
   const taken = new Map<string, Call>()
   const left: Call[] = []
@@ -236,7 +236,7 @@ class Call implements Parkable {
     this.#finish(() => result)
   }
 
-  /** Settles the call with an error code for each partition. If a code is missing, the producer tries again. */
+  /** Resolves the call with each partition's error code. A partition missing from `codes` gets a retriable error. */
   settle(codes: ReadonlyMap<string, ErrorCode>): void {
     this.#finish(({ topic, partition }) =>
       errorForLeader(codes.get(partitionKey(topic, partition)) ?? ErrorCode.NETWORK_EXCEPTION),

@@ -75,7 +75,8 @@ function mayBeCurrent(before: TransactionMetadata, { producerId, producerEpoch }
 export function add(turn: TransactionTurn, command: AddCommand): TransactionResponses['add'] {
   const { transactionalId, topics, transactionVersion } = command
   const before = turn.transactions.get(transactionalId)?.metadata
-  // While markers are being written, ask for a retry before checking the id: the producer may have its next id already.
+  // While markers are being written, tell the producer to retry. Do that before checking its producer id, because
+  // EndTxn may have given it a new id that becomes current only when the transaction completes.
   if (before !== undefined && isPrepared(before.state)) return { errorCode: ErrorCode.CONCURRENT_TRANSACTIONS }
   const refusal = identityError(before, command)
   if (before === undefined || refusal !== ErrorCode.NONE) return { errorCode: refusal }

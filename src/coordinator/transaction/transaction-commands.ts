@@ -8,7 +8,6 @@ import type {
   TransactionSummary,
 } from './transaction-coordinator.js'
 
-/** The commands of the transaction state machine. */
 export type TransactionCommand =
   | InitializeCommand
   | AddCommand
@@ -25,7 +24,7 @@ export interface InitializeCommand {
   readonly timeoutMs: number
   /** The producer's current id and epoch, sent when it recovers from an error. */
   readonly expected: ProducerIdentity | null
-  /** An unused producer id, or null. If the command needs an id and has none, its response is null. */
+  /** A spare producer id. If one is needed but this is null, the response is null and the caller retries with an id. */
   readonly newProducerId: number | null
 }
 
@@ -58,7 +57,7 @@ export interface CompleteCommand {
 /** Aborts transactions that have timed out, and lists all transactions whose markers must be written. */
 export interface SweepCommand {
   readonly type: 'sweep'
-  /** Unused producer ids, for producers whose epochs the abort exhausts. */
+  /** Spare producer ids. An abort bumps the producer epoch, so a producer at the maximum epoch needs a new id. */
   readonly newProducerIds: readonly number[]
 }
 

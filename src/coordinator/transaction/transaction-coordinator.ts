@@ -32,7 +32,7 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-/** The request of a producer for its transaction. */
+/** The fields that identify the producer in every transactional request. */
 export interface TransactionRequest extends ProducerIdentity {
   readonly transactionalId: string
 }
@@ -87,13 +87,13 @@ export interface AddRequest extends TransactionRequest {
   readonly topics: readonly TopicPartitions[]
   /** The transaction version of the client, derived from the version of its request. */
   readonly transactionVersion: number
-  /** Whether the request has several transactions. If so, it never waits for a previous transaction to end. */
+  /** Whether this is one of several transactions in a request. If so, CONCURRENT_TRANSACTIONS is returned at once. */
   readonly isBatched?: boolean
 }
 
 /**
- * The coordinator of the transactional ids whose partition of `__transaction_state` this broker leads. Errors become
- * error codes; the promises do not reject for them.
+ * Coordinates the transactional ids in the `__transaction_state` partitions that this broker leads. The methods report
+ * protocol errors as error codes instead of rejecting.
  */
 export interface TransactionCoordinator {
   /** The partition of `__transaction_state` for a transactional id. */
@@ -106,7 +106,7 @@ export interface TransactionCoordinator {
   verifyPartitions(
     request: TransactionRequest & { readonly topics: readonly TopicPartitions[] },
   ): Promise<readonly VerifiedTopic[]>
-  /** Commits or aborts. Resolves when the decision is durable; markers follow. */
+  /** Commits or aborts a transaction. Resolves once that decision is durable, before the markers are written. */
   end(
     request: TransactionRequest & { readonly isCommit: boolean; readonly transactionVersion: number },
   ): Promise<IdentityResult>
@@ -150,7 +150,7 @@ export interface TransactionCoordinatorOptions {
 
 /** The most requests that may wait in one partition of `__transaction_state`. */
 const TICKETS_MAX = 100_000
-/** Matching transactional ids with a pattern yields to other work after this time. */
+/** How long ListTransactions matches ids against a pattern before it yields to the event loop. */
 const SLICE_MS: Millis = 5
 /**
  * How long AddPartitionsToTxn waits for the end of the previous transaction. Kafka returns CONCURRENT_TRANSACTIONS at
@@ -302,7 +302,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     for (const partition of [...this.#finishers.keys()]) this.resign(partition)
   }
 
-  /** Submits InitProducerId or EndTxn, with a new producer id if needed. If a transaction ends, sends its markers. */
+  /** Runs InitProducerId or EndTxn, allocating a producer id on demand. Starts the markers of an ended transaction. */
   async #identify(command: InitializeCommand | EndCommand): Promise<IdentityResult> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, ...NO_IDENTITY, decision: null })
     const partition = this.partitionOf(command.transactionalId)

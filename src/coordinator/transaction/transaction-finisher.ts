@@ -41,7 +41,7 @@ export class TransactionFinisher {
   /** For each running sweep, the log offsets of decisions that were completed meanwhile. The sweep skips them. */
   readonly #finishedSince = new Set<Set<number>>()
   #isClosed = false
-  /** Ends the pause before the next sweep. */
+  /** Wakes the loop that checks for timed-out transactions and pending markers. */
   #sweepSoon: () => void = () => {}
 
   constructor(parts: FinisherParts) {
@@ -79,12 +79,12 @@ export class TransactionFinisher {
     await Promise.all([...this.#underway.keys()].map(transactionalId => this.waitFor(transactionalId, msMax)))
   }
 
-  /** Starts the next sweep early. Call it after a failed command, which may still have ended a transaction. */
+  /** Checks for pending markers early. Call it after a command fails, since its commit or abort may be in the log. */
   hurry(): void {
     this.#sweepSoon()
   }
 
-  /** Stops the sweeps and retries, when this broker no longer leads the partition. */
+  /** Stops all background work. Call it when this broker no longer leads the `__transaction_state` partition. */
   close(): void {
     this.#isClosed = true
     this.#sweepSoon()
@@ -135,7 +135,7 @@ export class TransactionFinisher {
     }
   }
 
-  /** Aborts timed-out transactions and starts to send all pending markers. Returns false if it must be retried. */
+  /** Aborts timed-out transactions and starts sending all pending markers. Returns false if the sweep has failed. */
   async #sweep(): Promise<boolean> {
     const { submit } = this.#parts
     const finished = new Set<number>()

@@ -28,7 +28,7 @@ import {
 } from './transaction-turn.js'
 import { isActive, isPrepared } from './transitions.js'
 
-/** The most tombstones that one step writes, so that other work gets its turn. */
+/** The maximum number of transactional ids to expire in one step, so that requests are not held up. */
 const EXPIRED_AT_ONCE_MAX = 1000
 
 /** The transactional ids of one partition of `__transaction_state`. All of their state is in the log. */
@@ -175,7 +175,7 @@ function expire(turn: TransactionTurn): boolean {
   const updatedBefore = turn.wallTimeMs - turn.config.idExpirationMs
   const records: TransactionRecord[] = []
   for (const { transactionalId, metadata } of turn.transactions.values()) {
-    // Keep searching after a recently used id. Timestamps may be out of order, because clocks differ or are set back.
+    // The ids are ordered oldest first, but do not stop at the first unexpired one: clock skew can disorder timestamps.
     if (isActive(metadata.state) || metadata.lastUpdateMs > updatedBefore) continue
     records.push(transactionRecord(transactionalId, null, 0))
     if (records.length === EXPIRED_AT_ONCE_MAX) break

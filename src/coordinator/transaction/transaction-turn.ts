@@ -96,7 +96,7 @@ export function log(turn: TransactionTurn, level: LogLevel, fields: object, mess
   turn.effects.push({ type: 'log', level, fields, message })
 }
 
-/** The options of transactions. Always read them from here, because they can change while the broker runs. */
+/** The transaction options. Do not cache their values, because they can change while the broker runs. */
 export interface TransactionConfig {
   /** `transaction.max.timeout.ms`. */
   readonly timeoutMsMax: Millis

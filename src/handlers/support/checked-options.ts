@@ -37,11 +37,11 @@ export function withCheckedOptions<Services, Entry>(
     handle: async (services, request: { readonly resources: readonly AlteredResource<Entry>[] }, context) => {
       // Skip a forwarded request, because the broker that forwarded it has made the check.
       const candidates = context.isForwarded || services.checkOptions === undefined ? [] : ofBrokers(request.resources)
-      // Skip the check for a client without permission, because its errors reveal files. `inner` refuses that client.
+      // Run no checks for an unauthorized client: the errors would reveal which files exist. `inner` refuses it anyway.
       const isAllowed = () => permissionsOf(services, inner.api, context).allows('ALTER_CONFIGS', 'CLUSTER')
       const checked = candidates.length > 0 && isAllowed() ? candidates : []
       const found = checked.map(resource => checkResource(services, resource, context.listenerKind, apply))
-      // Await only if a check is asynchronous, so that later requests of the connection do not overtake this one.
+      // Avoid a needless `await`: it would let the connection's later requests overtake this one.
       const problems = found.some(problem => problem instanceof Promise) ? await Promise.all(found) : found
       const refused = new Map(checked.map((resource, at) => [resource, problems[at] as string | null]))
       const resources = request.resources.filter(resource => (refused.get(resource) ?? null) === null)
@@ -88,7 +88,8 @@ function checkResource<Entry>(
   } as const
   const altered = apply({ ...target, resourceName: isOfOtherBroker ? ownName : resourceName }, configs)
   if (!altered.ok) return null
-  // Check only changed options, because AlterConfigs repeats all. A repeated store location counts: it means a reload.
+  // AlterConfigs resends every option, so skip those whose value is unchanged. But always check a key store or trust
+  // store location, because setting it again reloads the file.
   const changes = altered.changes.filter(
     ({ name, value }) => value !== current.get(name) || name.endsWith('store.location'),
   )

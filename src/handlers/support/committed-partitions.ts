@@ -11,8 +11,8 @@ interface CommittedTopic<Partition> {
 }
 
 /**
- * Checks the partitions of an OffsetCommit or TxnOffsetCommit. Returns the partitions that exist and that the client
- * may read as `known`, and errors for the rest as `results`. `usesIds` is true if the request names topics by id.
+ * Splits the partitions of an OffsetCommit or TxnOffsetCommit. `known` lists those that exist and for which the client
+ * has READ permission. `results` has an error for each of the others. `usesIds`: the request names topics by id.
  */
 export function committedPartitions<Partition extends { readonly partitionIndex: number }>(
   topics: readonly CommittedTopic<Partition>[],

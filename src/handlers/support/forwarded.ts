@@ -9,7 +9,7 @@ import type { Permissions } from '../../security/acl/authorizer.js'
 /** What a broker needs to forward requests to the active controller. */
 export interface ForwardingServices {
   readonly forwarder: Pick<Forwarder, 'isLocal' | 'forward' | 'deadline'>
-  /** The controller in this process, or a stand-in that is never active. */
+  /** The controller in this process. On a broker-only node, it is a stub that is never the active controller. */
   readonly controller: ControllerRequests
 }
 
@@ -23,9 +23,9 @@ export interface SplitRequest {
 }
 
 /**
- * Turns a controller's handler into one for broker listeners. If the active controller is in this process, its handler
- * responds directly; otherwise the request is forwarded (KIP-590), and the response waits until this node's image shows
- * the change. If there is no active controller or it changes, the client waits, up to `request.timeout.ms`.
+ * Wraps a controller handler for use on broker listeners. If the active controller is in this process, `inner` handles
+ * the request directly. Otherwise the request is forwarded (KIP-590), and the response waits until this node's metadata
+ * shows the change. During a controller election the client waits, up to `request.timeout.ms`.
  */
 export function forwarded<Services, SplitServices = unknown>(
   inner: Handler<Services>,

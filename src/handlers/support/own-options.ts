@@ -26,11 +26,11 @@ interface AlterRequest<Entry> {
 }
 
 /**
- * Splits a change of options into the parts for the controller and for this node. This broker validates changes of its
- * own options and of the cluster-wide ones, because only it knows its static configuration. It responds to invalid ones
- * itself.
+ * Splits a config change request into a part for the controller and a part for this node. Changes to this broker's
+ * options or to the cluster-wide defaults are validated here, because the controller does not know this broker's static
+ * configuration. Invalid changes are refused without being forwarded.
  *
- * `apply`: applies the change to the options of a resource.
+ * `apply` computes a resource's options after the change.
  */
 export function splitOptions<Entry>(
   request: AlterRequest<Entry>,

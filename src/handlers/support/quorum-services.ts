@@ -8,7 +8,7 @@ export interface QuorumServices {
   readonly clusterId: string
   readonly quorum: {
     readonly guard: RequestSource['guard']
-    /** Returns a function that calls the quorum. For each call, `onGone` receives a function that cancels the call. */
+    /** Creates a function for calling the quorum. Each call passes its own cancel function to `onGone`. */
     asker(onGone?: (giveUp: () => void) => void): Ask
   }
 }

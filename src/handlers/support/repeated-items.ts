@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 
-/** How much repeated items may add to one response, in bytes. */
+/** The most bytes that duplicate names in a request may add to its response. */
 const REPEATED_BYTES_MAX = 32 * 1024 * 1024
 /** A repeated item counts as at least this many bytes, because even an empty one takes time. */
 const ITEM_BYTES_MIN = 1024
@@ -21,7 +21,7 @@ export class RepeatedItems {
     else this.#ids.add(id)
   }
 
-  /** Counts an item that the response contains already. Throws ApiError if the limit is exceeded. */
+  /** Adds a duplicate item's size to the total. Throws ApiError once the total exceeds `REPEATED_BYTES_MAX`. */
   add(item: object): void {
     let size = this.#sizes.get(item)
     if (size === undefined) {

@@ -34,7 +34,7 @@ interface Hashed {
   readonly hash: number
 }
 
-/** Orders distinct names like an immutable Scala set: a trie with five hash bits per level, leaves first. */
+/** Removes duplicates and sorts the names in the iteration order of Scala's immutable Set, which is a hash trie. */
 export function inOrderOfScalaSet(names: readonly string[]): readonly string[] {
   const distinct = [...new Set(names)]
   if (distinct.length <= SMALL_SET_SIZE_MAX) return distinct

@@ -13,7 +13,7 @@ export interface GroupDescriber<Group> {
   readonly topicDeniedMessage: string
 }
 
-/** Describes consumer, share or streams groups in Kafka's order, as far as the client may see them. */
+/** Describes consumer, share or streams groups. A group gets an error if the client may not see it or its topics. */
 export async function visibleGroups<Group extends { readonly groupId: string; readonly errorCode: number }>(
   groups: GroupCoordinator,
   request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },

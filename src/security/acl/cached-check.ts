@@ -14,7 +14,7 @@ export class CachedCheck implements RepeatedCheck {
   #allowed = new WeakMap<Session, Set<string>>()
   #names = 0
   #changeNumber = -1
-  /** The session and name of the last successful check. Consecutive requests usually have the same ones. */
+  /** The session and resource name of the last successful check. The next request usually repeats them. */
   #lastSession: Session | null = null
   #lastName = ''
 

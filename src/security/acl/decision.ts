@@ -53,7 +53,7 @@ export function usableGrant(
   return null
 }
 
-/** Returns the resource patterns that match every resource that this ACL matches. */
+/** Returns the patterns that cover all of this ACL's resources. For example, prefix 'a' covers prefix 'ab'. */
 function coveringPatterns(index: AclLookup, { resourceType, patternType, resourceName }: AclEntry): PatternAcls[] {
   if (patternType === PatternType.PREFIXED) return index.patternsForPrefix(resourceType, resourceName)
   if (resourceName === WILDCARD) return index.patternsForPrefix(resourceType, '')

@@ -19,7 +19,9 @@ import { AuthorizerLog, type CheckedRequest } from './authorizer-log.js'
 import { CachedCheck } from './cached-check.js'
 import { type DecidingRule, decidingAcl, isAllowing, usableGrant } from './decision.js'
 
-/** The source of the ACLs. It must publish its first image only after it has caught up, so that no ACL is missing. */
+/**
+ * The source of the ACLs. It must publish nothing before it has caught up with the metadata log, or ACLs are missed.
+ */
 type Metadata = Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
 
 /** A dummy resource name, the same as Kafka's, for testing whether a client may use resources that have no ACL. */

@@ -39,7 +39,7 @@ const PRECEDENCE: readonly (readonly [user: Match, clientId: Match])[] = [
   ['absent', 'default'],
 ]
 
-/** Clients whose ids differ only after this many characters share a meter. */
+/** Client ids are cut to this length for quota tracking, so ids with the same long prefix share one quota. */
 const METERED_ID_LENGTH_MAX = 512
 
 export function quotaWindows(config: BrokerConfig): Windows {
@@ -52,7 +52,7 @@ export class ClientQuotas implements MetadataSubscriber {
   readonly windows: Windows
   /** Whether the cluster has any quota. If not, requests skip all quota checks. */
   hasAny = false
-  /** Changes when earlier results of `rateOf` become invalid. */
+  /** Increases whenever callers must discard the results of `rateOf` that they have cached. */
   version = 0
   readonly #clock: Clock
   readonly #rates: Readonly<Record<RateName, Meters<Rate>>>

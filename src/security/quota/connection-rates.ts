@@ -17,7 +17,7 @@ export interface ConnectionRatesParts {
   readonly logger: Logger
 }
 
-/** Limits new connections per second: of an address, of a listener and of the node (KIP-612). */
+/** Limits the rate of new connections per client address, per listener and per node (KIP-612). */
 export class ConnectionRates implements MetadataSubscriber {
   readonly name = 'connection rates'
   readonly #parts: ConnectionRatesParts
@@ -26,7 +26,7 @@ export class ConnectionRates implements MetadataSubscriber {
   readonly #ofListeners = new Map<string, Rate>()
   /** When each listener admitted its last connection. */
   readonly #admittedAt = new Map<string, Millis>()
-  /** `connection_creation_rate` by address. The key of the default is null. */
+  /** The `connection_creation_rate` quota of each address. The default quota has the key null. */
   #limits: ReadonlyMap<string | null, number> = new Map()
   /** The address of each host that has a quota; null if the host cannot be resolved. */
   #addresses: ReadonlyMap<string, Promise<string | null>> = new Map()
@@ -82,7 +82,7 @@ export class ConnectionRates implements MetadataSubscriber {
     if (hasOwn) limits.push([this.#rateOf(listener), config.getForListener(listener, option)])
     if (pool !== null && config.get(option) < UNLIMITED) limits.push([this.#rateOf(pool), config.get(option)])
     const now = this.#parts.clock.now()
-    // As in Kafka, one connection per window gets through, whatever the limit is.
+    // As in Kafka, admit at least one connection per quota window, however low the limit is.
     const isDue = now - (this.#admittedAt.get(listener) ?? -Infinity) >= this.#windows.lengthMs
     const waitMs = this.#take(isDue ? limits.map(([rate]) => [rate, Infinity]) : limits, now)
     if (waitMs === 0) this.#admittedAt.set(listener, now)

@@ -1,25 +1,25 @@
 import type { Millis } from '../../runtime/ports.js'
 import type { Meter } from './rate.js'
 
-/** The maximum number of clients that one kind of quota measures separately. */
+/** The maximum number of clients whose usage is tracked individually, per quota type. */
 export const METERS_MAX = 50_000
 /** The shortest time between two searches for idle meters. */
 const SWEEP_MS: Millis = 10_000
 
-/** The meters of one kind of quota, by client. Clients choose their ids, so the number of meters has a limit. */
+/** Tracks each client's usage of one quota type. The table is bounded, because clients can invent any number of ids. */
 export class Meters<M extends Meter> {
   readonly #byClient = new Map<string, M>()
   readonly #create: () => M
   readonly #onDropped: () => void
   #sweptAt: Millis = -Infinity
 
-  /** `onDropped` is called after idle meters were removed, because callers may still hold these meters. */
+  /** `onDropped` is called after idle meters are removed, so that callers can discard any meters they have cached. */
   constructor(create: () => M, onDropped: () => void = () => {}) {
     this.#create = create
     this.#onDropped = onDropped
   }
 
-  /** Returns a client's meter, and creates it if needed. If the table is full, new clients share `fallback`'s meter. */
+  /** Returns or creates a client's meter. Beyond `METERS_MAX`, new clients share the meter with the key `fallback`. */
   of(client: string, fallback: string, now: Millis): M {
     const known = this.#byClient.get(client)
     if (known !== undefined) return known

@@ -4,7 +4,7 @@ import { type Meter, THROTTLE_MS_MAX, type Windows } from './rate.js'
 
 /** Applies the quota `controller_mutation_rate` to one request. */
 export interface MutationQuota {
-  /** Counts created or deleted partitions. Throws THROTTLING_QUOTA_EXCEEDED if a strict quota is used up. */
+  /** Counts created or deleted partitions. Over the quota, newer request versions get THROTTLING_QUOTA_EXCEEDED. */
   take(partitions: number, now: Millis): void
   /** The throttle time for the response. */
   readonly throttleMs: Millis
@@ -12,11 +12,11 @@ export interface MutationQuota {
 
 export const NO_MUTATION_QUOTA: MutationQuota = { take: () => {}, throttleMs: 0 }
 
-/** A token bucket that refills at the quota's rate. Its capacity is the quota of all windows. It can be overdrawn. */
+/** A token bucket that can be overdrawn. It refills at the quota rate, up to rate × window count × window length. */
 export class TokenBucket implements Meter {
   readonly #capacityMs: Millis
   #perSecond = 1
-  /** How many tokens the bucket was below its capacity at the time `#at`. */
+  /** The bucket's capacity minus the tokens that it held at the time `#at`. */
   #missing = 0
   #at: Millis = 0
 

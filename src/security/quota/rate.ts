@@ -21,7 +21,7 @@ interface Sample {
 /** The largest throttle time that a response can carry. */
 export const THROTTLE_MS_MAX: Millis = 2 ** 31 - 1
 
-/** Measures an amount per second over the last windows, with the same results as Kafka's rates. */
+/** Measures usage per second over the most recent quota windows, with the same results as Kafka's `Rate`. */
 export class Rate implements Meter {
   readonly #windows: Windows
   /** The recorded amounts, one sample per window, oldest first. A window starts when its first amount is recorded. */
@@ -44,7 +44,7 @@ export class Rate implements Meter {
     this.#total += amount
   }
 
-  /** The amount that an idle client may use at once. */
+  /** How much a previously idle client may use in one burst without being throttled. */
   burst(perSecond: number): number {
     return (perSecond * (this.#windows.count - 1) * this.#windows.lengthMs) / 1000
   }

@@ -39,7 +39,7 @@ export class Throttle {
     this.fetchBytesMax = this.#fetch === null ? Infinity : Math.floor(this.#fetch.meter.burst(this.#fetch.perSecond))
   }
 
-  /** Whether this throttle can be reused: the quotas are unchanged, and `buffer[at, at + bytes)` is its client id. */
+  /** Whether this throttle can serve the next request: same quotas, and same client id at `buffer[at, at + bytes)`. */
   appliesTo(buffer: Buffer, at: number, bytes: number): boolean {
     const clientId = this.#clientId
     if (this.#version !== this.#quotas.version || clientId.length !== Math.max(bytes, 0)) return false
@@ -73,7 +73,7 @@ export class Throttle {
     return this.#mute(Math.max(workMs, meter.throttleMs(perSecond, now)))
   }
 
-  /** Counts fetched bytes and returns 0, or returns a throttle time. A throttled response must be sent empty. */
+  /** Returns the throttle time for a Fetch. If it is above 0, the bytes are not counted and must not be sent. */
   onFetch(bytes: number): Millis {
     const now = this.#clock.now()
     const workMs = this.#workThrottleMs(now)

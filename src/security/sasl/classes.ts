@@ -38,7 +38,7 @@ const withPassword = (module: string, serverHandler: string): MechanismClasses =
 })
 const scram = withPassword('scram.ScramLoginModule', 'scram.internals.ScramServerCallbackHandler')
 
-/** Whether a class name is in Kafka's package but is not a known SASL class. Kafka would not start with it. */
+/** Whether a class name starts with `org.apache.kafka.` but is none of Kafka's classes for this option. */
 export function isMisspelled(name: string, option: ClassOption): boolean {
   const forKerberos = name.startsWith(`${SECURITY}.kerberos.`) || name.endsWith('.SaslServerCallbackHandler')
   const isKnown = forKerberos || [...MECHANISM_CLASSES.values()].some(classes => classes[option].includes(name))

@@ -13,7 +13,7 @@ const REFERENCE = /\$\{\{.*?(?:\}\}|$)|\$\{([^}]*)(\})?/gs
 
 type FilePorts = Pick<SaslPorts, 'disk' | 'systemProperties'>
 
-/** Reads the login modules of the first non-empty section in `names`, if there is a file. Throws SaslConfigError. */
+/** Reads the JAAS file, if any. Tries the sections in `names` in order, and returns the first non-empty one. */
 export function readJaasFile(names: readonly string[], ports: FilePorts): readonly JaasEntry[] {
   const path = jaasPath(ports)
   if (path === null) return []

@@ -9,7 +9,7 @@ export type LoginStep =
   | {
       readonly kind: 'challenge'
       readonly bytes: Buffer
-      /** The reason to log if this challenge reports an error. Many clients disconnect without answering it. */
+      /** If the challenge reports an error, the reason to log. Many clients disconnect before the 'failure' step. */
       readonly refusal?: string
     }
   | {
@@ -65,7 +65,7 @@ export class SaslConfigError extends Error {
   override readonly name = 'SaslConfigError'
 }
 
-/** The I/O that SASL logins depend on. Nonces come from node:crypto instead of `random`, which may be seeded. */
+/** The I/O that SASL logins depend on. Never use `random` for nonces: it may be seeded. Use node:crypto. */
 export interface SaslPorts {
   readonly clock: Clock
   readonly random: Random

@@ -29,7 +29,7 @@ export interface NodeSaslParts {
   readonly ports: SaslPorts
   /** The published metadata. Not called before the first login. */
   readonly image: () => MetadataImage
-  /** Returns the metadata on disk. It is called at most once, for a SCRAM login before any metadata is published. */
+  /** Reads the metadata from disk. Called at most once, if a SCRAM login arrives before the metadata is loaded. */
   readonly stored: () => MetadataOnDisk
 }
 
@@ -129,7 +129,7 @@ export class NodeSasl {
     }
   }
 
-  /** Applies changed options to all later logins. Resolves when each mechanism has tried them. Never rejects. */
+  /** Reopens the mechanisms whose options have changed. Resolves after the first attempts, even if they fail. */
   async onOptions(config: BrokerConfig): Promise<void> {
     if (saslOptionsText(config) === this.#optionsText || this.#isClosed) return
     const plan = this.#plan(config, 'use')
@@ -282,8 +282,8 @@ function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
 }
 
 /**
- * Throws if a dynamic option contains a config provider's variable, such as `${file:...}`, which Kafka may have stored.
- * Otherwise the literal text of the variable could become a password.
+ * Throws if a dynamic option contains a config provider variable such as `${file:...}`, which can occur in metadata
+ * written by Kafka. The variable is not resolved here, so its literal text could become a valid password.
  */
 function expectNoVariables(config: BrokerConfig, options: ConfigMap): void {
   const dynamic = new Map([...options].filter(([name]) => config.brokerConfig.has(name)))

@@ -17,9 +17,9 @@ export interface Recipe<T> {
 
 export interface ReplaceableParts {
   readonly clock: Clock
-  /** Whether the mechanism of earlier options stays in use until the new one is open. */
+  /** Whether, after an option change, the old mechanism stays in use until its replacement is ready. */
   readonly keepsPrevious: boolean
-  /** Reports the result of applying new options: null for success, or an error message that differs from the last. */
+  /** Called after new options were tried, with null or the error message. A repeated error is reported only once. */
   readonly onOutcome: (problem: string | null) => void
 }
 
@@ -44,7 +44,7 @@ export class Replaceable<T> {
     return this.#value
   }
 
-  /** The error that keeps the newest options from taking effect, or null if no attempt with them is failing. */
+  /** Why the mechanism could not be opened with the newest options, or null if there is no error. */
   get problem(): string | null {
     return this.#problem
   }

@@ -20,7 +20,7 @@ export async function openServerMechanism(
   ports: SaslPorts,
   signal: AbortSignal,
 ): Promise<() => ServerLogin> {
-  // An unknown OAUTHBEARER handler is never ignored, because the listener would then accept tokens without a signature.
+  // Refuse an unknown callback handler class for OAUTHBEARER. Falling back to the default would accept unsigned tokens.
   const handlers = [...MECHANISM_CLASSES.values()].flatMap(classes => classes[HANDLER])
   if (settings.mechanism === 'OAUTHBEARER' && !handlers.includes(settings.text(HANDLER) ?? '')) {
     settings.oneOf(HANDLER, [OAuthClass.signedValidator, OAuthClass.unsecuredValidator])

@@ -49,11 +49,11 @@ export class SaslSettings {
     this.#classes = classes
     const entries = this.#loginModules()
     this.#hasJaas = entries.length > 0
-    // If several modules have an option, the first one counts.
+    // If several JAAS login modules set the same option, the first module wins.
     this.jaas = new Map(entries.toReversed().flatMap(entry => [...entry.options]))
   }
 
-  /** Returns an option's name with the prefix under which it is set. An unset option gets the most specific prefix. */
+  /** Returns an option's name as configured, with any listener or mechanism prefix. If it is unset, both are added. */
   nameOf(name: string): string {
     const names = this.#prefixes.map(prefix => prefix + name)
     return names.find(full => this.#source.options.has(full)) ?? this.#fullName(name)
@@ -74,17 +74,18 @@ export class SaslSettings {
   }
 
   /**
-   * Checks an option that names a Java class. An unknown class is an error if it would take effect in Kafka, or if it
-   * looks like a misspelled Kafka class. Otherwise it causes a warning. `isUsed` says whether this side of the login
-   * uses the option.
+   * Checks an option that names a Java class. An unknown class is an error if Kafka would load it, or if it looks like
+   * a misspelled Kafka class. Otherwise it causes a warning. `isUsed` is false if the option is irrelevant to the
+   * caller, as a client option is to a listener.
    */
   checkClass(name: ClassOption, isUsed: boolean): void {
     const given = this.text(name)
     const hasFullName = this.#source.options.has(this.#fullName(name))
-    // An option without the mechanism in its name may be meant for another mechanism.
+    // An option without a mechanism prefix applies to all mechanisms, so accept the class of any of them.
     const candidates = hasFullName ? [this.#classes] : [...MECHANISM_CLASSES.values()]
     if (given === null || candidates.some(classes => classes[name].includes(given))) return
-    // Kafka reads class options only with the full prefix, except for the client callback handler.
+    // Kafka ignores a class option unless it is prefixed with both the listener and the mechanism. The only exception
+    // is the client callback handler.
     const isRead = hasFullName || name === 'sasl.client.callback.handler.class'
     if ((isUsed && isRead) || isMisspelled(given, name)) this.oneOf(name, this.#classes[name])
     const why = isRead
@@ -101,9 +102,9 @@ export class SaslSettings {
   }
 
   /**
-   * Returns the URL or path in a required option. As in Kafka, a system property must list the value, so that a client
-   * that alters options cannot make the broker read arbitrary places. If the property is not set, only the value from
-   * the static configuration is allowed.
+   * Returns the URL or path that a required option names. As in Kafka, the value must be on an allowlist in a system
+   * property. Otherwise a client could use AlterConfigs to make the broker read any file or URL. Without an allowlist,
+   * only the value from the static configuration is accepted.
    */
   location(name: BrokerOptionName, kind: 'urls' | 'files'): string {
     const value = this.text(name)
@@ -152,7 +153,7 @@ export class SaslSettings {
     return [`${this.listenerName.toLowerCase()}.KafkaServer`, 'KafkaServer']
   }
 
-  /** The login modules that apply. As in Kafka, a module of another mechanism may give username and password. */
+  /** Returns this mechanism's JAAS entries. As in Kafka, another mechanism's entry may supply the credentials. */
   #loginModules(): readonly JaasEntry[] {
     const entries = this.#jaasEntries()
     for (const entry of entries) this.#checkAllowed(entry.module)

@@ -3,7 +3,7 @@ import { buildSettings } from './settings.js'
 import { parseSslValues } from './ssl-values.js'
 import { matchesKey, openStores, type ReadFile } from './stores.js'
 
-/** The settings for the ssl.* properties of a Java client. Throws an error that names the wrong property. */
+/** Builds TLS settings from a Java client's `ssl.*` properties. If one is invalid, the thrown error names it. */
 export function clientTlsSettings(properties: ReadonlyMap<string, string>, readFile: ReadFile): TlsSettings {
   const values = parseSslValues(name => properties.get(name))
   const stores = openStores(values, readFile)

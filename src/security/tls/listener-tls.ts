@@ -25,7 +25,7 @@ const REFUSING = 'refusing'
 export interface ListenerUse {
   readonly name: string
   readonly protocol: SecurityProtocol
-  /** Whether this node accepts connections on the listener. A broker-only node does not on the controller listener. */
+  /** Whether this node accepts connections on the listener. False for the controller listener of a broker-only node. */
   readonly listens: boolean
   readonly isInterBroker: boolean
   /** Whether the node uses this listener's TLS options to connect to other nodes. */
@@ -95,8 +95,8 @@ export class ListenerTls {
   /** Returns the TLS settings for one side of a connection. The result is cached until the next reload. */
   settings(side: 'server' | 'client'): TlsSettings {
     const { settings, values, stores } = this.#loaded
-    // Replace invalid options for outgoing connections by their defaults. Only the console uses the client settings,
-    // and it connects only to its own node.
+    // If the options for outgoing connections are invalid, use their defaults. That is safe, because only the web
+    // console uses these client settings, and only to connect to its own node.
     const usable = outgoingProblem(values) === null ? values : { ...values, ...OUTGOING_DEFAULTS }
     settings[side] ??= buildSettings(usable, stores, side, this.#ports.engine.cipherSuites)
     return settings[side]
@@ -112,7 +112,8 @@ export class ListenerTls {
     const values = this.#valuesOf(next)
     const problem = connects && outgoingProblem(this.#values) === null ? outgoingProblem(values) : null
     if (problem !== null) throw new Error(problem)
-    // Check dynamically configured stores even if no option changes: in Kafka, setting a location again reloads it.
+    // If a store location is set dynamically, check the file even when no option changes. In Kafka, setting the same
+    // location again is the way to reload a store.
     const namesFile = ['key', 'trust'].some(kind =>
       next.brokerConfig.has(`${listenerPrefix(name)}ssl.${kind}store.location`),
     )
@@ -130,7 +131,7 @@ export class ListenerTls {
     }
   }
 
-  /** Loads changed files when two polls in a row saw the same content, so that their writer has probably finished. */
+  /** Reloads changed store files. It waits until two polls see the same content, to avoid half-written files. */
   poll(): void {
     const files = readStoreFiles(this.#values, this.#ports.disk)
     if (files.version === this.#polledVersion) this.#reload(files)
@@ -144,8 +145,9 @@ export class ListenerTls {
     if (files.version === this.#loaded.version || (wasRefused && clock.now() < this.#refused.retryAt)) return
     try {
       const next = this.#load(this.#values, files)
-      // Compare old and new stores if only the files have changed, or if a key does not match. Changed options were
-      // validated when they were set, and after a restart they may rightly differ a lot from the static options.
+      // Check that the new stores may replace the old ones. Skip that if options have changed, unless a key does not
+      // match its certificate. Changed options were validated when they were set. Besides, after a restart the old
+      // stores are those of the static configuration, which may legitimately be quite different.
       if (isSame(next.values, this.#loaded.values) || !next.stores.identities.every(matchesKey))
         this.#checkReplacement(next)
       this.#loaded = next
@@ -183,7 +185,7 @@ export class ListenerTls {
     }
   }
 
-  /** Refuses all clients until the options can be loaded, by requiring a certificate and trusting no authority. */
+  /** Refuses all clients until the new options load. It does so by demanding a certificate while trusting no CA. */
   #refuseAll(cause: Error): void {
     if (this.#loaded.version === REFUSING) return
     const server: TlsSettings = { ...this.settings('server'), clientAuth: 'required', trusted: [] }
@@ -201,18 +203,19 @@ export class ListenerTls {
     return withDefaultTrustStore(listenerSslValues(config, this.#use.name, this.#use.protocol), this.#jvmTrustStore)
   }
 
-  /** Opens the stores and builds the TLS context. As in Kafka, errors in options that go unused are tolerated. */
+  /** Opens the stores and builds the TLS context. As in Kafka, options that the listener never uses may be invalid. */
   #load(values: SslValues, files: StoreFiles): Loaded {
     const { listens, connects, protocol } = this.#use
     const verifiesClients = listens && values['ssl.client.auth'] !== 'none'
     if (verifiesClients || connects) checkRevocationIsOff(this.#ports.systemProperties)
     const stores = openStores(values, files.read, verifiesClients || connects)
-    // A broker only connects to the controller listener. Build the client context then, so that bad options fail now.
+    // If this node only connects to the listener, as a broker does to the controller listener, build a client context
+    // instead. That way invalid options still fail at load time.
     const server = this.#contextOf(values, stores, listens ? 'server' : 'client')
     if (this.#use.listens && stores.identities.length === 0) {
       throw new Error('TLS needs a key store; set ssl.keystore.location (`ottla certificates` creates one)')
     }
-    // The result is not needed. The call makes an unreadable certificate date throw now instead of in a later poll.
+    // Called only to throw if a certificate's dates are unreadable. Otherwise the periodic expiry check would throw.
     expiryWarnings(stores, this.#ports.clock.wallTime())
     const text = values['ssl.principal.mapping.rules']
     const usesRules = verifiesClients && protocol === 'SSL'

@@ -63,7 +63,7 @@ const PURPOSE = { key: 1, iv: 2, mac: 3 }
 export const WRONG_KEY_PASSWORD = 'cannot decrypt the private key: ssl.key.password is wrong'
 const WRONG_PASSWORD = 'the password is wrong, or the file is damaged'
 
-/** A file is encrypted with an unsupported algorithm. Callers add the command that converts the file. */
+/** Thrown for an unsupported encryption algorithm. Callers extend the message with a command to convert the file. */
 export class UnsupportedAlgorithm extends Error {}
 
 function unsupported(oid: string): never {
@@ -150,7 +150,7 @@ function decryptPbes1(algorithm: DerElement, encrypted: Buffer, password: string
 
 function decipherOld(cipher: string, key: Buffer, iv: Buffer, encrypted: Buffer): Buffer {
   if (cipher === 'rc4') return rc4(key, encrypted)
-  // Repeat the key to 24 bytes, so that three-key 3DES also decrypts single DES and two-key 3DES.
+  // 3DES with a repeated key equals single DES or two-key 3DES, so repeat the key to 24 bytes and use one cipher.
   if (cipher === 'des') return decipher('des-ede3-cbc', Buffer.alloc(3 * BLOCK_BYTES, key), iv, encrypted)
   const decryption = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8)
   decryption.start(iv.toString('latin1'))

@@ -18,7 +18,7 @@ function parseBlocks(text: string): Block[] {
     if (begin[1] !== 'BEGIN' || end?.[1] !== 'END' || end[2] !== begin[2]) {
       throw new Error(`the PEM block ${begin[2]} is incomplete`)
     }
-    // Turn a literal `\n` or `\r` into a line break, because environment variables often contain them.
+    // Turn the escapes `\n` and `\r` into line breaks. PEM text from environment variables often has them.
     const body = text.slice(begin.index + begin[0].length, end.index).replace(/\\[rn]/g, '\n')
     blocks.push({ label: begin[2]!, body })
   }

@@ -18,7 +18,7 @@ const OID = {
   trustedByJava: '2.16.840.1.113894.746875.1.1',
 }
 
-/** A store's certificates are encrypted, and no password is set. Java treats such a trust store as empty. */
+/** Thrown if a store's certificates are encrypted but no password is set. Java treats such a trust store as empty. */
 export class LockedCertificates extends Error {}
 
 interface Bag {
@@ -50,7 +50,7 @@ export function readPkcs12(bytes: Buffer, password: string | null): Store {
       return { alias: bag.alias ?? '1', chain: buildChain(own.certificate, all), unlock: secret => unlock(bag, secret) }
     })
   const marked = certificates.filter(({ isTrusted }) => isTrusted).map(({ certificate }) => certificate)
-  // If a file has no keys and marks no certificate as trusted, trust all. `openssl pkcs12 -nokeys` writes such files.
+  // `openssl pkcs12 -nokeys` writes files with neither keys nor trust marks. Trust every certificate in such a file.
   return { keys, trusted: keys.length + marked.length === 0 ? all : marked }
 }
 

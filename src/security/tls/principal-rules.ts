@@ -35,7 +35,7 @@ function compileRule(pattern: string, replacement: string, letterCase: string): 
   }
 }
 
-/** Translates a Java replacement string to JavaScript. `sample` is any match, and shows which named groups exist. */
+/** Converts a Java regex replacement string to JavaScript syntax. `sample` supplies the pattern's group names. */
 function translateReplacement(replacement: string, sample: RegExpExecArray): string {
   return replacement.replace(
     /\\(.)|\$(?:(\d)|\{(\w+)\})?/g,

@@ -69,8 +69,8 @@ export function outgoingProblem(values: SslValues): string | null {
 }
 
 /**
- * The chain to send to peers. Throws for a certificate that is too weak, because OpenSSL would report only a short text
- * such as "ca md too weak".
+ * Returns the certificate chain to send to peers. Throws a helpful error if a certificate is too weak, because
+ * OpenSSL's own message is cryptic ("ca md too weak").
  */
 function sentChain({ chain }: TlsIdentity, { trusted }: Stores): readonly X509Certificate[] {
   for (const { raw, publicKey } of chain) {
@@ -79,7 +79,8 @@ function sentChain({ chain }: TlsIdentity, { trusted }: Stores): readonly X509Ce
     // Skip the signature of a root certificate, because peers do not verify it.
     if (!isSelfIssued(certificate)) checkSignatureStrength(certificate)
   }
-  // Build the chain of a lone certificate here. OpenSSL would find its issuer by name, and might pick the wrong one.
+  // If the key store has only the leaf certificate, add its issuers from the trust store. OpenSSL would do that too,
+  // but it matches issuers by name and might pick the wrong one.
   return chain.length === 1 ? buildChain(chain[0]!, trusted ?? []) : chain
 }
 

@@ -32,7 +32,7 @@ export function listenerSslValues(
   return parseSslValues(name => {
     const own = effective.get(listenerPrefix(listenerName) + name)
     if (name !== 'ssl.client.auth') return own ?? effective.get(name)
-    // As in Kafka, a SASL_SSL listener asks for certificates only if its own option says so.
+    // As in Kafka, a SASL_SSL listener ignores the global `ssl.client.auth`. Only the listener-prefixed one counts.
     return own?.toLowerCase() ?? (protocol === 'SASL_SSL' ? undefined : effective.get(name))
   })
 }

@@ -15,7 +15,9 @@ import { usedIdentities } from './settings.js'
 import type { SslValues } from './ssl-values.js'
 import { matchesKey, type Stores, type TlsIdentity } from './stores.js'
 
-/** Warnings begin this long before a certificate expires, but not before the last quarter of its lifetime. */
+/**
+ * How long before a certificate expires the warnings begin. It is capped at a quarter of the certificate's lifetime.
+ */
 const SOON_MS = 30 * DAY_MS
 
 function invalidity(certificate: X509Certificate, now: Millis): string | null {
@@ -52,7 +54,7 @@ export function identityWarnings({ identities }: Stores, advertisedHost: string 
   })
 }
 
-/** Predicts whether the second argument's trust store accepts the certificates of `own`. Not used in handshakes. */
+/** Predicts whether a peer with the `trusted` certificates would accept those in `own`. For config checks only. */
 export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
   if (trusted === null) return true
   return usedIdentities(own).every(({ chain }) =>

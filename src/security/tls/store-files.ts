@@ -8,7 +8,7 @@ const FILE_BYTES_MAX = 4 * 1024 * 1024
 
 export type StoreDisk = Pick<Disk, 'fileSize' | 'readFile'>
 
-/** The files of a key store and a trust store at one moment. */
+/** A snapshot of the contents of the key store and trust store files. */
 export interface StoreFiles {
   /** A hash of the options and file contents. It detects changes that modification times miss, as of swapped links. */
   readonly version: string

@@ -116,12 +116,12 @@ function openTrustStore(values: SslValues, readFile: ReadFile): X509Certificate[
     const bytes = readFile(path)
     if (isPem) return readPemCertificates(decodeText(bytes))
     const { keys, trusted } = detectFormat(bytes, 'ssl.truststore.type')(bytes, password)
-    // Java also trusts the certificate of each key, but not the rest of its chain.
+    // As in Java, a private key entry in a trust store makes its own certificate trusted, but not its issuers.
     return [...trusted, ...keys.map(({ chain }) => chain[0]!)]
   })
 }
 
-/** Detects the format from the content, because Java reads both JKS and PKCS12 files with either store type. */
+/** Detects a store's format from its content. As in Java, the store types JKS and PKCS12 each accept both formats. */
 function detectFormat(bytes: Buffer, typeOption: string): (bytes: Buffer, password: string | null) => Store {
   if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks
   if (bytes[0] === TAG.sequence) return readPkcs12

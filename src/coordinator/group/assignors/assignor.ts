@@ -15,7 +15,7 @@ export interface AssignorMember {
   readonly topicNames: ReadonlySet<string>
   /** The names that the member's regular expression has resolved to. */
   readonly regexTopicNames?: ReadonlySet<string> | undefined
-  /** The member's target assignment so far. */
+  /** The member's previous target assignment. */
   readonly assignment: Assignment
 }
 
@@ -57,7 +57,7 @@ export interface TaskMember {
   readonly processId: string
   /** The tasks that the member runs now. The sticky assignor tries to keep them with this member. */
   readonly assigned: Pick<TaskSet, 'active' | 'standby'>
-  /** The reported sums of changelog offsets, by subtopology id and partition. */
+  /** How far the member's local state has caught up: per task, the sum of its changelog offsets. */
   readonly taskOffsets?: ReadonlyMap<string, ReadonlyMap<number, number>> | undefined
   /** The member's previous target assignment. The assignor returns this very object if the target does not change. */
   readonly target?: TaskSet | undefined

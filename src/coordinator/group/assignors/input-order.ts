@@ -25,7 +25,7 @@ export function hashedByMemberId<M extends { readonly memberId: string }>(member
 export function* orderedMembers<M extends { readonly memberId: string }>(group: GroupMembers<M>): Work<M[]> {
   const joining = group.members.find(member => member.memberId === group.joiningMemberId)
   const stored = group.members.filter(member => member !== joining)
-  // Add 1, because Kafka's map reserves room for a new entry even when it only updates a member, which always happens.
+  // Kafka's map is sized for one extra member, because it makes room for a new entry even when it only updates one.
   const sizeMax = Math.max(stored.length, group.memberCountMax ?? 0) + 1
   const members = timelineMapOrder(stored, member => javaHash(member.memberId), sizeMax)
   if (joining !== undefined) members.push(joining)

@@ -50,7 +50,7 @@ export class SharedPool {
     })
   }
 
-  /** Registers the partitions of `topic` that the member has in its previous target. */
+  /** Lets a member keep its previously assigned partitions of `topic`. `balance` takes away any excess later. */
   *keep(member: number, topic: PoolTopic): Work<void> {
     const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
     const held = entryOf(this.#held, member, (): Partition[] => [])

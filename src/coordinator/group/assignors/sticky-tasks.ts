@@ -34,7 +34,7 @@ interface Thread extends Record<Role, Task[]> {
   load: number
 }
 
-/** A member that has state of a task. */
+/** A member that has a local copy of a task's state stores. */
 interface StateHolder {
   readonly thread: Thread
   readonly standby: boolean
@@ -50,7 +50,7 @@ interface Task {
   earlierActive: Thread | undefined
   /** The members that have state of this task: standbys first, then by descending offset. */
   readonly stateHolders: StateHolder[]
-  /** The processes that have a copy of this task in the new target. */
+  /** The processes that run this task, as active or standby, in the new target assignment. */
   readonly instances: Instance[]
 }
 
@@ -145,7 +145,7 @@ function* createTasks(group: TaskGroup, threads: readonly Thread[]): Work<Task[]
   return tasks
 }
 
-/** Records in each task whether this thread ran it or has its state. Skips tasks that are not in the topology. */
+/** Registers the thread as the previous owner or a state holder of its tasks. Skips tasks outside the topology. */
 function* noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>): Work<void> {
   const { assigned, taskOffsets } = thread.member
   for (const [id, partitions] of assigned.active) {
@@ -171,7 +171,7 @@ function* noteState(thread: Thread, tasks: ReadonlyMap<string, readonly Task[]>)
   }
 }
 
-/** Sorts tasks by partition, so that a member with too many tasks keeps some of each subtopology. */
+/** Interleaves the subtopologies by sorting on partition. An overloaded member then keeps tasks of each subtopology. */
 function* byPartition(tasks: readonly Task[]): Work<Task[]> {
   const buckets: Task[][] = []
   for (const task of tasks) {

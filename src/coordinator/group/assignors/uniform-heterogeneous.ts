@@ -139,7 +139,7 @@ class Donors {
     return this.#sorted[--this.#position]
   }
 
-  /** Excludes the member that `next` returned last from later passes, because it has no partition left to give. */
+  /** Stops taking partitions from the donor that `next` has just returned. Call it when that donor has none left. */
   dropLatest(): void {
     const dropped = this.#sorted[this.#position]!
     this.#sorted[this.#position] = this.#sorted[--this.#end]!

@@ -49,7 +49,8 @@ function* balanceByQuota(ownership: Ownership, free: Partition[]): Work<void> {
   const total = loads.reduce((sum, load) => sum + load, free.length)
   const least = Math.floor(total / drafts.length)
   let remainder = total % drafts.length
-  // If the partitions do not divide evenly, members above `least` get one extra, and then the last members do.
+  // `remainder` members get one extra partition. Prefer members that already own more than `least`, so that fewer
+  // partitions move. Any extras left over go to the last members in the list.
   const quotas = loads.map((load, member) => {
     if (remainder === 0 || (load <= least && drafts.length - member > remainder)) return least
     remainder--

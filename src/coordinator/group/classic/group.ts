@@ -25,7 +25,7 @@ export type ClassicDue =
   | { readonly type: 'session'; readonly groupId: string; readonly memberId: string }
   /** The join phase times out. */
   | { readonly type: 'join'; readonly groupId: string }
-  /** Members that have not sent SyncGroup are removed. */
+  /** The sync phase times out. Members that have not sent SyncGroup are then removed. */
   | { readonly type: 'sync'; readonly groupId: string }
 
 /** An assignment protocol that a member supports, with the member's metadata for it. */
@@ -34,7 +34,7 @@ export interface GroupProtocol {
   readonly metadata: Uint8Array
 }
 
-/** Copies protocols so that they can be kept. If a client lists a protocol twice, the first one counts. */
+/** Copies protocols out of the request buffer. If a client lists a protocol twice, the first entry wins. */
 export function copyProtocols(protocols: readonly GroupProtocol[]): GroupProtocol[] {
   const byName = groupBy(protocols, ({ name }) => name)
   return Array.from(byName, ([name, [first]]) => ({ name, metadata: keptBytes(first!.metadata) }))
@@ -87,7 +87,7 @@ export class ClassicGroup {
   subscribedTopics: ReadonlySet<string> | null = null
   /** Whether a member has joined during the initial rebalance delay. If so, the delay is extended. */
   newMemberAdded = false
-  /** During the initial rebalance delay: its current length, and by how much it may still be extended. */
+  /** The running initial rebalance delay, or null. New members can extend it by up to `remainingMs` in total. */
   initialDelay: { readonly delayMs: Millis; readonly remainingMs: Millis } | null = null
   readonly joinAlarm: Alarm<ClassicDue>
   readonly syncAlarm: Alarm<ClassicDue>
@@ -168,7 +168,7 @@ export class ClassicGroup {
     return this.protocolType === 'consumer'
   }
 
-  /** Builds the group's metadata record. Pass `assignmentOf` to store other assignments than the current ones. */
+  /** Builds the group's metadata record. `assignmentOf` can override the members' current assignments. */
   metadata(assignmentOf: (member: ClassicMember) => Uint8Array = member => member.assignment): GroupMetadata {
     return {
       protocolType: this.protocolType ?? '',
@@ -332,7 +332,7 @@ export class ClassicGroup {
       )
   }
 
-  /** Whether a member subscribes to the topic. If the subscriptions of consumers are unknown, assumes that one does. */
+  /** Whether any member subscribes to the topic. True to be safe if the consumers' subscriptions are unknown. */
   isSubscribedTo(topic: string): boolean {
     return this.subscribedTopics === null ? this.usesConsumerProtocol : this.subscribedTopics.has(topic)
   }
@@ -342,7 +342,6 @@ export class ClassicGroup {
   }
 }
 
-/** The properties of a new member. */
 export type MemberFields = Omit<ClassicMember, 'joinTicket' | 'syncTicket' | 'isNew' | 'session'>
 
 /** Creates a member without parked requests. */

@@ -37,7 +37,7 @@ export function join(turn: GroupTurn, ticket: Ticket, command: JoinCommand): voi
   }
   const group = new ClassicGroup(command.groupId, turn.wallTimeMs)
   putGroup(turn, group)
-  // The group exists from now on, even if the member is refused.
+  // Store the new group right away. It continues to exist even if this JoinGroup is refused.
   append(turn, [groupRecord(group.groupId, group.metadata())], true)
   joinGroup(turn, ticket, group, command)
 }
@@ -93,7 +93,9 @@ function joinAsNew(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command
   }
 }
 
-/** Assigns a member id (KIP-394). The next rebalance waits for this member until its session expires. */
+/**
+ * Gives a new client the member id to join with (KIP-394). Rebalances wait for that join, up to the session timeout.
+ */
 function giveMemberId(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command: JoinCommand): void {
   const { newMemberId: memberId } = command
   const bytes = pendingBytes(memberId)
@@ -135,8 +137,8 @@ function addMember(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command
   turn.account.take(memberBytes(member))
   group.add(member, protocolType)
   parkJoin(turn, group, member, ticket)
-  // The client does not know its member id yet and cannot send heartbeats. Limit how long it may wait, because a client
-  // that gives up and joins again would leave a member behind each time.
+  // Limit how long a new member may wait for its JoinGroup response. A client that gives up before it learns its member
+  // id rejoins as another member, so abandoned members would otherwise pile up.
   watchSession(turn, member, NEW_MEMBER_JOIN_TIMEOUT_MS)
   const instance = groupInstanceId === null ? '' : ` with instance id ${groupInstanceId}`
   rebalance(turn, group, `new member ${memberId}${instance}; client reason: ${command.reason}`)
@@ -203,7 +205,7 @@ function replaceStaticMember(
     if (group.selectProtocol() === group.protocolName) keepGeneration(turn, group, command, member, old, oldLeader)
     else rebalance(turn, group, reason)
   } else if (group.isIn('CompletingRebalance')) {
-    // The leader may be computing an assignment for the old member id.
+    // Restart the rebalance: the group leader is assigning partitions to the old member id, so the new one gets none.
     prepareRebalance(turn, group, reason)
   } else {
     maybeCompleteJoin(turn, group)
@@ -236,8 +238,8 @@ function keepGeneration(
   }
   append(turn, [record], true)
   if (command.canSkipAssignment) {
-    // The response tells the leader that it leads, so that it keeps watching the topics. It also tells the leader to
-    // skip the assignment (KIP-814).
+    // A returning leader must learn that it is still the leader, because the leader watches the topics for changes.
+    // `skipAssignment` keeps it from computing a new assignment (KIP-814).
     const isLeader = group.isLeader(member.memberId)
     const members = isLeader ? memberList(group) : []
     respondToJoin(turn, group, member, { ...current, skipAssignment: isLeader, members })

@@ -24,7 +24,7 @@ import {
 /** If no member joins a rebalance, the coordinator waits at least this long before it checks again. */
 const JOIN_RETRY_MS_MIN: Millis = 1000
 
-/** Starts a rebalance, or completes one that is being prepared if all members have joined. */
+/** Starts a rebalance. If one is in its join phase already, ends that phase provided that all members have joined. */
 export function rebalance(turn: GroupTurn, group: ClassicGroup, reason: string): void {
   if (group.canRebalance) prepareRebalance(turn, group, reason)
   else maybeCompleteJoin(turn, group)

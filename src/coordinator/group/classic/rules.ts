@@ -27,7 +27,7 @@ export const classicRules: GroupRules<ClassicGroup> = {
 
   admitCommit(turn, group, command) {
     const error = commitError(group, command)
-    // A transactional commit comes from a producer, so it does not show that the member is alive.
+    // A plain commit counts as a heartbeat. A transactional one does not, because the producer sends it.
     if (error === ErrorCode.NONE && command.type === 'commit' && group.isIn('Stable', 'PreparingRebalance')) {
       watchSession(turn, group.members.get(command.memberId)!)
     }

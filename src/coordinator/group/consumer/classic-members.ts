@@ -79,7 +79,7 @@ function join(turn: GroupTurn, group: ConsumerGroup, command: JoinCommand): Join
   return { ...joinError(memberId, ErrorCode.NONE), generationId, protocolType, protocolName: protocols[0]!.name }
 }
 
-/** Extracts the UUID at the end of a classic member id, in base64. A consumer group uses it as the member id. */
+/** Converts a generated classic member id to the format of consumer groups: its trailing UUID, in base64. */
 function extractUuid(classicMemberId: string): string {
   return Buffer.from(classicMemberId.slice(-36).replaceAll('-', ''), 'hex').toString('base64url')
 }

@@ -37,7 +37,7 @@ export class ConsumerGroup implements GroupBase {
   assignmentEpoch = 1
   isAssigning = false
   assignmentTimestampMs: Millis = 0
-  /** Whether the log has the record that Kafka 4.0 wrote instead of the metadata hash. */
+  /** Whether the log still has a ConsumerGroupPartitionMetadata record, Kafka 4.0's forerunner of `metadataHash`. */
   hasPartitionMetadata = false
   readonly members = new Map<string, ConsumerMember>()
   readonly targets = new Map<string, Assignment>()
@@ -50,7 +50,7 @@ export class ConsumerGroup implements GroupBase {
   bytes: number
   memberCountMax = 0
   classicMemberCount = 0
-  /** For each topic, the number of members that name it plus the number of expressions that match it. */
+  /** Subscriptions per topic: one for each member that lists the topic, and one for each regex that matches it. */
   readonly topicCounts = new Map<string, number>()
   /** The number of members for each regular expression, assignor and classic protocol. */
   readonly regexCounts = new Map<string, number>()

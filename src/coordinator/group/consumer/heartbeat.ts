@@ -50,7 +50,7 @@ export interface ConsumerHeartbeatResult {
   readonly heartbeatIntervalMs: Millis
   /** The member's assignment, or null if it has not changed. */
   readonly assignment: { readonly topicPartitions: ReturnType<typeof listPartitions> } | null
-  /** Regular expressions that the caller must resolve with this client's permissions. Not sent to the client. */
+  /** Regular expressions that the caller must match against the topics visible to this client. Internal only. */
   readonly staleRegexes: readonly string[] | null
 }
 
@@ -124,13 +124,13 @@ export function startSessions(turn: GroupTurn, group: ConsumerGroup): void {
   }
 }
 
-/** Whether the request has all fields. Clients send all when they join or may have missed an assignment. */
+/** Whether the heartbeat is a full one, not a delta. Clients send it on joining or if a response may be lost. */
 function isFull(request: ConsumerGroupHeartbeatRequest): boolean {
   const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null
   return hasSubscription && request.rebalanceTimeoutMs !== -1 && request.topicPartitions !== null
 }
 
-/** Returns the group that a member wants to join. A new or upgraded group is a temporary object for validation. */
+/** Returns the group to validate a join against. For a missing or classic group, it builds a draft consumer group. */
 function groupToJoin(turn: GroupTurn, groupId: string): ConsumerGroup {
   const group = turn.groups.get(groupId)
   if (group === undefined) return new ConsumerGroup(groupId)
@@ -143,7 +143,8 @@ function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): Mem
   requireCapacity(turn, group, memberId, instanceId)
   const isJoining = request.memberEpoch === JOIN_EPOCH
   const replaced = isJoining ? group.staticMember(instanceId) : undefined
-  // A static member can be replaced only after it has left. Classic members are exempt: they never announce leaving.
+  // A static member must leave before another takes its instance id. Classic static members never send a leave request,
+  // so they can be replaced at any time.
   if (replaced?.metadata.classic === null && replaced.current.epoch !== STATIC_LEAVE_EPOCH) {
     throw unreleasedInstance(memberId, instanceId!, replaced.memberId)
   }
@@ -213,7 +214,7 @@ function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): Consume
   const group = requireGroup(turn, groupId)
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === STATIC_LEAVE_EPOCH) {
-    // Mark the partitions as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
+    // The static member will rejoin with epoch 0. Mark its partitions as owned since epoch 0, so that it can commit.
     const assigned = withEpoch(listPartitions(member.current.assigned), JOIN_EPOCH)
     const current = { ...member.current, epoch: memberEpoch, assigned, revoking: NO_PARTITIONS }
     write(turn, [currentRecord(groupId, memberId, current)])

@@ -1,4 +1,4 @@
-/** A member of a consumer group. Its metadata and its current assignment are immutable, and each has a log record. */
+/** The types for consumer group members. A member's metadata and current assignment are separate log records. */
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import { type GroupProtocol, sameProtocols } from '../classic/group.js'

@@ -76,7 +76,7 @@ export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpd
   dropUnusedRegex(turn, group, old.regex)
   const hasNewNames = !sameNames(old.topicNames, metadata.topicNames)
   const hasNewRegex = old.regex !== metadata.regex
-  // A regular expression that is not resolved yet does not raise the group epoch here. Its resolution will.
+  // A new regex bumps the group epoch only once its matching topics are known, so an unresolved one does not count.
   const hasNewTopics = hasNewNames || (hasNewRegex && (metadata.regex === '' || group.resolved.has(metadata.regex)))
   const reason = `member ${memberId} has ${before === undefined ? 'joined' : 'changed its subscription or assignor'}`
   updateEpoch(turn, group, hasNewTopics || assignor !== chooseAssignor(turn.cluster, group) ? reason : null)

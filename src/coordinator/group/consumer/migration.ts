@@ -60,7 +60,7 @@ function planMember(turn: GroupTurn, classic: ClassicGroup, member: ClassicMembe
   const subscription = readEmbedded(ConsumerProtocolSubscription, protocol.metadata)
   if (assignment === null || subscription === null) throw noUpgrade(classic, MALFORMED)
   const assigned = withTopicIds(assignment?.assignedPartitions ?? [], turn.cluster.topics)
-  // Refuse a partition that does not exist or has two owners. Only a custom assignor produces such an assignment.
+  // Refuse the upgrade if a partition does not exist or has two owners. Only a custom assignor can cause that.
   for (const { topicId, partitions } of assigned) {
     const { partitionCount } = turn.cluster.topics.byId(topicId)!
     const isInvalid = (index: number) => index < 0 || index >= partitionCount || group.isOwned(topicId, index)
@@ -134,7 +134,8 @@ export function downgrade(
   const classic = classicGroupFor(turn, group, new Set(leaving))
   write(turn, groupTombstones(group))
   putGroup(turn, classic)
-  // If a rebalance is needed, store no leader. A coordinator that loads this record then starts the rebalance too.
+  // If a rebalance is needed, store the group without a leader. After a failover, the missing leader tells the next
+  // coordinator to start the rebalance.
   write(turn, [groupRecord(groupId, { ...classic.metadata(), leader: reason === null ? classic.leaderId : null })])
   for (const member of classic.members.values()) watchSession(turn, member)
   const fields = { group: groupId, members: classic.members.size }

@@ -21,7 +21,7 @@ import {
 
 type Partitions = Map<string, Map<number, number>>
 
-/** Computes a member's next assignment. `owned` has the partitions that it reports, or is null if unchanged. */
+/** Computes a member's next assignment. `owned` is the heartbeat's list of owned partitions, or null if omitted. */
 export function nextAssignment(
   group: ConsumerGroup,
   member: ConsumerMember,

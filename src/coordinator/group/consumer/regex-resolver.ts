@@ -42,7 +42,7 @@ export class RegexResolver {
     return problem
   }
 
-  /** Resolves the expressions and stores the result. If that fails, the next heartbeat asks again. */
+  /** Finds and stores the topics that match `regexes`, in the background. After a failure, a heartbeat retries. */
   refresh(groupId: string, regexes: readonly string[], mayDescribe: TopicPattern): void {
     if (this.#queued.has(groupId)) return
     this.#queued.add(groupId)
@@ -50,7 +50,7 @@ export class RegexResolver {
     this.#queue = this.#queue.then(async () => {
       try {
         const resolution = await this.#resolve(regexes, mayDescribe)
-        // The commit is not awaited, so that the next group can be resolved in the meantime.
+        // Do not wait until the result is replicated, so that the next group's expressions can be matched meanwhile.
         void this.#groups
           .run(
             groupId,
@@ -96,7 +96,7 @@ export class RegexResolver {
     return resolution
   }
 
-  /** Collects the names that match. Returns null if that exceeds the time or the number of matches that are `left`. */
+  /** Collects the matching topic names, charging time and matches to the budget `left`. Null if the budget runs out. */
   *#filter(names: readonly string[], matches: TopicPattern, left: Allowance): Generator<void, Set<string> | null> {
     const found = new Set<string>()
     for (const name of names) {

@@ -7,7 +7,7 @@ import { regexRecord } from './records.js'
 import { namesBytes, newTopicsBytes } from './state-bytes.js'
 import { updateEpoch } from './target.js'
 
-/** A group's regular expressions are resolved at most once in this time. Kafka has no option for it either. */
+/** The minimum interval between two refreshes of a group's regex subscriptions. It is a constant in Kafka too. */
 const REFRESH_MS_MIN: Millis = 10_000
 
 export interface Resolution extends Pick<ResolvedRegex, 'version'> {
@@ -15,7 +15,7 @@ export interface Resolution extends Pick<ResolvedRegex, 'version'> {
   readonly matches: ReadonlyMap<string, ReadonlySet<string> | null>
 }
 
-/** Returns all expressions of the group if it is time to resolve them. They are always resolved together. */
+/** Returns all of the group's regexes if they are due to be matched against the topics again, otherwise null. */
 export function staleRegexes(turn: GroupTurn, { regexCounts, resolved }: ConsumerGroup): string[] | null {
   if (regexCounts.size === 0) return null
   const last = resolved.values().next().value
@@ -65,8 +65,8 @@ function hasRoomFor(
 }
 
 /**
- * Whether a target contains a topic that its member does not subscribe to. That happens when the member has changed to
- * an expression that matches no topic.
+ * Whether any member's target assignment contains a topic that the member does not subscribe to. That happens after a
+ * member switches to a regular expression that matches no topic.
  */
 function hasUnwantedTarget(turn: GroupTurn, group: ConsumerGroup): boolean {
   if (group.epoch > group.assignmentEpoch) return false

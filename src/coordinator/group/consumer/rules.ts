@@ -41,8 +41,8 @@ export const consumerRules: ModernGroupRules<ConsumerGroup, ConsumerContent> = {
       return ErrorCode.UNSUPPORTED_VERSION
     const { current } = member
     if (epoch >= current.epoch) return epoch === current.epoch ? ErrorCode.NONE : epochError(member)
-    // A heartbeat can overtake a commit, so the commit may carry an older epoch. That epoch is valid for the partitions
-    // that the member has owned ever since.
+    // A heartbeat can bump the member epoch while a commit is in flight. Accept the commit's older epoch for each
+    // partition that the member has owned continuously since that epoch.
     return (_topic, topicId, partition) => {
       const since = current.assigned.get(topicId)?.get(partition) ?? current.revoking.get(topicId)?.get(partition)
       return since !== undefined && since <= epoch ? ErrorCode.NONE : epochError(member)

@@ -16,7 +16,7 @@ const MEMORY_RETRY_MS = 10_000
 
 type AssignorName = 'uniform' | 'range'
 
-/** The names in `group.consumer.assignors`, which may also list Kafka's classes. The first is the default. */
+/** The assignors in `group.consumer.assignors`, with class names turned into short names. The first is the default. */
 export function assignorNames(cluster: ClusterView): AssignorName[] {
   return cluster.broker['group.consumer.assignors'].map(name => (/range/i.test(name) ? 'range' : 'uniform'))
 }
@@ -80,7 +80,7 @@ export function updateTarget(turn: GroupTurn, group: ConsumerGroup, joiningMembe
   })
 }
 
-/** Whether there is memory for a larger target assignment. If not, the members keep their partitions. */
+/** Whether the memory budget allows assigning the unassigned partitions. If not, the assignment is postponed. */
 function hasMemory(turn: GroupTurn, group: ConsumerGroup): boolean {
   if (turn.now < group.memoryRetryAt) return false
   const bytes = unassignedBytes(group, turn.cluster.topics)

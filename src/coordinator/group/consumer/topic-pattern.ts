@@ -27,8 +27,8 @@ export async function compileTopicPattern(regex: string): Promise<TopicPattern |
 }
 
 /**
- * Estimates an upper bound for the cost of compiling an expression, because compiling cannot be interrupted. A repeated
- * group is counted as if the whole expression were repeated.
+ * Estimates the worst-case cost of compiling a regex. An expensive one must be refused beforehand, because compiling
+ * blocks the event loop. For simplicity, a repeated group such as `(ab){50}` multiplies the cost of the whole regex.
  */
 function estimateCompileCost(regex: string): number {
   let size = regex.length

@@ -13,7 +13,8 @@ export function describeShareGroup(turn: GroupTurn, groupId: string): DescribedS
   const members = timelineMapOrder(
     [...group.members.values()],
     ({ memberId }) => javaHash(memberId),
-    // Add 1, because Kafka's hash table reserves room for a new entry even when it only updates a member.
+    // List the members in the order of Kafka's hash table. That table is sized for one more than the peak count,
+    // because it makes room for a new entry even when it only updates a member.
     group.memberCountMax + 1,
   )
   return {

@@ -53,9 +53,11 @@ export class ShareGroup implements GroupBase {
   readonly sessions = new Map<string, Alarm<GroupDue>>()
   /** The `TopicView.version` at which the group's topics were last checked, or -1 to force a check. */
   checkedVersion = -1
-  /** From this time on, a heartbeat starts to initialize missing share state. Infinity if no state is missing. */
+  /**
+   * The earliest time at which a heartbeat may trigger initializing missing share state; Infinity if none is missing.
+   */
   initializeAt: Millis = Infinity
-  /** The state epoch of an initialization that may still reach a share coordinator; -1 if there is none. */
+  /** The state epoch of an InitializeShareGroupState request that may still be in flight, or -1. */
   unsettledEpoch = -1
 
   constructor(groupId: string) {
@@ -67,7 +69,7 @@ export class ShareGroup implements GroupBase {
     return this.members.size === 0 ? 'Empty' : 'Stable'
   }
 
-  /** Applies a record. Records may come in any order, because compaction keeps only the last one of each key. */
+  /** Applies a record. It must not rely on earlier records, because compaction may have removed them. */
   replay(content: ShareContent): void {
     switch (content.kind) {
       case 'epoch':

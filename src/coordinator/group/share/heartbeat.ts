@@ -33,7 +33,7 @@ export interface ShareHeartbeatResult {
   readonly needsState: boolean
 }
 
-/** The member state that records store. Members of share groups are always stable. */
+/** The `state` code in a member's assignment record. Members of share groups are always stable. */
 const STABLE = 0
 
 export function shareHeartbeat(
@@ -182,7 +182,7 @@ function writeTargetEpoch(
   write(turn, [shareRecords.record('targetEpoch', { groupId }, { assignmentEpoch: epoch, assignmentTimestamp })])
 }
 
-/** Gives a member its target, without the topics that it no longer subscribes to. */
+/** Makes a member's target assignment its current one, leaving out topics that it no longer subscribes to. */
 function reconcile(turn: GroupTurn, group: ShareGroup, memberId: string, hasRebalanced: boolean): ShareMember {
   const member = group.members.get(memberId)!
   const isCurrent = member.epoch === group.assignmentEpoch

@@ -38,7 +38,7 @@ export function raiseEpoch(turn: GroupTurn, group: ShareGroup, metadataHash = gr
   write(turn, [shareRecords.record('epoch', { groupId: group.groupId }, { epoch: group.epoch + 1, metadataHash })])
 }
 
-/** Marks the subscribed partitions without state as initializing. Returns false if there is no memory for them. */
+/** Marks subscribed partitions as initializing if they have no share state yet. Returns false if out of memory. */
 export function markSubscribedPartitions(turn: GroupTurn, group: ShareGroup): boolean {
   const { initializing, initialized } = partitionsOf(group)
   const topics = [...group.subscribers.keys()].flatMap(name => turn.cluster.topics.byName(name) ?? [])
@@ -72,7 +72,7 @@ export function beginInitialization(turn: GroupTurn, groupId: string): Initializ
   const offsets = new Map<string, Map<number, number>>()
   for (const [topicId, partitions] of without(initializing, initialized)) {
     if (turn.cluster.topics.byId(topicId) === undefined) continue
-    // A partition that is added to a consumed topic starts at 0, so that its first records are not skipped.
+    // If the group already consumes the topic, these partitions were added later. Start them at 0 to skip no record.
     const startOffset = initialized.has(topicId) ? 0 : -1
     offsets.set(topicId, new Map(Array.from(partitions, partition => [partition, startOffset])))
   }
@@ -81,7 +81,7 @@ export function beginInitialization(turn: GroupTurn, groupId: string): Initializ
   return { stateEpoch: nextStateEpoch(turn, group), offsets }
 }
 
-/** Begins to change the start offsets of a group, which it creates if needed. Returns null if `offsets` is empty. */
+/** The first step of AlterShareGroupOffsets. Creates the group if needed, and returns any state to initialize. */
 export function beginAlteration(turn: GroupTurn, groupId: string, offsets: StartOffsets): Initialization | null {
   const known = findShareGroup(turn, groupId)
   if (known?.state === 'Stable') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
@@ -126,7 +126,7 @@ export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly
   return toDelete
 }
 
-/** Marks all topics of a share group as deleting, and returns them. Null if there is no such group or state. */
+/** Marks all of a share group's state for deletion, and returns the affected partitions. Null if it has none. */
 export function beginGroupDeletion(turn: GroupTurn, groupId: string): Assignment | null {
   const group = turn.groups.get(groupId)
   if (!(group instanceof ShareGroup)) return null

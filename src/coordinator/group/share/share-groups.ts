@@ -54,7 +54,7 @@ export const NO_SHARE_OFFSET: ShareOffset = { errorCode: ErrorCode.NONE, startOf
 /** The most calls to share coordinators that one request may have in progress. */
 const CALLS_MAX = 1000
 
-/** Runs the operations of share groups that call share coordinators. The methods for offsets reject with ApiError. */
+/** Runs the share group operations that need a share coordinator. Offset operations can reject with ApiError. */
 export class ShareGroups {
   readonly #parts: ShareGroupsParts
   /** For each group, the most recently queued change of its share state. The next change waits for this promise. */

@@ -1,4 +1,4 @@
-/** Checks a heartbeat against its group, in Kafka's order. Nothing changes here, so a refusal leaves no trace. */
+/** Validates a heartbeat against its group, without changing any state. The checks run in the same order as Kafka's. */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
@@ -92,7 +92,7 @@ function growth(before: object | undefined, after: object | null): number {
   return after === null || after === before ? 0 : bytesOf(after) - bytesOf(before)
 }
 
-/** Returns the streams group to join, or undefined if the id is unused or names an empty classic group. */
+/** Returns the streams group to join, or undefined if it must be created. It may replace an empty classic group. */
 function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined {
   const group = turn.groups.get(groupId)
   const isFree = group === undefined || (group.type === 'classic' && group.state === 'Empty')

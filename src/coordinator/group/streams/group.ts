@@ -44,14 +44,14 @@ export const NO_METADATA: ThreadMetadata = {
   clientTags: [],
 }
 
-/** One stream thread. Only `metadata` and `current` are in the log. */
+/** A member of a streams group, which is one stream thread. Only `metadata` and `current` are persisted. */
 export class StreamsMember {
   readonly memberId: string
   metadata = NO_METADATA
   current = UNASSIGNED
   taskOffsets: TaskNumbers = NONE
   taskEndOffsets: TaskNumbers = NONE
-  /** The connection on which the last heartbeat response was sent, or null if the member may have missed it. */
+  /** The connection that carried the last heartbeat response. Null if that response may have been lost. */
   connectionId: number | null = null
   /** Whether the last heartbeat response changed the member's tasks. */
   gotNewTasks = false
@@ -122,7 +122,7 @@ export class StreamsGroup implements GroupBase {
   nextDescriptionRequestAt: Millis = -Infinity
   /** The estimated memory of the group's members, targets, topology and description. */
   bytes = 0
-  /** Memory reserved for the topology's tasks. The group is charged the larger of this and `bytes`. */
+  /** Memory reserved in advance for assigning the topology's tasks. The budget counts max(reservedBytes, bytes). */
   reservedBytes = 0
 
   constructor(groupId: string) {

@@ -106,15 +106,15 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
 }
 
 /**
- * Whether the member may have missed the response with its tasks. Kafka sends an assignment only once, so if that
- * response is lost, nobody runs the new tasks until the next change.
+ * Whether a member that has reconnected may have missed its assignment, so that it must be sent again. Kafka sends an
+ * assignment only once: if that response is lost, nobody runs the new tasks until the next rebalance.
  */
 function hasMissedTasks(member: StreamsMember, client: HeartbeatClient, { owned }: Admission): boolean {
   if (member.connectionId === client.connectionId) return false
   return owned === null ? member.gotNewTasks : !sameTasks(owned, member.current.assigned)
 }
 
-/** Records that a member got an error instead of its response, so that its next heartbeat gets any missed tasks. */
+/** Call this if a heartbeat's response was replaced by an error. The next response then resends any missed tasks. */
 export function onResponseLost({ groups }: GroupTurn, groupId: string, memberId: string): void {
   const group = groups.get(groupId)
   const member = group instanceof StreamsGroup ? group.members.get(memberId) : undefined
@@ -143,11 +143,12 @@ function store(turn: GroupTurn, request: HeartbeatRequest, admission: Admission)
   return group
 }
 
-/** Hands the tasks of a static member to its successor, without a rebalance. */
+/** Moves a restarted static member's tasks to its new member id, without a rebalance. */
 function replace(turn: GroupTurn, group: StreamsGroup, old: StreamsMember, memberId: string): void {
   const { groupId } = group
   const namesake = group.members.get(memberId)
-  // If another member already has this id, remove it. Otherwise its tasks would have no owner until the next rebalance.
+  // If another member already has the new member id, remove that member, which starts a rebalance. Simply overwriting
+  // its records would leave its tasks without an owner.
   if (namesake !== undefined && namesake !== old) removeMember(turn, group, namesake, 'has taken another instance id')
   write(turn, [
     ...memberTombstones(groupId, old.memberId),
@@ -176,8 +177,8 @@ function updateGroupEpoch(
     start('topics of the topology have changed')
   } else if (!samePairs(lastAssignmentConfigs, last.lastAssignmentConfigs)) start('options of the group have changed')
   else if (group.state === 'Stable' && !hasReachedTarget(group, member)) {
-    // A previous coordinator left the member short of its target, for example with a warm-up task. Start a new epoch
-    // with the same target, so that the member moves on.
+    // The group is stable, yet the member's tasks differ from its target: a previous coordinator may have left it with
+    // a warm-up task. Bump the epoch without changing the target, so that the member is reconciled again.
     start(`member ${member.memberId} does not have the tasks of its target`)
     write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, group.assignmentTimestampMs)])
   }
@@ -215,7 +216,7 @@ function leave(turn: GroupTurn, request: HeartbeatRequest): StreamsHeartbeatResu
   if (request.shutdownApplication && group.members.size > 0) group.shutdownRequestedBy ??= memberId
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === STATIC_LEAVE_EPOCH) {
-    // Mark the tasks as owned since epoch 0, so that the successor, which starts in epoch 0, can commit offsets.
+    // The static member will rejoin with member epoch 0. Mark its tasks as owned since epoch 0, so that it can commit.
     const activeSince = activeEpochs([member.current.assigned], () => JOIN_EPOCH)
     const paused = { ...member.current, epoch: STATIC_LEAVE_EPOCH, revoking: NO_TASKS, activeSince }
     write(turn, [currentRecord(groupId, memberId, paused)])

@@ -1,4 +1,4 @@
-/** Finds, watches and removes the members of streams groups. */
+/** Looks up and removes the members of streams groups, and manages their timeouts. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { type GroupTables, type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { StreamsGroup, type StreamsMember, type StreamsMetadata } from './group.js'

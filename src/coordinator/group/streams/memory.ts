@@ -21,7 +21,7 @@ export function bytesOf(value: unknown): number {
   return bytes
 }
 
-/** The memory of a topology, including its indexes and its configured copy. */
+/** Estimates the memory of a topology, including its indexes and the `ConfiguredTopology` derived from it. */
 export function topologyBytes(topology: TopologyValue | null): number {
   return 3 * bytesOf(topology?.subtopologies)
 }

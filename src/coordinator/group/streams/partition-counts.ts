@@ -22,7 +22,7 @@ export function largestCount(topics: readonly string[], countOf: PartitionCountO
   return topics.reduce((most, topic) => Math.max(most, countOf(topic) ?? -Infinity), -Infinity)
 }
 
-/** The names of the topics of each copartition group. */
+/** Lists the topic names in each copartition group. */
 export function joinedTopics(subtopologies: readonly Subtopology[]): string[][] {
   return subtopologies.flatMap(({ copartitionGroups, sourceTopics, repartitionSourceTopics }) =>
     copartitionGroups.map(group => {
@@ -61,8 +61,8 @@ const READY = 1
 const DONE = 2
 
 /**
- * Computes the partition counts of repartition topics. As in Kafka, it loops over the subtopologies. As soon as one
- * input of a subtopology has a known count, its sink topics get the largest known count of its inputs.
+ * Computes the partition counts of repartition topics, in Kafka's order. A subtopology is processed as soon as one of
+ * its input topics has a known count. The topics that it writes then get the largest count known among its inputs.
  */
 function repartitionCounts(subtopologies: readonly Subtopology[], existing: PartitionCountOf): Map<string, number> {
   const counts = new Map<string, number>()
@@ -109,7 +109,8 @@ function alignJoins(
   const repartitions = subtopologies.flatMap(each => each.repartitionSourceTopics)
   const internal = new Set(repartitions.map(nameOf))
   const fixed = new Set(repartitions.filter(topic => topic.partitions !== 0).map(nameOf))
-  // If a join has only repartition topics, Kafka compares the explicit partition counts of the whole topology.
+  // A join normally takes its partition count from its source topics. If it has only repartition topics, Kafka uses the
+  // explicit counts of all repartition topics in the topology, even those outside the join.
   const fixedCounts = new Set([...fixed].map(countOf))
   for (const topics of joins.filter(join => join.length > 0)) {
     const sources = topics.filter(topic => !internal.has(topic))

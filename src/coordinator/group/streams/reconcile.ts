@@ -71,7 +71,7 @@ export function reconcile(input: Reconciliation): CurrentTasks {
     case MemberState.UNREVOKED:
       return owned === null || mayOwnAny(owned, current.revoking) ? current : advance(input, current.epoch + 1)
     default:
-      // The state is unknown, so a newer release must have written it.
+      // A newer release must have written this unknown state. Continue only once the member has given up all tasks.
       if (owned !== null && ROLES.every(role => owned[role].size === 0)) return advance(input, targetEpoch)
       throw new ApiError(
         ErrorCode.FENCED_MEMBER_EPOCH,
@@ -137,7 +137,8 @@ function isBlocked({ current, holders, processId }: Reconciliation, wanted: Task
     const processes = holders.processesOf(held, id, partition)
     if (held === 'active' && wanted === 'active') return processes.length > 0
     if (!processes.includes(processId)) return false
-    // A task that this member holds itself does not block it, unless the role changes from active to warm-up.
+    // This process already holds the task. If another of its members does, wait. If this member does, it can switch
+    // roles directly, except from active to warm-up.
     return !hasTask(current.assigned[held], id, partition) || (held === 'active' && wanted === 'warmup')
   })
 }

@@ -1,4 +1,4 @@
-/** Applies the records of a streams group. Compaction can remove any earlier record, so none depends on another. */
+/** Applies a streams group's records. No record may rely on an earlier one, which compaction may have removed. */
 import { dropGroup } from '../group-table.js'
 import type { GroupTables } from '../group-turn.js'
 import { type StreamsGroup, StreamsMember, type ThreadMetadata } from './group.js'

@@ -16,7 +16,7 @@ export interface HeartbeatClient {
 }
 
 export const JOIN_EPOCH = 0
-/** The epoch with which a static member leaves temporarily. Its tasks wait for its successor. */
+/** The epoch with which a static member leaves temporarily. Its tasks stay reserved for its instance id. */
 export const STATIC_LEAVE_EPOCH = -2
 export const SUBTOPOLOGIES_MAX = 10_000
 

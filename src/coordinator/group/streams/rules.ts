@@ -37,7 +37,8 @@ export const streamsRules: ModernGroupRules<StreamsGroup, StreamsContent> = {
     if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
     if (!isTransactional && !command.knowsMemberEpochs) return ErrorCode.UNSUPPORTED_VERSION
     if (epoch >= current.epoch) return epoch === current.epoch ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
-    // A heartbeat can overtake a commit. So accept an older epoch for tasks that the member has owned since that epoch.
+    // A heartbeat can bump the member epoch while a commit is in flight. Accept the commit's older epoch for each task
+    // that the member has owned continuously since that epoch.
     return (topic, _topicId, partition) => {
       const id = group.topology?.readers.get(topic)
       const since = id === undefined ? undefined : current.activeSince.get(id)?.get(partition)

@@ -19,7 +19,7 @@ export class StreamsTopics {
     this.#clock = clock
   }
 
-  /** Returns why the topic could not be created, or null if there was no failure or a retry is due. */
+  /** Returns why the topic's last creation failed. Null if it did not fail, or if the back-off has passed. */
   failureOf(name: string): string | null {
     const failure = this.#failures.get(name)
     return failure !== undefined && this.#clock.now() < failure.retryAt ? failure.reason : null

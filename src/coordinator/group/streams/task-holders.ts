@@ -5,8 +5,8 @@ import { forEachTask, type TaskRole } from './tasks.js'
 const NOBODY: readonly string[] = []
 
 /**
- * The processes that hold each task, whether it is assigned or not yet revoked. While a compacted log is replayed, two
- * members can hold the same active task, so each role has a list with one entry per member.
+ * Tracks which Streams processes hold each task. A member holds a task from its assignment until it is revoked. Even an
+ * active task needs a list of holders, because it can briefly have two while a compacted log is replayed.
  */
 export class TaskHolders {
   readonly #byRole: Record<TaskRole, Map<string, Map<number, readonly string[]>>> = {

@@ -14,7 +14,7 @@ export interface TaskIds {
   readonly partitions: readonly number[]
 }
 
-/** Tasks as messages and records list them. */
+/** A set of tasks in the format of protocol messages and log records. */
 export interface TaskLists<Ids extends TaskIds = TaskIds> {
   readonly activeTasks: readonly Ids[]
   readonly standbyTasks: readonly Ids[]

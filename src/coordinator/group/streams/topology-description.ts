@@ -21,14 +21,14 @@ type GraphNode = TopologyDescription['globalStores'][number]['source']
 
 const IN_MEMORY_PLUGIN = 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
 const NodeType = { SOURCE: 1, PROCESSOR: 2, SINK: 3 }
-/** The pause between two requests for the description. It doubles, because a client may be set never to send one. */
+/** The back-off for asking members to send the topology description. A client may be configured never to send it. */
 const BACK_OFF = doubling(30_000, 3_600_000)
 
 export function keepsDescriptions(cluster: ClusterView): boolean {
   return cluster.broker['group.streams.topology.description.plugin.class'] === IN_MEMORY_PLUGIN
 }
 
-/** Whether the response to this heartbeat asks for the description. */
+/** Decides whether this heartbeat response should ask the member to send the topology description. */
 export function requestDescription(turn: GroupTurn, group: StreamsGroup): boolean {
   if (group.description !== null || turn.now < group.nextDescriptionRequestAt) return false
   if (!keepsDescriptions(turn.cluster)) return false

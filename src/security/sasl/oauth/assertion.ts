@@ -11,7 +11,7 @@ const CLAIM_OPTIONS = {
   aud: 'sasl.oauthbearer.assertion.claim.aud',
 }
 
-/** Whether a client identifies itself with an assertion instead of a secret. */
+/** Whether the client authenticates to the OAuth provider with a signed JWT (assertion) instead of a secret. */
 export function hasAssertion(settings: SaslSettings): boolean {
   return (
     settings.text('sasl.oauthbearer.assertion.file') !== null ||
@@ -20,8 +20,8 @@ export function hasAssertion(settings: SaslSettings): boolean {
 }
 
 /**
- * The signed token with which a client identifies itself to the provider (RFC 7523). The files are read each time, so
- * they can be replaced. Rejects with SaslConfigError.
+ * Returns the signed JWT with which a client authenticates to the OAuth provider (RFC 7523). The assertion, template
+ * and key files are reread on each call, so they can be rotated. Rejects with SaslConfigError.
  */
 export async function makeAssertion(settings: SaslSettings, { disk, clock }: SaslPorts): Promise<string> {
   const read = (file: 'file' | 'template.file' | 'private.key.file'): string => {

@@ -3,7 +3,7 @@ import type { Millis } from '../../../runtime/ports.js'
 
 export type JoseObject = Readonly<Record<string, unknown>>
 
-/** A user name must fit into the strings of the protocol. */
+/** The maximum length of a user name, so that it always fits into a Kafka protocol string. */
 const USER_LENGTH_MAX = 4096
 
 export function isObject(value: unknown): value is JoseObject {
@@ -42,7 +42,7 @@ export function withoutTrailingCommas(text: string): string {
 export interface DecodedToken {
   readonly header: JoseObject
   readonly claims: JoseObject
-  /** The JSON text of the header and of the claims. */
+  /** Two JSON strings: the token's header and its claims. */
   readonly texts: readonly string[]
   readonly signature: string
 }

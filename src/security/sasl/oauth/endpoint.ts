@@ -116,7 +116,7 @@ export function providerError(text: string, secrets: readonly string[]): string 
   const response = parseObject(text)
   const part = (start: string, value: unknown, lengthMax?: number): string => {
     if (typeof value !== 'string') return ''
-    // Cut off the trace id and time that Microsoft Entra appends, so that a repeated error is logged only once.
+    // Drop the trace id and time that Microsoft Entra appends. They would make a repeated error look new in the log.
     let safe = value.split('Trace ID:', 1)[0]!.trim()
     for (const secret of secrets) if (secret !== '') safe = safe.replaceAll(secret, '[hidden]')
     return start + quoted(safe, lengthMax)
@@ -131,7 +131,7 @@ export function providerError(text: string, secrets: readonly string[]): string 
  */
 function loadTlsSettings(settings: SaslSettings, { disk, logger, systemProperties }: SaslPorts): TlsSettings | null {
   const options = new Map([...settings.jaas].filter(([key]) => key.startsWith('ssl.')))
-  // Kafka accepts any value of this option here. So ignore it unless it is empty, which turns the host check off.
+  // As in Kafka, an empty value disables host name verification, and any other value means the default.
   if (options.get(HOST_CHECK)) options.delete(HOST_CHECK)
   const hasOwnTrust = options.has('ssl.truststore.location') || options.has('ssl.truststore.certificates')
   let path = hasOwnTrust ? undefined : systemProperties.get(TRUST_STORE)

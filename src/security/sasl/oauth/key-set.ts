@@ -6,13 +6,13 @@ import { hasRepeatedMember, isObject, type JoseObject, parseObject, withoutTrail
 import type { ProviderEndpoint } from './endpoint.js'
 import { type Algorithm, type ProviderKey, readKey, selectKey } from './keys.js'
 
-/** Tokens with unknown keys cause at most one refresh in this time, so that clients cannot flood the provider. */
+/** The minimum interval between refreshes caused by an unknown key id, so that clients cannot flood the provider. */
 const UNKNOWN_KEY_PAUSE_MS: Millis = 10_000
 /** How long a login with an unknown key waits for the keys to be refreshed. */
 const LOGIN_WAIT_MS: Millis = 2000
-/** The refresh interval for keys in a file. It is also the shortest interval allowed for keys at a URL. */
+/** How often a key set file is reread. Key sets fetched over HTTP are never refreshed on a shorter interval. */
 const REFRESH_MS_MIN: Millis = 1000
-/** The longest pause after a failed read. */
+/** The longest delay before a failed refresh of the keys is retried. */
 const RETRY_MS: Millis = 60_000
 /** The log names at most this many unusable keys of one key set. */
 const LOGGED_KEYS_MAX = 10

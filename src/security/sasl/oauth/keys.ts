@@ -25,7 +25,7 @@ const ecdsa = (hash: string, curve: string): Algorithm => ({
 })
 const pss = (saltLength: number): object => ({ padding: constants.RSA_PKCS1_PSS_PADDING, saltLength })
 
-/** Only algorithms with public keys are listed: with HS256, anyone who can read the key set could sign. */
+/** The accepted signature algorithms. Symmetric ones such as HS256 would let any reader of the key set forge tokens. */
 export const ALGORITHMS: ReadonlyMap<unknown, Algorithm> = new Map([
   ['RS256', rsa('sha256')],
   ['RS384', rsa('sha384')],

@@ -18,10 +18,10 @@ import type { TokenValidator, TokenVerdict } from './exchange.js'
 import { KeySet } from './key-set.js'
 import { ALGORITHMS, signatureProblem } from './keys.js'
 
-/** The limit for times in claims. Kafka refuses later times, whose milliseconds do not fit into 64 bits. */
+/** The largest timestamp allowed in a claim. As in Kafka, it must fit into 64 bits when converted to milliseconds. */
 const SECONDS_MAX = 2 ** 63 / 1000
 
-/** The claims for which an expected value must be configured, each with the option that lifts this requirement. */
+/** The token claims that must be verified, each with the option that allows skipping the check. */
 const WAIVERS = [
   ['audience', 'sasl.oauthbearer.allow.unverified.audience'],
   ['issuer', 'sasl.oauthbearer.allow.unverified.issuer'],
@@ -139,7 +139,7 @@ function contentProblem(claims: JoseObject, { audiences, issuer, scopeClaim }: E
   return null
 }
 
-/** The values of a claim, for the log. */
+/** Formats a claim's values for a log message. */
 function described(values: readonly unknown[]): string {
   const text = values.join(', ')
   return text === '' ? 'missing' : quoted(text)

@@ -7,7 +7,7 @@ import type { TokenSupply } from './exchange.js'
 
 /** The pause before the provider is asked again, after it failed or a server refused its token. */
 const RETRY_MS: Millis = 5000
-/** How long logins wait for a new token while the old one is still valid. */
+/** How long a login waits for a token refresh before it uses the old token, if that is still valid. */
 const WAIT_MS: Millis = 1000
 
 /** Caches a client's OAuth token. The first login after the refresh time fetches a new token. Times are wall times. */

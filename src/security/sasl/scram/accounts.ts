@@ -6,7 +6,7 @@ import { isTokenExpired, splitPrincipal, tokenHmac } from '../../delegation-toke
 import { ANONYMOUS, type Principal, userPrincipal } from '../../principal.js'
 import { deriveKeys } from './proof.js'
 
-/** The session lifetime for logins before this node has current metadata. It is short: credentials may be outdated. */
+/** The session lifetime of logins before this node's metadata has caught up. Short, as credentials may be stale. */
 export const PROVISIONAL_SESSION_MS: Millis = 60_000
 
 type Salting = Pick<ScramCredential, 'salt' | 'iterations'>
@@ -23,7 +23,7 @@ export interface Account {
 export interface AccountSources {
   readonly clock: Clock
   readonly image: () => MetadataImage
-  /** Returns the users in the metadata log on this node's disk. They apply until metadata is first published. */
+  /** Returns the SCRAM users in this node's local metadata log. Logins use them until the node has caught up. */
   readonly storedUsers: () => ScramImage
   readonly tokenSecret: string | null
 }
@@ -60,7 +60,7 @@ export class ScramAccounts {
     return { keys, principal: userPrincipal(user), expiresAt, refusal: null }
   }
 
-  /** Derives the salt of a token from its id, even if no such token exists. That is safe, because ids are random. */
+  /** Derives a token's salt from its random id. Unknown ids get a salt too, which hides whether a token exists. */
   tokenSalting(tokenId: string): Salting {
     return { salt: textSalt(tokenId), iterations: SCRAM_ITERATIONS_MIN }
   }
@@ -95,7 +95,7 @@ export class ScramAccounts {
     return { keys: this.#decoyKeys, principal: ANONYMOUS, expiresAt: null, refusal }
   }
 
-  /** Makes up a salt for an unknown user. Its format and iteration count imitate the real credential `model`. */
+  /** Makes up a salt and an iteration count for an unknown user. They resemble `model`, a real user's credential. */
   #decoySalting(user: string, model: Salting | undefined): Salting {
     const seed = `${this.#decoySeed},${this.#mechanism.name},${user}`
     if (model === undefined) return { salt: textSalt(seed), iterations: SCRAM_ITERATIONS_MIN }
@@ -106,8 +106,9 @@ export class ScramAccounts {
   }
 
   /**
-   * The seed for the made-up salts of unknown users: a directory id of the first broker. That id is the same on all
-   * nodes and after restarts, and outsiders cannot guess it. A seed from a password would allow offline guessing.
+   * The seed for the made-up salts of unknown users: a log directory id of the broker with the lowest id. Outsiders
+   * cannot guess it, and like a real salt it is the same on all nodes and after restarts. Do not derive the seed from a
+   * password: salts are public, so that password could then be cracked offline.
    */
   get #decoySeed(): string {
     const { brokers } = this.#sources.image().cluster

@@ -18,7 +18,7 @@ const BASE64 = '(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{2}==)?'
 const EXTENSIONS = '(?:,[A-Za-z]+=[\\x01-+\\--\\x7f]+)*'
 const CLIENT_FIRST = new RegExp(`^n,(?:a=([^,]+))?,(n=([^,]+),r=(${NONCE})(${EXTENSIONS}))$`)
 const SERVER_FIRST = new RegExp(`^r=(${NONCE}),s=(${BASE64}),i=(\\d+)${EXTENSIONS}$`)
-/** The client's final message. Extensions are refused here, because they make Kafka's check of the proof fail too. */
+/** The client's final message. It must have no extensions: Kafka also fails such a login, when checking the proof. */
 const CLIENT_FINAL = new RegExp(`^(c=${BASE64},r=(${NONCE})),p=(${BASE64})$`)
 const SERVER_FINAL = new RegExp(`^v=(${BASE64})${EXTENSIONS}$`)
 

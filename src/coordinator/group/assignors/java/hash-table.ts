@@ -17,7 +17,7 @@ export const UUIDS: KeyType<string> = { hash: uuidHash, compare: compareUuids }
 
 const DEFAULT_CAPACITY = 16
 const LOAD_FACTOR = 0.75
-/** A slot with more entries than this becomes a tree, unless the table is below `TREE_CAPACITY_MIN` and grows. */
+/** A bucket with more entries than this becomes a tree. A table below `TREE_CAPACITY_MIN` is enlarged instead. */
 const LIST_LENGTH_MAX = 8
 const TREE_CAPACITY_MIN = 64
 /** When the table grows, a tree with fewer entries than this becomes a list again. */
@@ -35,7 +35,6 @@ export function capacityFor(size: number): number {
   return Math.floor(size / LOAD_FACTOR) + 1
 }
 
-/** Builds a table by adding `keys` one by one. */
 export function buildTable<K>(type: KeyType<K>, keys: Iterable<K>, capacity?: number): HashTable<K> {
   const table = new HashTable(type, capacity)
   for (const key of keys) table.add(key)
@@ -75,7 +74,7 @@ export class HashTable<K> {
     return keys
   }
 
-  /** Adds a key like Java's `put`: at the end of its slot, before the table grows. Returns whether the key is new. */
+  /** Adds a key like Java's `put`: appends it to its bucket, then grows the table if needed. True if the key is new. */
   add(key: K): boolean {
     const added = this.#insert(key, false)
     if (added && this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()

@@ -25,7 +25,7 @@ export class RedBlackTree<T> {
     return this.#root!.item
   }
 
-  /** Whether Java turns the tree back into a list at the next removal. */
+  /** Whether the tree is so shallow that Java's HashMap would turn it back into a list at the next removal. */
   get shallow(): boolean {
     return !this.#root?.right || !this.#root.left?.left
   }
