@@ -84,7 +84,7 @@ export class ClusterReplication {
     return new HandOver({ ...parts, servingStates, actions })
   }
 
-  /** Makes replicas fetch from their current leader, except those that must not rejoin the ISR yet. */
+  /** Makes replicas fetch from their current leader, except those that are paused because their disk is stalled. */
   follow(partitions: readonly Partition[], image: MetadataImage): void {
     // Skip a resigned leader that the metadata still lists as leader, or it would fetch from itself.
     const waits = (partition: Partition): boolean =>
@@ -97,7 +97,8 @@ export class ClusterReplication {
 
   /**
    * Reports a replica's log directory to the controller. Calls `done` when the controller confirms, or at once if the
-   * metadata version has no directory assignments. During a hand-over (see HandOver), the report is postponed.
+   * metadata version has no directory assignments. While the replica is handed over to other brokers because of a
+   * stalled disk, the report is postponed: it would undo the hand-over.
    */
   reportDirectory(partition: Partition, directory: LogDirectory, done?: () => void): void {
     const announcement = { directory, done }

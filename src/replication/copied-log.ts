@@ -4,7 +4,7 @@ import { expectCopy } from './move-invariants.js'
 import { truncationTarget } from './partition/truncation-target.js'
 
 /**
- * Trims a future replica (AlterReplicaLogDirs) to the offset range of the current log:
+ * Trims a future replica (AlterReplicaLogDirs) to the offset range of the current log. Each bar is a range of offsets:
  *
  *   log        |=========|
  *   copy   |===============|    becomes    |=========|
@@ -25,8 +25,8 @@ export function alignCopy(
 
 /**
  * Truncates a future replica where its leader epochs diverge from the current log. The copy can miss truncations while
- * its directory is offline or during a restart. The dropped records are set aside, because the log may have lost them
- * in a crash. Throws LogError. In this example, `1@0` means that epoch 1 starts at offset 0:
+ * its directory is offline or during a restart. The dropped records are kept on disk (set aside): if the log lost them
+ * in a crash, they may exist nowhere else. Throws LogError. Below, `1@0` means that epoch 1 starts at offset 0:
  *
  *   log    {1@0 .. 40} {3@40 .. 90}
  *   copy   {1@0 .. 50} {2@50 .. 70}     is truncated to 40
@@ -45,9 +45,9 @@ export function alignLeftCopy(copy: PartitionLog, log: PartitionLog, cause: SetA
 }
 
 /**
- * Whether a tiered log's future replica must restart at the log's first local segment. There are two cases. Either the
- * copy's next records are only in the object store, or the copy starts later than the log. In the second case, the
- * leader would delete the earlier remote segments after the move.
+ * Whether a tiered log's future replica must restart at the log's first local segment. That is needed if its next
+ * records are only in the object store. It is also needed if its log start offset is higher than the log's: after the
+ * move, the remote segments below that offset would be deleted.
  */
 export function missesRemotePart(copy: PartitionLog, log: PartitionLog): boolean {
   if (!log.state.hasRemotePart) return false

@@ -61,7 +61,6 @@ export class DirectoryChooser {
     if (this.#preferred.size > PREFERENCES_MAX) this.#preferred.delete(this.#preferred.keys().next().value!)
   }
 
-  /** How many replicas a directory has. */
   countOf(directory: LogDirectory): number {
     return this.#counts.get(directory) ?? 0
   }
@@ -100,9 +99,9 @@ export class DirectoryChooser {
   }
 
   /**
-   * Whether a log without a topic id is the replica that the metadata assigns to this broker. The machine may have
-   * failed before the id was on the device (`formatPartitionMetadata`), or the file was damaged. Kafka treats such a
-   * log as stray, because it writes no record before the id. Here the cluster may rely on the records:
+   * Whether to use a log that has no topic id as this broker's replica. The id can be missing after a power failure or
+   * file damage. Kafka treats such a log as stray, because Kafka syncs the id before the first record. Ottla does not,
+   * so the log may hold records that the cluster relies on. The decision depends on the replica:
    *
    *   in the ISR or the ELR     other replicas may lack the records: keep the log
    *   no records                nothing can be wrong: keep the log
@@ -150,15 +149,18 @@ export class DirectoryChooser {
     return best
   }
 
-  /** Raises the log's generation if needed to outrank an older log in a missing directory. Throws LogError. */
+  /**
+   * Marks this log as the replica's newest if an offline or missing directory may hold another log of the replica. If
+   * that directory comes back, this log is still the one chosen. Throws LogError.
+   */
   succeedMissingLog(directory: LogDirectory, log: PartitionLog, replica: PlacedReplica): void {
     const isKnown = directory.metaProperties?.directoryId === replica.assigned && log.logEndOffset > 0
     if (this.#isMissing(replica.assigned) || (this.#isAnyOffline && !isKnown)) this.#succeed(log, replica)
   }
 
   /**
-   * Gives the log a higher generation than any earlier log of the replica. Earlier generations never exceed the
-   * partition epoch, because each directory move increments that epoch.
+   * Marks the log as the replica's newest, by raising its generation number above the partition epoch. No older log can
+   * have that number: each directory move adds one to the generation, but also increments the partition epoch.
    */
   #succeed(log: PartitionLog, { partitionEpoch }: PlacedReplica): void {
     writeGeneration(log, { number: Math.max(readGeneration(log).number, partitionEpoch + 1), isCopy: false })
@@ -177,14 +179,14 @@ export class DirectoryChooser {
    * Whether the replica must stay offline because its records may be in an offline directory. An empty or older log
    * must not replace those records.
    *
-   * A directory that no longer exists is different, because its disk may have been replaced. Its replicas are
-   * recreated, and the controller does not elect them until they have caught up.
+   * If all configured directories are online, no replica waits, even if its directory is gone: the disk may have been
+   * replaced. Such a replica starts empty, and the controller does not elect it until it has caught up.
    */
   #mustWait({ assigned, isExpected }: PlacedReplica, hasLog: boolean): boolean {
     if (!this.#isAnyOffline) return false
     const isMissing = this.#isMissing(assigned)
     if (hasLog) return isMissing && isExpected
-    // A handed-over replica is assigned to LOST, which hides its real directory. That may be the offline one.
+    // After a disk stall, the metadata may say LOST instead of the real directory, which could be the offline one.
     return isMissing || isExpected || assigned === DirectoryId.LOST
   }
 
@@ -207,16 +209,16 @@ export class DirectoryChooser {
   }
 
   /**
-   * Handles future replicas left by an interrupted move when the original log is gone. A copy in the directory assigned
-   * by the metadata is complete, and becomes the log. Any other copy is kept as a stray, because resuming the move
-   * would truncate this broker's only remaining records.
+   * Handles future replicas left by an interrupted directory move when the source log is gone. If the metadata already
+   * assigns the replica to the copy's directory, the copy becomes the log. Any other copy is kept as a stray. Resuming
+   * that move would truncate the copy to match a new, empty log, and lose this broker's only records.
    */
   #settleCopies(wanted: LogDirectory | undefined, replica: PlacedReplica): void {
     for (const directory of this.online()) {
       const copy = directory.getFuture(replica.topic, replica.index)
       if (copy?.topicId !== replica.topicId) continue
       if (directory === wanted) {
-        // Raise the copy's generation number, so that it wins if the original log reappears with more records.
+        // Mark the copy as the newer log, so that it is still chosen if the original log reappears with more records.
         this.#succeed(copy, replica)
         directory.promoteFuture(copy, this.#parts.clock.wallTime())
       } else if (copy.size > 0) this.#markStray(directory, copy, 'it is the copy of a log that is gone')

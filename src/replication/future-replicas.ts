@@ -42,20 +42,20 @@ export interface FutureReplicasOptions {
  *   future  |======>                  catches up in steps, then replaces the log
  *
  * While one move waits for a disk read or write, moves between other directories continue.
- * The two directories have independent queues, so the old log stays until the new name of the copy is on the device:
+ * The two directories have independent queues, so the old log is deleted only after the copy's rename is synced:
  *
- *   target   records -> rename -> sync of the name -> writes of new records
- *   source                                         -> deletion of the old log -> sync of the name
+ *   target   write records -> rename the copy -> sync the rename -> write new records
+ *   source                                                       -> delete the old log -> sync the deletion
  *
- * The next move of the replica waits for that last sync. That move reports another directory to the controller, so
- * after a crash the metadata would no longer say which of the two logs is the old one.
+ * The replica's next move waits for that last sync, because until then a crash can bring the old log back. The
+ * directory assignment in the metadata shows which log is current, and the next move would overwrite that assignment.
  */
 export class FutureReplicas {
   readonly #options: FutureReplicasOptions
   #queue: Partition[] = []
-  /** Each move's directory report: 'asked' once sent to the controller, 'known' once confirmed. */
+  /** The moves whose target directory was reported to the controller: 'asked' when sent, 'known' when confirmed. */
   readonly #announced = new WeakMap<Future, 'asked' | 'known'>()
-  /** Copies that have caught up with their log and have been synced once. */
+  /** Future replicas that have caught up with their source log and have been synced to disk at least once. */
   readonly #isSynced = new WeakSet<Future>()
   /** The number of failed attempts for each move. */
   readonly #failures = new WeakMap<Future, number>()
@@ -94,8 +94,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Continues to fill a copy. First removes the records that the log no longer has: the log may have lost them in a
-   * crash, or truncated them while the copy's directory was offline. Throws LogError.
+   * Starts or resumes copying records into the future replica `log`. First removes any records that the source log no
+   * longer has, because of a crash or of a truncation while the target directory was offline. Throws LogError.
    */
   resume(partition: Partition, directory: LogDirectory, log: PartitionLog): void {
     alignLeftCopy(log, partition.log, this.#leftCopyCause())
@@ -142,8 +142,9 @@ export class FutureReplicas {
   }
 
   /**
-   * Handles the failure of a log directory during a move. If the target fails, the move is cancelled, as in Kafka. If
-   * the source fails, the copy is kept, and after a restart the metadata decides whether the log or the copy is used.
+   * Handles a directory failure while a replica moves between log directories. If the target fails, the move is
+   * cancelled, as in Kafka. If the source fails, the future replica is kept. After a restart, the directory assignment
+   * in the metadata decides which of the two logs is used.
    */
   onDirectoryFailure(partition: Partition, failed: LogDirectory): void {
     const { future, directory } = partition
@@ -263,8 +264,8 @@ export class FutureReplicas {
   }
 
   /**
-   * Computes the pause that the rate limit requires before the next chunk. Moves may run one second ahead of the limit.
-   * A pause lasts at most one second, so that a changed limit takes effect soon.
+   * Computes the pause that the rate limit requires before the next chunk. A burst of one second's worth of bytes is
+   * allowed. A pause lasts at most one second, so that a changed limit takes effect soon.
    */
   #pauseMs(): Millis {
     const { clock, bytesPerSecondMax } = this.#options
@@ -342,9 +343,9 @@ export class FutureReplicas {
   }
 
   /**
-   * Syncs a copy that has caught up, because only a synced copy may replace the log. Later records are copied without a
-   * sync, or a busy log could never be moved. If `flush.messages` is set, those records are synced just before the
-   * switch.
+   * Syncs a future replica that has caught up, which must happen before it replaces the log. Records that arrive during
+   * the sync need no second sync, or the move of a busy log would never finish. The exception is `flush.messages`: if
+   * it requires a sync, those records are synced just before the switch.
    */
   #sync(partition: Partition, future: Future): void {
     future.log.sync().then(
@@ -362,7 +363,7 @@ export class FutureReplicas {
     )
   }
 
-  /** Reports the new directory to the controller. Switches logs once that is confirmed and the copy is complete. */
+  /** Finishes a move that has caught up: reports the new directory, and switches logs once the controller confirms. */
   #settle(partition: Partition, future: Future): void {
     const state = this.#announced.get(future)
     if (state === 'known') {
@@ -392,7 +393,7 @@ export class FutureReplicas {
     partition.replaceLog(future.log, future.directory)
     this.#options.onPromoted(partition, from)
     const { io, path, offline } = future.directory
-    // If the target fails before the rename is written, keep the old log, which has all acknowledged records.
+    // If the target directory has just failed, the rename may be lost. Keep the old log with its acknowledged records.
     if (offline !== null) return
     this.#replaced.set(partition, { log: old, directory: from })
     if (io.isWritten(path)) this.deleteReplaced(partition)
@@ -408,7 +409,7 @@ function routeOf(partition: Partition, future: Future): string {
   return `${partition.directory.path}\0${future.directory.path}`
 }
 
-/** Returns a promise if the copy must wait before its next chunk, or null. This keeps the write queue short. */
+/** Returns a promise if the last chunk is unwritten or the write queue is full, so copying must wait; else null. */
 function whenReadyToTake(copy: PartitionLog): Promise<void> | null {
   if (!copy.isWritten) return copy.whenWritten()
   return copy.io.isFull ? copy.io.whenRoom() : null

@@ -4,16 +4,20 @@ import { readGeneration } from '#storage/log/log-generation.js'
 
 /**
  * Chooses which log to use when a replica has logs in several directories. `named` is the log in the directory that the
- * metadata assigns. It is undefined if the replica was handed over or has begun another move. Throws LogError.
+ * metadata assigns, if any. There is none after a disk stall (LOST) or during a further move. Throws LogError.
  */
 export function chooseLog(logs: readonly PartitionLog[], named: PartitionLog | undefined): PartitionLog {
   const newest = named ?? logs.reduce((best, other) => (isNewer(other, best) ? other : best))
-  // Prefer the copy made by a move, even if it is shorter. It was complete once, so it was truncated on purpose.
+  // If the newest log was created by a directory move, use it even if another log is longer. It had all records when
+  // the move finished, so it can only be shorter because of a deliberate truncation.
   if (readGeneration(newest).isCopy) return newest
   return logs.reduce((best, other) => (continues(other, best) ? other : best), newest)
 }
 
-/** Compares logs by generation, then last epoch, then end offset. Kafka and older releases write no generation. */
+/**
+ * Compares two logs of a partition by generation, a counter that each move between directories increments. Ties are
+ * broken by last leader epoch, then by end offset. Logs written by Kafka or older releases have no generation.
+ */
 function isNewer(log: PartitionLog, other: PartitionLog): boolean {
   const lead = readGeneration(log).number - readGeneration(other).number
   if (lead !== 0) return lead > 0
@@ -30,7 +34,7 @@ function continues(log: PartitionLog, other: PartitionLog): boolean {
   return epoch === undefined || log.epochOf(logEndOffset - 1) === epoch
 }
 
-/** The epoch of the last batch, or undefined for an empty log. Unlike `latestEpoch`, it ignores empty epochs. */
+/** The last batch's leader epoch; undefined for an empty log. `latestEpoch` also counts epochs without records. */
 function lastBatchEpoch(log: PartitionLog): number | undefined {
   return log.epochEntries().findLast(([, startOffset]) => startOffset < log.logEndOffset)?.[0]
 }

@@ -85,7 +85,7 @@ export interface SetAsideSummary {
   readonly kind: 'loss' | 'stray'
   readonly bytes: number
   readonly partitionCount: number
-  /** The names of the first few partitions. */
+  /** The names of the first few partitions that have set-aside records. */
   readonly partitions: readonly string[]
 }
 

@@ -246,7 +246,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   /* ---- Finding replicas and leaders ---- */
 
-  /** All replicas of this broker. */
   *partitions(): Generator<Partition, void, void> {
     for (const topic of this.topics.all()) {
       for (const partition of topic.hosted) {
@@ -286,7 +285,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     }
   }
 
-  /** How many replicas a log directory has. */
   replicaCount(directory: LogDirectory): number {
     return this.#placement.countOf(directory)
   }
@@ -306,7 +304,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     return inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isHalted })
   }
 
-  /** Updates the counts, the fetcher and the checkpoint after a replica has moved to another log directory. */
+  /** After a move between directories, updates their replica counts, the fetcher and the high watermark checkpoint. */
   #onPromoted(partition: Partition, from: LogDirectory): void {
     this.#placement.count(from, -1)
     this.#placement.count(partition.directory, 1)

@@ -55,7 +55,7 @@ export class ReplicationQuota {
     this.#roll(now)
     const { windowMs, windowCount } = this.#options
     const bytes = this.#bytes.reduce((sum, each) => sum + each, 0)
-    // As in Kafka, assume that all earlier windows have fully elapsed, even if measuring has only just started.
+    // As in Kafka, divide by the time of all windows, even if measuring began more recently than that.
     const elapsed = (windowCount - 1) * windowMs + (now - this.#startedAt - this.#window * windowMs)
     return (bytes * 1000) / Math.max(windowMs, elapsed)
   }

@@ -26,7 +26,7 @@ export interface LoginHost {
   now(): Millis
   wallTime(): Millis
   onSuccess(principal: Principal, mechanism: string): void
-  /** Logs why the login is going to fail. `onFailure` follows with the same reason if the client continues. */
+  /** Logs why the login will fail, before the SASL exchange ends. If the client continues, `onFailure` follows. */
   onRefusal(reason: string): void
   /**
    * Logs the reason, and resolves after `connection.failed.authentication.delay.ms`. The connection is closed when the
@@ -36,7 +36,7 @@ export interface LoginHost {
 }
 
 /**
- * The SASL login of one connection, and its renewals (KIP-368).
+ * The SASL login of one connection, and its renewals (KIP-368). The client's requests move it through these states:
  *
  *   versions --ApiVersions--> handshake --SaslHandshake--> exchange --SaslAuthenticate...--> complete
  *       '-----------------SaslHandshake---------------------^  ^------SaslHandshake------------'

@@ -9,8 +9,8 @@ import type { RequestContext } from './request-context.js'
  * which they arrive.
  *
  * - serial: after all earlier requests have their response. Later requests wait for it, so they see its effects.
- * - alone: at once, unless another `alone` request is in progress. A Fetch continues where the previous one ended.
- * - free: at once. A producer with acks=all may have several requests in progress.
+ * - alone: at once, unless another `alone` request is in progress. Fetch uses this, as each builds on the last.
+ * - free: at once. Produce uses this, so that several acks=all requests can wait for replication together.
  */
 export type RequestOrder = 'serial' | 'alone' | 'free'
 

@@ -1,8 +1,8 @@
 import type { Millis } from '../runtime/ports.js'
 
 /**
- * A connection counts as making progress when it transfers this many bytes. If it buffers fewer bytes, transferring
- * that amount is enough. Under memory pressure, connections without progress are closed.
+ * To count as making progress, a connection must transfer this many bytes, or as many as it holds in memory if that is
+ * less. Under memory pressure, connections without progress are closed.
  */
 const MOVED_BYTES_MIN = 64 * 1024
 

@@ -16,15 +16,15 @@ export class PartialFrame {
   /** The buffer of the incomplete request, or null. Its first `filled` bytes have arrived. */
   buffer: Buffer | null = null
   filled = 0
-  /** The memory that RequestBuffers has granted: 0 or the whole size of the request. It may not be allocated yet. */
+  /** The bytes reserved in RequestBuffers: 0 or the request's full size. The buffer may be allocated later. */
   requestBytes = 0
-  /** True if `buffer` is charged to RequestBuffers. The small initial buffer is charged to the memory budget. */
+  /** True if `buffer` is a large request's full-size buffer. It is then charged to RequestBuffers, not the budget. */
   #isWhole = false
   /** The unfilled part of `buffer` if the socket is reading directly into it; otherwise null. */
   direct: Buffer | null = null
   /** The size of the largest request collected so far. Requests up to this size get their whole buffer at once. */
   #trustedBytes = FIRST_BYTES
-  /** The current request's buffer and its granted size. The buffer is null once the handler takes ownership. */
+  /** The buffer and reserved bytes of the request being handled. The buffer is null once the handler has kept it. */
   #started: Buffer | null = null
   #startedBytes = 0
   readonly #connection: ServerConnection
@@ -45,7 +45,8 @@ export class PartialFrame {
 
   #takeFirst(bytes: number): boolean {
     const { pool, budget } = this.#host
-    // Before the login, allocate the exact size. Only that size is limited, and a pooled buffer can be far larger.
+    // Do not use the pool before the login. A pooled buffer can be far larger than the request, so an unauthenticated
+    // client could hold more memory than its request size limit allows.
     const frame = this.#connection.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
     if (!budget.tryTake(frame.length)) {
       pool.give(frame)

@@ -47,15 +47,15 @@ export interface ConnectionHost {
   readonly peekBuffer: Buffer
   /** A large buffer for reads, shared by all connections. */
   readonly wideBuffer: Buffer
-  /** A cached clock reading that may be a few seconds old. */
+  /** A cheap, approximate current time. It is the time of the next idle check, so it may be a few seconds ahead. */
   readonly coarseNow: Millis
   /** Schedules `connection.responses.flush` for the end of the turn. */
   flushLater(connection: ServerConnection): void
   /** Schedules `connection.resume` for the end of the turn. */
   resumeLater(connection: ServerConnection): void
   /**
-   * Frees a request's buffer after its records have been written. Credits `requestBytes` to `buffers`. If
-   * `requestBytes` is 0, credits the buffer's length to `budget` instead.
+   * Frees a request's buffer after its records have been written. `requestBytes` is the amount reserved in `buffers`,
+   * or 0 for a small request, whose buffer was charged to `budget` instead.
    */
   releaseAfterWrites(frame: Buffer, requestBytes: number): void
   /**
@@ -70,7 +70,7 @@ export interface ConnectionHost {
 export interface FrameHandler {
   /** Returns the ordering rule that decides when a request of this API may start. */
   orderOf(kind: ListenerKind, apiKey: number): RequestOrder
-  /** Handles the request in `buffer[start, end)`. The bytes stay valid until the records of this turn are written. */
+  /** Handles the request in `buffer[start, end)`. The bytes stay valid until the staged batches have been written. */
   onFrame(connection: ServerConnection, buffer: Buffer, start: number, end: number): void
 }
 
@@ -87,8 +87,8 @@ export const WIDE_BYTES = 1024 * 1024
  * The connection of one client. It splits the byte stream into requests, starts them in order and sends their responses
  * in order.
  *
- *   bytes ->  [size|request][size|request][size|requ       whole requests are handled in the shared receive buffer
- *             est][size|request]..                         a request that arrives in parts gets a buffer of its own
+ *   read 1    [size|request][size|request][size|requ       whole requests are handled in the shared receive buffer
+ *   read 2    est][size|request]..                         a request that arrives in parts gets a buffer of its own
  *
  * A request may have to wait: too many are in progress, the client does not read its responses, memory is short, or a
  * serial request comes first. Then the connection stops reading. Bytes that were already read stay in `held`, the rest
@@ -429,7 +429,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.#held.isReplaying = false
     if (this.closed) return
     if (!this.#paused) {
-      // Drop the held bytes. Batches that are not written yet keep their own reference to that buffer.
+      // All buffered input is handled, so release it. Produced batches that are still unwritten keep the buffer alive.
       this.#held.release(budget)
       this.transport.resume()
     }

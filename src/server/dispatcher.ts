@@ -50,8 +50,8 @@ export interface DispatcherOptions<Services> {
   readonly turn: Turn
   readonly quotas?: ClientQuotas
   /**
-   * Writes the records gathered in this turn. Called before every request except Produce, so that a request sees the
-   * effects of earlier ones on its connection.
+   * Writes the produced batches that are staged in memory. Called before every request except Produce, so that a
+   * request sees the effects of earlier ones on its connection.
    */
   readonly writeGathered: () => void
   /**
@@ -87,7 +87,7 @@ export class Dispatcher<Services> implements FrameHandler {
   readonly #isMetadataOutdated: (() => boolean) | undefined
   readonly #turn: Turn
   readonly #quotas: ClientQuotas | null
-  /** For the request metrics: the current turn's start time, its number, and the APIs that responded in it. */
+  /** For request metrics: when the current event loop turn began, its number, and the APIs that responded in it. */
   #startedAt: Millis = 0
   #startedIn = -1
   #responded: Entry<Services>[] = []
@@ -117,7 +117,6 @@ export class Dispatcher<Services> implements FrameHandler {
     return { counters, order, onResponse, responsesNow: 0, ...served }
   }
 
-  /** The metrics of each API. */
   counters(kind: ListenerKind): readonly ApiCounters[] {
     return this.#entries[kind].flatMap(entry => (entry === undefined ? [] : [entry.counters]))
   }
@@ -413,7 +412,7 @@ function encodeResponse<Services>(
 
 /** The parts of a node that a RequestTap may use. */
 export interface TappedNode {
-  /** The node's dispatcher. The intercepting handler forwards requests to it. */
+  /** The node's dispatcher, to which a RequestTap's handler passes on the requests that it has intercepted. */
   readonly frames: FrameHandler
   readonly turn: Turn
   readonly image: () => MetadataImage

@@ -102,7 +102,7 @@ export class Gate {
 
   async #failLater(connection: ServerConnection, reason: string): Promise<void> {
     this.logFailure(connection, reason)
-    // End the delay early if the connection closes, because the pending request's memory is then no longer tracked.
+    // Stop waiting if the connection closes. Otherwise the request would hold memory that no limit counts any more.
     const closed = new Promise<void>(resolve => connection.onceClosed(resolve))
     await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs, closed)
     connection.closeAfterResponses()

@@ -1,6 +1,5 @@
-/** A connection that waits for a buffer. */
 export interface BufferWaiter {
-  /** Called when the requested memory is granted. Never called from inside the waiter's own call. */
+  /** Called when the memory that the connection waits for has been reserved. Never called from inside `take`. */
   onBuffer(): void
 }
 
@@ -11,13 +10,13 @@ interface SizeClass {
   readonly waiting: Map<BufferWaiter, number>
 }
 
-/** A request is large if it needs more than this share of a size class's memory. */
+/** A request counts as large if it needs more than this fraction of the memory limit for ordinary requests. */
 const LARGE_SHARE = 1 / 4
 
 /**
- * The memory for requests that are received into a buffer of their own. A request gets all of its memory at once, so
- * two requests cannot deadlock while each holds a part. Usual and large requests are separate size classes with their
- * own limits, so a large, slow request does not block usual requests. A request above the limit is admitted alone.
+ * Limits the memory of requests that need their own receive buffer. A request gets all of its memory at once, so two
+ * requests cannot deadlock while each holds a part. Large requests have a separate limit, so that a large, slow request
+ * does not block ordinary ones. A request that exceeds the limit by itself waits until no other large one holds memory.
  */
 export class RequestBuffers {
   /**

@@ -38,10 +38,10 @@ export interface ResponseObserver {
  *
  * Most requests get their response while they are handled. These responses share a buffer (`reserve`, `commit`), which
  * is sent with one system call (`flush`). A request whose response comes later takes a slot (`defer`). Responses after
- * it wait in slots too:
+ * it wait in slots too, even if they are ready. From the oldest response to the newest:
  *
- *   sent | ready, not flushed |  (pending)  (ready)  (ready)  (pending)
- *          ^ out and chunks      ^ slots
+ *   sent | ready, not flushed    | pending, ready, ready, pending
+ *        | in #out and #chunks   | in #slots
  */
 export class ResponseQueue implements Responses {
   /** The buffer and position at which to write the response. Valid after `reserve`. */
@@ -52,7 +52,7 @@ export class ResponseQueue implements Responses {
   pendingSerial = 0
   pendingAlone = 0
   keptBytes = 0
-  /** The metrics observer and the start time of the current request. `defer` copies both into the request's slot. */
+  /** The current request's metrics observer and start time. `defer` saves both until the response is ready. */
   observer: ResponseObserver | null = null
   startedAt = 0
   /** The total size of all responses so far, in bytes. */
@@ -148,8 +148,8 @@ export class ResponseQueue implements Responses {
   }
 
   /**
-   * Whether `sendFiles` may be called. Returns false if `onWrite` needs the bytes, or if an earlier response is unsent.
-   * That response cannot be flushed early, because it may acknowledge records that are not written yet.
+   * Whether a response can go from files straight to the socket now. It cannot if the `onWrite` observer needs the
+   * bytes, or if an earlier response is still queued. That one must wait, as it may acknowledge unwritten records.
    */
   takesFiles(place: Response | null): boolean {
     if (this.#closed || this.onWrite !== null || this.#readyBytes > 0) return false
@@ -198,7 +198,7 @@ export class ResponseQueue implements Responses {
     this.#readyBytes += bytes
   }
 
-  /** Turns the written part of the shared buffer into a chunk. */
+  /** Queues the small responses collected in the shared buffer, so that the next response is sent after them. */
   #closeRegion(): void {
     const out = this.#out
     if (out === null || this.#outEnd === 0) return
@@ -212,7 +212,7 @@ export class ResponseQueue implements Responses {
     this.#budget.give(out.length)
   }
 
-  /** Lets later requests start before this slot's response is ready, and releases the memory charged to the slot. */
+  /** Lets later requests start before this deferred request is answered, and releases the memory charged to it. */
   allowNext(slot: Slot): void {
     this.#free(slot)
     if (!this.#closed) this.#events.onRoom()

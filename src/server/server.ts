@@ -86,7 +86,7 @@ const SWEEP_MS_MAX = 5000
 const SWEEP_MS_MIN = 50
 /** Under memory pressure, a connection that holds memory is closed after this long without progress. */
 const STALLED_MS = 10_000
-/** The memory limit of each RequestBuffers size class, as a fraction of the memory budget but not charged to it. */
+/** Ordinary and large requests may each buffer this fraction of the memory budget, in addition to that budget. */
 const REQUEST_BUFFERS_SHARE = 1 / 2
 /** The maximum number of log lines per second about refused connections. */
 const REFUSALS_PER_SECOND = 5
@@ -182,7 +182,6 @@ export class Server implements ConnectionHost {
     return listener.port
   }
 
-  /** All open connections. */
   connections(): IterableIterator<ServerConnection> {
     return this.#connections.values()
   }
@@ -362,7 +361,7 @@ export class Server implements ConnectionHost {
     this.turn.request()
   }
 
-  /** Frees request buffers and sends the responses. It runs after the records of this turn have been written. */
+  /** Frees request buffers and sends the responses. Runs at the end of an event loop turn, after the log writes. */
   #sendResponses(): void {
     if (this.#written.length > 0) this.#releaseWritten()
     if (this.#toFlush.length === 0) return
@@ -431,7 +430,7 @@ export class Server implements ConnectionHost {
   #sweepLater(): void {
     const { idleMs } = this.#limits
     const interval = Math.min(SWEEP_MS_MAX, Math.max(SWEEP_MS_MIN, idleMs / 4))
-    // The coarse time is rounded up to the end of the interval, so that no connection is closed as idle too early.
+    // Until the next sweep, activity is stamped with that sweep's time, so no connection is closed as idle too early.
     this.coarseNow = this.clock.now() + interval
     this.#sweepTimer = this.clock.at(this.coarseNow, () => this.#sweep())
   }
@@ -453,8 +452,8 @@ export class Server implements ConnectionHost {
   }
 
   /**
-   * Closes connections without progress until memory is no longer short. The largest holders of memory go first, but
-   * connections that are themselves waiting for memory go last.
+   * Frees memory by closing stalled connections, starting with those that hold the most. Connections that are waiting
+   * for memory are closed last, because their clients may not be at fault.
    */
   #closeStalled(now: Millis): void {
     const stalled = [...this.#connections]

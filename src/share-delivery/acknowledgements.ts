@@ -17,7 +17,6 @@ const NOT_LOADED: StateResult = {
 /** The maximum number of duplicate partitions in a request. Each duplicate can scan all in-flight records. */
 const REPEATS_MAX = 100
 
-/** The member that sent a request. */
 export interface Requester {
   readonly session: ShareSession
   readonly permissions: Permissions
@@ -53,8 +52,8 @@ export function acknowledgeAll(
   let waiting = 1
   const finishOne = (): void => {
     if (--waiting > 0) return
-    // Append the errors, so that they override a success if the request lists a partition twice. As in Kafka,
-    // partitions without acknowledgements are listed only if the request also has valid acknowledgements.
+    // List the failures again at the end, so that they win if the request names a partition twice. As in Kafka, a
+    // request without any valid acknowledgement gets only the failures.
     const failed = all.filter(({ result }) => result !== SUCCESS)
     done(hasValid ? all.concat(failed) : failed)
   }

@@ -242,7 +242,7 @@ export class ShareLeader {
 function report(fetched: FetchedPartition, isFirst: boolean, response: ShareResponseBuilder): void {
   const { asked, errorCode, share } = fetched
   const hasError = errorCode !== ErrorCode.NONE
-  // Send no records if the share partition has closed: a failed acknowledgement can reveal that its state was stale.
+  // Send no records if the share partition has closed since they were acquired. Its state may have been stale.
   const records = share?.isOpen === true ? fetched.records : null
   if (!hasError && !(fetched.isTried && (isFirst || asked.mustReport || records !== null))) return
   asked.mustReport = hasError && !isFirst

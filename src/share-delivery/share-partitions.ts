@@ -6,7 +6,7 @@ import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from '
 interface Group {
   readonly shares: Map<Partition, SharePartition>
   users: number
-  /** The number of share sessions. `users` counts both these sessions and connections. */
+  /** The number of open share sessions. `users` also counts each connection whose latest session was in this group. */
   sessions: number
 }
 
@@ -46,7 +46,7 @@ export class SharePartitions {
     this.release(groupId)
   }
 
-  /** Retains a group for a new session. The first session rereads the offsets, which may have been reset meanwhile. */
+  /** Keeps a group loaded for a new session. If it had no session, checks whether its offsets were reset meanwhile. */
   addSession(groupId: string): void {
     this.retain(groupId)
     const group = this.#groups.get(groupId)!

@@ -10,7 +10,7 @@ import type { InclusiveRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
 import type { DeliveryConfig } from './share-config.js'
 
-/** The size of a remote read. Clients allow 50 MB, but acquire so few records at a time that less is enough. */
+/** The size of a remote read. Share fetches typically allow 50 MB, but each acquires far less than that. */
 const REMOTE_BYTES = 1024 * 1024
 
 /** A batch in `buffer[start, end)`. */

@@ -30,7 +30,7 @@ export interface ShareSession {
   readonly memberId: string
   readonly partitions: Map<string, ShareSessionPartition>
   readonly connection: SessionConnection
-  /** The epoch of the next request; CLOSE_EPOCH when the session has ended. */
+  /** The session epoch that the next request must have; CLOSE_EPOCH once the session has ended. */
   epoch: number
   /** The number of fetches in this session so far. It rotates the order in which partitions are read. */
   fetches: number
@@ -38,7 +38,10 @@ export interface ShareSession {
 
 interface SessionConnection {
   readonly sessions: Set<ShareSession>
-  /** The group of the connection's latest session. It stays loaded, because the client may open another session. */
+  /**
+   * The group of the connection's latest session. The group's share partitions stay loaded after that session ends,
+   * because the client may open another session.
+   */
   groupId: string
 }
 
@@ -128,8 +131,8 @@ export class ShareSessions {
   }
 
   /**
-   * Ends a session, and releases the member's records in its partitions. As in Kafka, records in partitions that the
-   * session has forgotten stay locked until their locks expire or the share partitions of the group are dropped.
+   * Ends a session, and unlocks the member's records in the session's partitions. As in Kafka, this skips partitions
+   * that the client has removed from the session. Their locks remain until they expire or the group is unloaded.
    */
   close(session: ShareSession): void {
     if (session.epoch === CLOSE_EPOCH) return

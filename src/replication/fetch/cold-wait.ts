@@ -18,14 +18,14 @@ export interface ColdWaitLimits {
 }
 
 /**
- * Decides how long a fetch waits for its loads, the background reads of records that are not in the page cache:
+ * Decides how long a fetch waits for its background reads ("loads"), depending on the records that it already has:
  *
  *   no records          until `maxWaitMs` is over; a consumer waits at least EMPTY_WAIT_MS
  *   too few records     until `maxWaitMs` is over
  *   enough records      a consumer waits up to LINGER_MS for moving loads; a follower does not wait
  *
- * A load is moving if it has just begun, or if its directory has just finished another one. So a stalled directory
- * delays a consumer's other records only once, and a busy one does not cause a response for each load.
+ * A load is "moving" if it has just begun, or if its directory has just finished another load. It will probably finish
+ * soon, so a short wait gives a fuller response. A load on a stalled disk soon stops moving, and delays no later fetch.
  *
  * For a remote load, `remote.fetch.max.wait.ms` takes the place of EMPTY_WAIT_MS, and counts from the first fetch that
  * asked for it. Any remote records satisfy `minBytes`, and local records never wait for remote ones.
@@ -36,17 +36,17 @@ export class ColdWait {
   readonly #waiter: LoadWaiter
   readonly #movedSince: Millis
   readonly #lingersUntil: Millis
-  /** The loads that the fetch waits for. `#pending` counts the unfinished loads. */
+  /** The background reads that the fetch waits for. `#pending` counts those that have not finished. */
   #loads: readonly FetchLoad[] = []
   #pending = 0
   readonly #moving = new Set<FetchLoad>()
   #bytes = 0
   #loadedBytes = 0
   #remoteBytes = 0
-  /** The time until which a fetch without any records waits for its loads. */
+  /** If the fetch has no records yet, it waits until this time for its background reads. */
   #emptyUntil: Millis = -Infinity
   #movingRemote = 0
-  /** True if the fetch must stop waiting: a load has failed, or a load for a follower has finished. */
+  /** True if the fetch must respond now: a background read has failed, or has finished for a follower. */
   #hasNews = false
 
   constructor(terms: ColdWaitLimits, waiter: LoadWaiter, recordLoads: RecordLoads, now: Millis) {
@@ -61,7 +61,7 @@ export class ColdWait {
     return this.#pending > 0
   }
 
-  /** Starts to wait for the pending loads of `pass`, and stops waiting for the loads of the previous pass. */
+  /** Waits for the background reads that the latest pass over the partitions needs, instead of any earlier ones. */
   watch(pass: FetchPass): void {
     this.leave()
     this.#loads = pass.pending
@@ -82,7 +82,7 @@ export class ColdWait {
 
   #emptyUntilFor(load: FetchLoad): Millis {
     const { startedAt, waitsUntil, isFollower } = this.#terms
-    // Do not extend a follower's `maxWaitMs`. Followers keep it short when producers are waiting for their next fetch.
+    // Respect a follower's nonzero `maxWaitMs`. It asks for a short wait when it has appends to confirm to the leader.
     if (!load.isRemote) return isFollower && waitsUntil > startedAt ? waitsUntil : startedAt + EMPTY_WAIT_MS
     // If `maxWaitMs` is 0, restart the remote timeout with each fetch, or the client would poll in a busy loop.
     const since = waitsUntil > startedAt ? Math.min(startedAt, load.askedAt!) : startedAt
@@ -98,7 +98,7 @@ export class ColdWait {
     this.#hasNews ||= load.error !== null || this.#terms.isFollower
   }
 
-  /** The time at which the fetch responds even if loads are still pending. */
+  /** The time at which the fetch responds even if background reads are still pending. */
   get deadline(): Millis {
     const { waitsUntil, minBytes } = this.#terms
     if (this.#hasNews) return -Infinity
@@ -106,7 +106,7 @@ export class ColdWait {
     const moving = this.#moving.size - (this.#bytes > this.#remoteBytes ? this.#movingRemote : 0)
     const lingersUntil = moving > 0 ? this.#lingersUntil : -Infinity
     if (this.#remoteBytes > 0) return lingersUntil
-    // Also respond once the loads fill half of the queue's memory, because a large `minBytes` may be unreachable.
+    // Also respond once the records fill half of the memory for disk reads, because a large `minBytes` may never fit.
     const isEnough = this.#bytes >= minBytes || this.#loadedBytes >= this.#recordLoads.queueBytesMax / 2
     return isEnough ? lingersUntil : Math.max(waitsUntil, lingersUntil)
   }

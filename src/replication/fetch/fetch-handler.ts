@@ -346,7 +346,9 @@ export class FetchHandler {
     this.#sendResponse(operation, response, this.#takeLoads(partitions))
   }
 
-  /** Claims the finished loads whose records are in the response. Returns the local loads, or null for none. */
+  /**
+   * Claims the background reads that the response uses. Returns the disk reads, to give back after sending, or null.
+   */
   #takeLoads(partitions: readonly FetchPartition[]): RecordLoad[] | null {
     let taken: RecordLoad[] | null = null
     for (const { load, remote, bytes, remoteNextOffset } of partitions) {

@@ -73,8 +73,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   }
 
   /**
-   * Computes the response deadline from the latest pass over the partitions. If `isWoken` is true, the fetch waits only
-   * for pending disk reads and remote reads, not for new records.
+   * Returns the time at which to respond, given the records that `pass` has found. A fetch that has already waited and
+   * was woken (`isWoken`) does not wait for new records again, but only for its pending disk reads and remote reads.
    */
   deadlineAfter(pass: FetchPass, isWoken: boolean, now: Millis): Millis {
     const { startedAt, waitsUntil, parameters, partitions } = this
@@ -127,7 +127,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     cold.onLoaded(load)
     const { deadline } = cold
     if (!cold.isPending || deadline <= clock.now()) {
-      // Answer a follower even without records, because only its next fetch updates its position on the leader.
+      // Answer a follower even without records: the leader records its progress only when its next fetch arrives.
       this.#finish(this.parameters.replicaId >= 0)
     } else if (deadline !== this.deadline) {
       parking.leave(this)
@@ -152,8 +152,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   }
 
   /**
-   * Returns the fetch's readable bytes. The first call counts all partitions, and later calls recount only `moved`.
-   * This avoids quadratic work when one Produce request writes to every partition of the fetch.
+   * Returns how many bytes the fetch could read now. The first call counts all partitions, and later calls recount only
+   * the changed one (`moved`). Otherwise a Produce request to all of these partitions would cause quadratic work.
    */
   #countReadable(moved: FetchPartition): number {
     if (this.#bytesReadable === -1) {

@@ -48,7 +48,7 @@ export class FetchPartition implements WaitingFetch {
   location: ReadLocation | null = null
   /** The log that `location` belongs to. */
   log: PartitionLog | null = null
-  /** The finished background read that holds the records, if `location` is not used. Valid only in this turn. */
+  /** The finished background read with the records, used instead of `location`. Valid for one event loop turn. */
   load: RecordLoad | null = null
   /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
   remote: RemoteLoad | null = null

@@ -8,7 +8,7 @@ import { type FetchParameters, isConsumer, locateRecords, readOffsets, requireRe
 import type { FetchLoad, RecordLoad } from './record-load.js'
 import type { RecordLoads } from './record-loads.js'
 
-/** The maximum number of partition lookups per pass on the event loop. The rest run in the background. */
+/** One pass locates the records of at most this many partitions on the event loop, and the rest in the background. */
 const LOCATES_MAX = 2000
 const HISTORY_LOCATES = 10
 /** The smallest size of a background read, even for a log that is smaller. */
@@ -27,7 +27,7 @@ export class FetchPass {
   /** The size of all records found so far. `loadedBytes` of them came from background reads of the disk. */
   bytes = 0
   loadedBytes = 0
-  /** The size of the remote records found so far, and an upper limit for the remote records still to come. */
+  /** The bytes of remote records found so far. The next field is the most that pending remote reads can add. */
   remoteBytes = 0
   #expectedRemoteBytes = 0
   readonly #loads: RecordLoads
@@ -73,7 +73,7 @@ export class FetchPass {
 
   #hasHistory(log: PartitionLog): boolean {
     if (log.isHistoryLoaded) return true
-    // Loading the epochs and the producer state reads several files, so it counts as several lookups.
+    // Loading the leader epochs and producer state reads several files, so it uses more of the LOCATES_MAX allowance.
     this.#locates += HISTORY_LOCATES
     return this.#locates <= LOCATES_MAX && readIfCached(log, () => loadHistory(log))
   }
@@ -83,7 +83,8 @@ export class FetchPass {
     const { fetchOffset } = asked
     const parameters = this.#parameters
     asked.isUnchecked = true
-    // Send offsets only to consumers. A follower must pass the divergence check before it gets a high watermark.
+    // Do not send these offsets to a follower yet. Its log may have diverged, which cannot be checked without the
+    // leader epochs, and the high watermark would then mark the wrong records as committed.
     if (isConsumer(parameters.replicaId)) {
       asked.highWatermark = partition.highWatermark
       asked.logStartOffset = log.logStartOffset
@@ -176,7 +177,7 @@ export class FetchPass {
     this.loadedBytes += asked.bytes
   }
 
-  /** Drops a finished load that this fetch cannot use. If the load has failed, throws its error. */
+  /** Drops a finished background read that this fetch cannot use. If the read has failed, throws its error. */
   #discard(load: RecordLoad): void {
     this.#loads.drop(load)
     if (load.error !== null) throw load.error
@@ -203,7 +204,7 @@ export class FetchPass {
   }
 }
 
-/** Returns the result of `read`, or false if it would have to wait for the device. */
+/** Returns the result of `read`, or false if the data that it needs is not in the page cache. */
 function readIfCached(log: PartitionLog, read: () => boolean): boolean {
   try {
     return log.io.withoutWaiting(read)

@@ -42,7 +42,6 @@ function requireReplica(
 export function readOffsets(asked: FetchPartition, partition: Partition, parameters: FetchParameters): boolean {
   const { log } = partition
   const { fetchOffset } = asked
-  // Read the offsets before the records, so that a follower at the log end counts as caught up.
   const { highWatermark } = partition
   const lastStableOffset = log.lastStableOffset(highWatermark)
   const { logStartOffset } = log
@@ -62,8 +61,9 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
 }
 
 /**
- * Finds the position of up to `limit` bytes of records, without reading them. `minOneBatch` allows a larger first
- * batch. If the data is not in the page cache, returns false or throws ColdRead, and leaves the result without records.
+ * Finds up to `limit` bytes of records and stores their position in `asked`, without reading them. With `minOneBatch`,
+ * the first batch may exceed the limit. If a disk read may be needed, stores no records: it returns false if the
+ * records may be uncached, and throws ColdRead if the lookup itself needs the disk.
  */
 export function locateRecords(
   asked: FetchPartition,
@@ -89,7 +89,7 @@ export function locateRecords(
   return true
 }
 
-/** Checks whether the reader's last fetched epoch ends at the same offset in this log (KIP-595). */
+/** Checks whether the reader's log has diverged from this log (KIP-595). If so, records where in `asked`. */
 function compareHistories(asked: FetchPartition, partition: Partition): void {
   const log = partition.logWithEpoch
   const end = log.endOffsetOf(asked.lastFetchedEpoch)

@@ -52,15 +52,14 @@ export interface RecordPiece {
 }
 
 /**
- * A response with space for the records:
+ * Encodes a Fetch response into one or more buffers (`chunks`), leaving gaps for the records:
  *
  *   chunk 0  [size|header|..|topic|partition|......records......]
  *   chunk 1  [..records..|partition|..records..|tagged fields]
  *
- * The constructor writes everything but the records, and `pieces` lists the records to read and their place. So the
- * operating system copies a record only once, from the page cache. Large ranges of records are not copied at all.
- * `parts` inserts them between the chunks: as a file range (from `rangeBytesMin` bytes on), or as the buffer of a
- * background read or of the remote cache.
+ * `pieces` lists the gaps. The caller reads the records straight into them, so each record is copied only once. Large
+ * ranges of records get no gap and are not copied at all. They are sent from the buffer that already holds them, or
+ * from their file if they have at least `rangeBytesMin` bytes. `parts()` returns everything in sending order.
  */
 export class FetchResponseWriter {
   readonly chunks: Buffer[] = []

@@ -27,9 +27,9 @@ export interface FetchSession {
   readonly usesTopicIds: boolean
   readonly createdAt: Millis
   usedAt: Millis
-  /** The epoch that the next request must have. */
+  /** The session epoch that the next request must have. */
   epoch: number
-  /** The partitions in the order in which they are read. Those that returned records move to the end. */
+  /** The partitions in read order. A partition that returned records moves to the end, so that none starves. */
   readonly partitions: Map<string, FetchPartition>
   /** Tracks the changed partitions of a follower, so that a fetch need not check them all. Null for consumers. */
   readonly followerSession: FollowerFetchSession | null

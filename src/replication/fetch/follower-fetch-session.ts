@@ -4,17 +4,17 @@ import type { FetchOperation } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 /**
- * The fetch session of a follower. Its partitions stay in the lists of waiting fetches and report their changes, so a
- * fetch costs only as much as the changed partitions. With one busy partition among thousands, it reads only that one.
+ * The fetch session of a follower. It stays subscribed to its partitions between fetches, so it knows which have
+ * changed. With one busy partition among thousands, a fetch reads only that one. Partitions are in one of two states:
  *
  *   unsettled  every fetch reads these: they have records or errors, or the follower is not in the ISR
  *   settled    the follower has all records and offsets and is in the ISR: skipped until the partition changes
  */
 export class FollowerFetchSession {
   readonly replicaId: number
-  /** The partitions to read. Those that returned records move to the end. */
+  /** The partitions to read, in order. A partition that returned records moves to the end, so that none starves. */
   readonly unsettled = new Set<FetchPartition>()
-  /** The fetch that is waiting. */
+  /** The follower's fetch that is currently waiting for records, or null. */
   operation: FetchOperation | null = null
   /** Time of the follower's last fetch. */
   #fetchedAt: Millis = -Infinity
@@ -23,7 +23,6 @@ export class FollowerFetchSession {
     this.replicaId = replicaId
   }
 
-  /** Records the time of the follower's latest fetch. */
   onFetch(now: Millis): void {
     this.#fetchedAt = now
   }

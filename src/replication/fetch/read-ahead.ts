@@ -14,9 +14,8 @@ const UNUSED_READS_MAX = 4
 const PAUSE_RESPONSES = 64
 
 /**
- * Reads the records that a consumer will probably fetch next, while it processes the last response:
- *
- *   fetch | read | respond | (read ahead)   fetch | copy | respond | (read ahead)   fetch | ...
+ * Reads the records that a consumer will probably fetch next, while it processes the last response. Its next fetch
+ * then only copies them from a buffer.
  *
  * Only one consumer benefits at a time: the most recent one that sends its fetches back to back.
  */

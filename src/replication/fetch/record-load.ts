@@ -39,7 +39,7 @@ export class RecordLoad {
   readonly waiters = new Set<LoadWaiter>()
   isDone = false
 
-  /** The records are the first `bytes` of this buffer. */
+  /** The buffer that holds the records, from position 0. The field `bytes` is their length. */
   buffer: Buffer | null = null
   bytes = 0
   /** The reference count of `buffer`: one for the load's queue, and one for each response that is sending it. */
@@ -49,7 +49,7 @@ export class RecordLoad {
   error: unknown = null
 
   readonly #location: ReadLocation = readLocation()
-  /** The fetch's upper offset limit at the time when the records were located. */
+  /** The offset up to which the fetch could read, such as the high watermark, when the records were located. */
   #bound = -1
 
   constructor(request: LoadRequest, now: Millis) {
@@ -105,7 +105,7 @@ export class RecordLoad {
   /** Whether this finished load can serve a fetch that may read up to the offset `bound`. */
   answers(bound: number): boolean {
     if (!this.#isIntact) return false
-    // Compaction can make a load empty. Reuse an empty load only for a fetch with the same upper offset limit.
+    // The read may be empty because compaction removed all records up to `#bound`. A higher bound could find records.
     return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
   }
 

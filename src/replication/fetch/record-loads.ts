@@ -19,7 +19,7 @@ const STARTS_MAX = 200
 /** The minimum size for using the buffer pool. It is about the size of the pool's smallest buffer. */
 const POOLED_BYTES_MIN = 16 * 1024
 
-/** A load that no fetch has asked for is dropped after this time. */
+/** A background read is dropped if no fetch asks for it for this long. */
 const UNWANTED_MS: Millis = 10_000
 /** Records that no fetch has taken are dropped after this time if other loads need their memory. */
 const UNTAKEN_MS: Millis = 1000
@@ -72,7 +72,7 @@ export class RecordLoads {
     return Math.ceil(this.queueBytesMax * LOAD_SHARE)
   }
 
-  /** Finds the load for a fetch offset. Pass -1 to find the load that reads the epochs and producer state. */
+  /** Finds the background read for a fetch offset. Offset -1 finds the read of the leader epochs and producer state. */
   find(log: PartitionLog, parameters: FetchParameters, fetchOffset: number): RecordLoad | undefined {
     if (this.#byLog.size === 0) return undefined
     const load = this.#byLog.get(log)?.get(loadKey(parameters, fetchOffset))
@@ -80,7 +80,7 @@ export class RecordLoads {
     return load
   }
 
-  /** Finds or queues the load for a request. Returns null if the queue is full or the log is closed. */
+  /** Finds or queues the background read for a request. Returns null if the queue is full or the log is closed. */
   start(request: LoadRequest): RecordLoad | null {
     const { partition, parameters, fetchOffset } = request
     const known = this.find(partition.log, parameters, fetchOffset)
@@ -102,8 +102,8 @@ export class RecordLoads {
   }
 
   /**
-   * Gives a response a reference to the buffer of a finished load, valid until `giveBack`. Drops the load, unless other
-   * fetches are waiting for it.
+   * Lends a finished background read's buffer to a response, which must call `giveBack` once it is sent. Later fetches
+   * can no longer find the read, unless other fetches are already waiting for it.
    */
   take(load: RecordLoad): void {
     load.owners++

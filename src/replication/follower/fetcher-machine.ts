@@ -35,9 +35,9 @@ export interface ApplyFailure {
 /** The outcome of the appends and truncations that one step of the machine asked for. */
 export interface Applied {
   readonly failures: readonly ApplyFailure[]
-  /** Replicas that must sync their new records before they fetch again. The event `synced` follows. */
+  /** Replicas that must sync their new records before fetching again. Each gets a `synced` event when that is done. */
   readonly syncing: readonly FollowerFetchState[]
-  /** Replicas whose new records are in the queue of their log directory. The event `synced` follows. */
+  /** Replicas whose new records are queued for writing. Each gets a `synced` event when they are written. */
   readonly writing?: readonly FollowerFetchState[]
   /**
    * Replicas whose change was postponed, because the write queue is full or the log's state must be loaded first. The
@@ -57,7 +57,7 @@ export type FetcherEvent =
   | { readonly type: 'disconnected' }
   | { readonly type: 'response'; readonly response: FollowerFetchResponse }
   | { readonly type: 'offset'; readonly state: FollowerFetchState; readonly found: FoundEnd }
-  /** The result of the effect `restore`; null if it has failed. */
+  /** The leader epochs and producer state that a `restore` effect read from the object store; null if it failed. */
   | { readonly type: 'restored'; readonly state: FollowerFetchState; readonly beginning: LocalBeginning | null }
   /** The driver has applied the appends and truncations of the previous step. */
   | ({ readonly type: 'applied' } & Applied)
@@ -81,7 +81,7 @@ export type FetcherEffect =
   /** Appends the records, if there are any, then applies the leader's high watermark and log start offset. */
   | { readonly type: 'append'; readonly state: FollowerFetchState; readonly part: FetchedPart }
   | { readonly type: 'truncate'; readonly state: FollowerFetchState; readonly offset: number }
-  /** Deletes all records. The log restarts at an offset, or after the records that are in the object store. */
+  /** Deletes all local records. `start` is the new start offset, or the state at the end of the remote records. */
   | { readonly type: 'restart'; readonly state: FollowerFetchState; readonly start: number | LocalBeginning }
   /** Waits until the log is written, synced if required, and has its epochs loaded. The event `synced` follows. */
   | { readonly type: 'sync'; readonly state: FollowerFetchState }
@@ -120,7 +120,7 @@ const THROTTLE_MS: Millis = 100
 /**
  * Decides what a follower fetches from one leader and what happens to the response. One fetch is pending at a time. The
  * next one is sent as soon as the records are in the logs, because its fetch offsets tell the leader what the follower
- * has.
+ * has. The usual sequence of events and effects is:
  *
  *   follow -> connect -> fetch -> response -> append, truncate … -> applied -> fetch -> …
  *
@@ -137,7 +137,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** Replicas whose logs are being synced. Fetches do not contain them. */
   readonly #syncing = new Set<FollowerFetchState>()
   readonly #syncWaits = new BackOff(SYNC_WAITS)
-  /** The replicas in `#syncing` that only wait for a queued write. They delay the next fetch until `#writingUntil`. */
+  /** The replicas in `#syncing` that need only a write. The next fetch waits for them, at most to `#writingUntil`. */
   readonly #writing = new Set<FollowerFetchState>()
   #writingUntil: Millis = 0
   #link: 'none' | 'connecting' | 'open' = 'none'
@@ -162,7 +162,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     return this.#states.size
   }
 
-  /** The state of a replica, for tests and metrics. */
+  /** The fetch state of a replica, for tests and metrics. */
   stateOf(replica: FollowerReplica): FollowerFetchState | undefined {
     return this.#states.get(replica)
   }
@@ -360,8 +360,8 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       const state = this.#session.find(topicId, index)
       if (state === undefined) continue
       if (state.isResponseCurrent && state.delayedUntil <= now) this.#take(state, part, effects, now)
-      // Drop this partition's data and reset the session. Within the same session, the leader would not resend the high
-      // watermark.
+      // The partition has changed or is backing off, so discard its data. Then start a new fetch session, because the
+      // leader sends each high watermark only once per session.
       else this.#session.reset()
     }
   }
@@ -567,7 +567,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
    * finishes cannot report its progress until the pending fetch returns, which would delay the high watermark.
    */
   #waitMsMax(): Millis {
-    // Keep the fetch short during an offset reset too, because the next lookup queues behind it on the connection.
+    // Also use a short wait while offset lookups are pending: a follow-up lookup would be stuck behind this fetch.
     if (this.#syncing.size === 0) return this.#lookups > 0 ? SYNC_WAITS.maxMs : Infinity
     return this.#syncWaits.next()
   }

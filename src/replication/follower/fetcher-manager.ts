@@ -59,8 +59,8 @@ export class FetcherManager {
    * become the leader or has no leader.
    */
   update(partitions: readonly Partition[], image: MetadataImage): void {
-    // In the inline I/O mode, load the leader epochs now; a failure takes the log directory offline. In the other
-    // modes, the fetcher loads them in the background.
+    // Load the leader epochs now if disk I/O runs on the event loop ('inline' mode); otherwise the fetcher loads them
+    // in the background. Errors can be ignored here, because they take the log directory offline.
     for (const partition of partitions) {
       if (isFollower(partition) && partition.log.io.mode === 'inline')
         ignoreLogError(() => void partition.log.latestEpoch)
@@ -112,7 +112,6 @@ export class FetcherManager {
     this.update(partitions, image)
   }
 
-  /** Stops fetching for a replica. */
   stop(partition: Partition): void {
     const place = this.#places.get(partition)
     if (place === undefined) return

@@ -29,7 +29,6 @@ import { LeaderConnection } from './leader-connection.js'
 import type { OffsetLookup, RemoteTarget } from './reset.js'
 import { type EncodedLookup, encodeLookup } from './reset-wire.js'
 
-/** The address of a leader. */
 export interface LeaderEndpoint {
   readonly host: string
   readonly port: number
@@ -124,7 +123,6 @@ export class Fetcher {
     })
   }
 
-  /** The number of replicas that this fetcher serves. */
   get size(): number {
     return this.#machine.size
   }
@@ -204,7 +202,8 @@ export class Fetcher {
       case 'log': {
         const { state, message, code } = effect
         const fields = { leader: this.leaderId, partition: state?.replica.name, code: errorName(code) }
-        // This error is permanent only without an object store. Otherwise newer metadata will mark the topic as tiered.
+        // OFFSET_MOVED_TO_TIERED_STORAGE needs an operator if this broker has no object store. If it has one, the error
+        // goes away as soon as its metadata shows that the topic is tiered.
         const hasNoStore = code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && this.#parts.tier() === null
         const why = hasNoStore ? NO_STORE : LASTING_ERRORS.get(code)
         if (why === undefined) this.#parts.logger.debug(fields, message)
@@ -390,7 +389,7 @@ export class Fetcher {
     this.#connection?.send(request)
   }
 
-  /** Reads the state for restarting a replica from the object store. The other replicas keep fetching meanwhile. */
+  /** Loads the leader epochs and producer state with which a replica skips remote records. Others keep fetching. */
   async #restore(state: FollowerFetchState, target: RemoteTarget): Promise<void> {
     const { partition } = state.replica as FollowerPartition
     const isOver = (): boolean => state.isOver || this.#isClosed
@@ -452,7 +451,8 @@ function prepareChange(change: Change, partition: Partition): Promise<unknown> |
       if (change.part.records === null || change.part.records.length === 0) return null
       return log.io.isFull ? log.io.whenRoom() : log.prepare()
     case 'truncate':
-      // Truncate a log without epochs immediately, because the leader would not report the divergence a second time.
+      // Never postpone this for a log without leader epochs. A postponed truncation relies on the next fetch to report
+      // the divergence again, and the leader cannot detect one without epochs.
       return log.latestEpoch === -1 ? null : partition.prepareTruncation(change.offset)
     case 'restart':
       return null

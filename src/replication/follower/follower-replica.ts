@@ -44,7 +44,7 @@ export class FollowerFetchState {
   lastFetchedEpoch = -1
   /** The high watermark in the leader's last response; -1 before the first response. */
   leaderHighWatermark = -1
-  /** True while records are being appended, so that the log end offset is expected to rise. */
+  /** True if the leader's latest response had records, so that appending it should raise the log end offset. */
   expectsRecords = false
   /** The replica is not fetched before this time. */
   delayedUntil: Millis = 0

@@ -4,11 +4,10 @@ import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Connection, ConnectionHandler } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 
-/** Maximum size of a response. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 /** If at least this much of a response is missing, the socket reads directly into its buffer. */
 const DIRECT_BYTES_MIN = 16 * 1024
-/** After a response of this size, the next one is probably large too. */
+/** A response of at least this size counts as large. The next response is then expected to be large too. */
 const LARGE_RESPONSE_BYTES = 256 * 1024
 /** The size of the first read when a large response is expected. It is small because those bytes must be copied. */
 const PEEK_BYTES = 8 * 1024

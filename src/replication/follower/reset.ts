@@ -26,7 +26,7 @@ export interface RemoteTarget {
 export type ResetDecision =
   | { readonly type: 'truncate' | 'restart'; readonly offset: number }
   | { readonly type: 'restore'; readonly target: RemoteTarget }
-  /** The offset is in range after all, or the leader has no answer. */
+  /** No reset is needed because the fetch offset is valid after all, or the leader's answers were inconclusive. */
   | { readonly type: 'in range' | 'unknown' }
 
 export type Reset = Generator<OffsetLookup, ResetDecision, LookupResult>

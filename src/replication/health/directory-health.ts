@@ -20,7 +20,7 @@ const QUEUE_AFTER_MS: Millis = 100
 const QUEUEING_MS: Millis = 1000
 const SLOW_MS: Millis = 250
 const RECOVERY_MS: Millis = 5000
-/** A tick delayed this long indicates a busy event loop. As evidence of a stall, it counts only one third. */
+/** A health check that is this late indicates a busy event loop. Three late checks count as one punctual check. */
 const LATE_MS: Millis = 20
 const PUNCTUAL_SIGHTING = 3
 const SIGHTINGS_MIN = 2 * PUNCTUAL_SIGHTING
@@ -28,11 +28,11 @@ const SIGHTINGS_MIN = 2 * PUNCTUAL_SIGHTING
 const COUNTED_MS_MAX: Millis = 250
 
 /**
- * Measures how long the oldest running operation of one kind has waited for the device.
+ * Measures how long the oldest running write, read or probe has waited for the device.
  *
- * Elapsed time alone would mislead: after a busy or frozen event loop, timers fire before I/O completions are seen. So
- * a wait counts only once the same operation was seen at two punctual ticks or six late ticks, and each tick adds a
- * limited time.
+ * Elapsed time alone would mislead: after the event loop was blocked, timers fire before I/O completions are delivered,
+ * so a finished operation looks stuck. A wait therefore counts only once the operation was seen at two health checks
+ * (ticks) that ran on time, or six that ran late. Each tick adds at most COUNTED_MS_MAX.
  */
 class Wait {
   #since: Millis = Infinity
@@ -55,7 +55,10 @@ class Wait {
   }
 }
 
-/** Classifies a log directory as healthy, slow or stalled from its I/O latency, and schedules probes. */
+/**
+ * Classifies a log directory as healthy, slow or stalled from its I/O latency, in periodic checks ("ticks"). Also
+ * schedules probes: small reads that bypass the page cache to test whether the device responds.
+ */
 export class DirectoryHealth {
   state: DirectoryState = 'healthy'
   /** When the next tick is due. */
@@ -67,7 +70,7 @@ export class DirectoryHealth {
   /** A clock that advances by at most COUNTED_MS_MAX per tick. The next five fields are times on this clock. */
   #counted: Millis = 0
   #completedAt: Millis = 0
-  /** When a slow sync or probe last completed. Reads and writes prove no progress: the page cache may serve them. */
+  /** When the device last showed progress by completing a slow sync or probe. Other I/O may only hit the page cache. */
   #progressAt: Millis = 0
   /** The last times at which an I/O wait reached QUEUE_AFTER_MS, SLOW_MS and half the stall timeout, respectively. */
   #delayedAt: Millis = -Infinity
@@ -89,8 +92,8 @@ export class DirectoryHealth {
   }
 
   /**
-   * Whether appends must go through the write queue because they might block. This is also true after an idle period,
-   * until a new probe has completed.
+   * Whether appends must go through the write queue, because a direct write might block the event loop. After an idle
+   * period the disk's state is unknown, so appends are queued until a probe read has completed.
    */
   get queuesAppends(): boolean {
     return !this.#isChecked || this.state !== 'healthy' || this.#counted - this.#delayedAt < QUEUEING_MS
@@ -101,7 +104,7 @@ export class DirectoryHealth {
     return Math.max(this.#write.ms, this.#read.ms, this.#probe.ms)
   }
 
-  /** Updates the state and returns whether a probe is due. `hasAppends`: records were appended since the last tick. */
+  /** Runs one health check, and returns whether a probe is due. `hasAppends` covers the time since the last check. */
   tick(load: IoLoad, hasAppends: boolean, now: Millis): boolean {
     const tickMs = Math.min(now - this.#tickAt, COUNTED_MS_MAX)
     const isLate = now - this.deadline > LATE_MS
@@ -122,7 +125,7 @@ export class DirectoryHealth {
     return probes
   }
 
-  /** Records a completed operation. Returns true if it ends an idle period, so that a probe is due. */
+  /** Records a completed disk operation. Returns true for the first write after an idle period: a probe is then due. */
   onCompleted(kind: IoKind, elapsedMs: Millis, now: Millis): boolean {
     this.#completedAt = this.#counted
     // Count only a slow sync or probe as progress of the device. A fast one may never have reached the device.
@@ -137,7 +140,7 @@ export class DirectoryHealth {
     return true
   }
 
-  /** Records that an inline append has blocked the event loop for `elapsedMs`. */
+  /** Records that an append, written directly from the event loop, blocked it for `elapsedMs`. */
   onBlocked(elapsedMs: Millis): void {
     this.#delayedAt = this.#counted
     if (elapsedMs >= SLOW_MS) this.#slowAt = this.#counted
@@ -149,18 +152,18 @@ export class DirectoryHealth {
     if (waitMs >= QUEUE_AFTER_MS) this.#delayedAt = counted
     if (waitMs >= SLOW_MS) this.#slowAt = counted
     if (waitMs >= this.#limitMs / 2) this.#stuckAt = counted
-    // Stay stalled long enough to see whether the next operation gets stuck too. One completion does not end a stall.
+    // Keep the state 'stalled' for a while after a stuck operation completes, because the next one may get stuck too.
     const staysStalled = this.state === 'stalled' && counted - this.#stuckAt < this.#limitMs * 0.75
     if (staysStalled || this.#isStalled()) this.state = 'stalled'
     else this.state = counted - this.#slowAt < RECOVERY_MS ? 'slow' : 'healthy'
   }
 
   /**
-   * Whether the directory has stalled. The device must have made no progress within the limit.
+   * Whether the directory has stalled: an operation has waited for the stall timeout, and nothing completed meanwhile.
    *
-   * Some operations can complete even during a stall: writes end in the page cache, and a frozen file system still
-   * answers probes. In that case a stall needs more evidence: either a probe and a write are both stuck, or one
-   * operation is stuck for twice the limit.
+   * Fast operations can complete even during a stall: writes reach only the page cache, and a frozen file system still
+   * answers probes. If only such operations completed, the directory still counts as stalled when a probe and a write
+   * are both stuck, or when one operation is stuck for twice the timeout.
    */
   #isStalled(): boolean {
     const withoutProgressMs = Math.min(this.waitMs, this.#counted - this.#progressAt)

@@ -36,7 +36,7 @@ export class DirectoryWatch {
   readonly #health: DirectoryHealth
   #timer: Timer | null = null
   #bytesAppended = 0
-  /** The value last assigned to `io.isSlow` here. The storage layer also sets `io.isSlow` when an append blocks. */
+  /** The value that this class last gave `io.isSlow`, to notice when the storage layer sets it for a blocked append. */
   #isSlow = false
   #slowLoggedAt: Millis = -Infinity
   #stallLoggedAt: Millis = -Infinity

@@ -30,13 +30,15 @@ export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): bool
   const { nodeId, cluster, image, config } = view
   const canLead = (id: number): boolean => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, image, id)
   if (isNeededAsLeader(view)) return false
-  // Hand over a replica outside the ISR too. Otherwise it could join the ISR while the partition is idle.
+  // Also hand over a replica that is outside the ISR. An idle partition needs no disk writes, so the replica could join
+  // the ISR despite the stall, and would then block the next acks=all write.
   if (!image.isr.includes(nodeId)) return true
   if (!image.isr.some(id => id !== nodeId && canLead(id))) return false
-  // Keep the replica if an unclean election is possible: should the whole ISR leave, a lagging replica would win.
+  // Stay in the ISR if an out-of-sync replica could win an unclean election. The other ISR members may stall and leave
+  // too, and that election would then lose committed records.
   const hasLaggard = image.replicas.some(id => !image.isr.includes(id) && canLead(id))
   if (hasLaggard && config.uncleanLeaderElectionEnable === true) return false
-  // A follower leaves only if the ISR stays at or above min.insync.replicas. Otherwise commits would remain blocked.
+  // Removing a stalled follower unblocks acks=all writes only if min.insync.replicas other ISR members remain.
   return image.leader === nodeId || isLeavingCluster || image.isr.length > minIsrOf(view)
 }
 

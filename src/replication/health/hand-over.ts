@@ -18,7 +18,7 @@ export interface HandOverActions {
   elect(partitions: readonly Partition[]): void
   stopFetching(partition: Partition): void
   resumeFetching(partitions: readonly Partition[]): void
-  /** Starts or stops asking the controller to fence this broker. */
+  /** Stops leading the partition, without waiting for the metadata to show its new leader. */
   resign(partition: Partition): void
   /** Starts or stops asking the controller to fence this broker. */
   withdraw(isWithdrawn: boolean): void
@@ -35,7 +35,9 @@ export interface HandOverParts {
 }
 
 /**
- * The stages of a replica that is handed over:
+ * The stages of a replica that is handed over. In `leaving`, the broker reports the replica's directory to the
+ * controller as LOST. In `returning`, it reports the real directory again, because the disk has recovered or the
+ * partition needs this replica.
  *
  *   leaving --accepted--> away --recovered, or needed--> returning --confirmed--> back --in the ISR--> (forgotten)
  *      '-------------------refused-------------------------^
@@ -44,7 +46,7 @@ type Stage = 'leaving' | 'away' | 'returning' | 'back'
 
 interface HandOverState {
   stage: Stage
-  /** The partition epoch on which the last request was based. Each epoch causes at most one request. */
+  /** The partition epoch at the last request to the controller. The request is repeated only in a new epoch. */
   askedInEpoch: number
   /** The time at which the controller accepted the hand-over. */
   leftAt: Millis
@@ -59,11 +61,12 @@ const CHECK_MS: Millis = 200
 const RESIGN_MS: Millis = 1000
 
 /**
- * Hands the replicas of a stalled log directory over to other brokers, and takes them back.
+ * Hands the replicas of a stalled log directory over to other brokers, and takes them back when it recovers.
  *
- * It uses only Kafka's protocol. A replica that is assigned to the directory LOST (AssignReplicasToDirs) loses its
- * leadership and leaves the ISR. Once it has its real directory again, the leader adds it to the ISR, and ElectLeaders
- * returns the leadership. Nothing is stored: after a restart, the broker reports the real directories as always.
+ * It uses only Kafka's protocol. The broker reports a replica's directory as LOST (AssignReplicasToDirs), so the
+ * controller removes the replica from the ISR and from leadership. Later the broker reports the real directory, the
+ * replica rejoins the ISR, and ElectLeaders restores its leadership. Nothing is stored locally: a restarted broker
+ * reports the real directories anyway.
  */
 export class HandOver {
   readonly #parts: HandOverParts
@@ -79,7 +82,7 @@ export class HandOver {
     this.#parts = parts
   }
 
-  /** Whether this broker's metadata is known to list outdated leaders and cannot currently be updated. */
+  /** Whether this broker has handed partitions over to other leaders, but its own metadata may not show that yet. */
   get isMetadataOutdated(): boolean {
     return this.#resigned.size > 0 || (this.#isWithdrawn && this.#parts.servingStates.isMetadataStuck)
   }
@@ -103,7 +106,7 @@ export class HandOver {
     return count
   }
 
-  /** Starts tracking a replica that this broker handed over before its restart, in order to take it back. */
+  /** Tracks a replica that was still handed over when the broker restarted, so that the broker takes it back. */
   adopt(partition: Partition): void {
     this.#states.set(partition, newState('away'))
     this.checkSoon()
@@ -214,8 +217,8 @@ export class HandOver {
     const { nodeId, image } = view
     if (isMarkedLost(view)) return
     if (isNeededAsLeader(view)) {
-      // Report the directory again to trigger an election. The controller elects from the assignments that it had
-      // before a request, so the first report could not make this replica the leader.
+      // Report the real directory a second time to trigger an election. While the controller handled the first report,
+      // it still saw this replica's directory as LOST, so it could not elect the replica.
       if (state.askedInEpoch !== image.partitionEpoch) this.#return(partition, state)
       state.askedInEpoch = image.partitionEpoch
       return

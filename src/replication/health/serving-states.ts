@@ -14,20 +14,20 @@ export interface ServingStatesParts<Directory> {
   readonly metadata: Directory
   /** Returns the time at which a directory stalled, or Infinity if it is not stalled. */
   readonly stalledAt: (directory: Directory) => Millis
-  /** Whether new metadata has to wait for the metadata disk. Early in a stall, it is still applied from memory. */
+  /** Whether metadata updates are blocked by the metadata disk. Early in a stall, they continue in memory. */
   readonly metadataWaitsForDisk: () => boolean
   /** `broker.session.timeout.ms` */
   readonly sessionTimeoutMs: Millis
 }
 
-/** How long a directory stays `held` after a stall. The time doubles if it stalls again within HOLD_RESET_MS. */
+/** How long a recovered directory waits before it serves again. Another stall within HOLD_RESET_MS doubles this. */
 const HOLD_MS_MIN: Millis = 5000
 const HOLD_MS_MAX: Millis = 300_000
 const HOLD_RESET_MS: Millis = 600_000
 
 interface ReturnDelay {
   ms: Millis
-  /** The time at which the directory may serve again; Infinity while its state is `out`. */
+  /** The time at which the directory may serve again; Infinity while the stall lasts. */
   until: Millis
 }
 

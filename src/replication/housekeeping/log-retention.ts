@@ -44,7 +44,7 @@ export class LogRetention {
       return
     }
     if (isIdle(plan)) return
-    // Rolling the log needs its producer state.
+    // If the active segment has to be rolled, load the producer state first, because the roll needs it.
     const preparing = plan.rolls ? log.prepare() : null
     // Ignore a failure here. `#enforceCold` prepares the log again and gets the same error.
     preparing?.catch(() => {})
@@ -103,7 +103,8 @@ export class LogRetention {
     if (plan === null || isIdle(plan)) return
     if (plan.rolls) await log.prepare()
     await log.io.whenRoom()
-    // Let the log cleaner apply retention to a compacted log. The timestamps that it needs are now in memory.
+    // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will find
+    // the data that was just loaded in memory.
     if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
 }

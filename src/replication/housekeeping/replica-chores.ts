@@ -32,7 +32,7 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
       run: () => enforceRetention(replicas),
     },
     {
-      // As in Kafka, this task repeats only if log.flush.scheduler.interval.ms is set. flush.ms depends on it.
+      // This task enforces flush.ms. As in Kafka, it repeats only if log.flush.scheduler.interval.ms is set.
       name: 'log flush',
       initialDelayMs: initialTaskDelayMs,
       intervalMs: () => config.flushCheckMs,

@@ -2,7 +2,8 @@ import type { AppendInfo } from '#storage/log/log-types.js'
 import type { Partition, PartitionHost } from './partition.js'
 
 /**
- * Tracks how far a log has got through one step of storing: the queued write, or the sync.
+ * Tracks up to which offset a log is written, or is synced. Only records before `requiredEnd` have to wait for this
+ * step before they are acknowledged.
  *
  *   |---- done ----|-- must wait for the step --|-- need not wait --|
  *               done end                   required end          log end
@@ -40,11 +41,11 @@ class StoreProgress {
 export class Durability {
   readonly written = new StoreProgress()
   readonly synced = new StoreProgress()
-  /** Counts truncations. A write or sync that began before a truncation proves nothing about later records. */
+  /** The number of truncations so far. A write or sync result is ignored if the log was truncated while it ran. */
   truncations = 0
-  /** True while a follower receives already committed records, so its high watermark may be ahead of its disk. */
+  /** True while a follower is copying records that are already committed. They may not be on its own disk yet. */
   isCatchingUp = false
-  /** The pending write or sync of a replica that became leader while catching up. It blocks serving. */
+  /** While this write or sync is pending, a new leader does not serve: its committed records may not be on disk. */
   #storing: Promise<void> | null = null
   readonly #partition: Partition
   readonly #host: PartitionHost
@@ -63,7 +64,7 @@ export class Durability {
     return this.synced.covers(endOffset) && this.written.covers(endOffset)
   }
 
-  /** Returns the offset up to which records are on disk. Records before `lowest` are assumed to be on disk. */
+  /** Returns the offset up to which no record waits for a write or sync. Records before `lowest` count as stored. */
   storedEnd(lowest: number): number {
     return this.written.limit(this.synced.limit(this.#partition.log.logEndOffset, lowest), lowest)
   }
@@ -100,7 +101,7 @@ export class Durability {
     this.#storing = storing
   }
 
-  /** Clears the offsets that had to be written and synced as leader. On a follower, the fetcher tracks that. */
+  /** On becoming follower, stops tracking pending writes and syncs, because the fetcher now waits for them. */
   onFollowing(): void {
     this.synced.requiredEnd = 0
     this.written.requiredEnd = 0
@@ -111,7 +112,7 @@ export class Durability {
     for (const step of [this.synced, this.written]) step.doneEnd = Math.min(step.doneEnd, logEndOffset)
   }
 
-  /** Marks a moved log's records as stored when its rename completes. The rename is queued after those records. */
+  /** After a move between directories, marks the log's records as stored once the queued folder rename is done. */
   onRenamed(): void {
     const { log, directory } = this.#partition
     const endOffset = log.logEndOffset
@@ -139,7 +140,7 @@ export class Durability {
     }
   }
 
-  /** Starts any required sync and waits for queued writes. Call this after passing new batches to the log. */
+  /** Starts any required sync, and watches for queued writes to finish. Call this after passing batches to the log. */
   store(): void {
     if (this.synced.isWanted) {
       this.synced.isWanted = false
@@ -152,7 +153,7 @@ export class Durability {
     this.#partition.onStored()
   }
 
-  /** Waits for a write or sync of the whole log, then advances `step`. Appends during a sync share the next sync. */
+  /** Waits in the background until the log's current records are written or synced, then records that in `step`. */
   #start(step: StoreProgress): void {
     const { log } = this.#partition
     const endOffset = log.logEndOffset

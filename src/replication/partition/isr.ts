@@ -27,7 +27,7 @@ export interface IsrResponse {
  */
 export type IsrOutcome = 'committed' | 'rolled back' | 'waiting' | 'retry' | 'superseded'
 
-/** Error codes after which only the metadata can tell whether the proposal is in effect. */
+/** AlterPartition errors that leave the result open. The leader waits for metadata to show the actual ISR. */
 const WAITING: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -38,7 +38,8 @@ const WAITING: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The ISR as the leader knows it, with at most one pending change.
+ * The ISR as the leader knows it, with at most one pending change. The maximal ISR is the union of the committed and
+ * the proposed ISR. Two examples:
  *
  *   committed {1,2}    proposed {1,2,3}   maximal {1,2,3}   commits wait for broker 3, which may have joined
  *   committed {1,2,3}  proposed {1,2}     maximal {1,2,3}   commits wait for broker 3, which may not have left
@@ -110,8 +111,8 @@ export class IsrState {
   }
 
   /**
-   * Applies the ISR from the metadata. Ignores metadata that is not newer than the controller's last response, because
-   * a pending change may build on that response.
+   * Applies the ISR from the metadata, and drops any pending proposal. The metadata can lag behind AlterPartition
+   * responses, so it is ignored unless its leader epoch or partition epoch is newer.
    */
   learn(isr: readonly number[], leaderEpoch: number, partitionEpoch: number): void {
     if (leaderEpoch === this.leaderEpoch && partitionEpoch <= this.partitionEpoch) return

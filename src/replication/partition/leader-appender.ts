@@ -89,15 +89,18 @@ export class LeaderAppender {
     })
   }
 
-  /** Rejects a verification from another leader epoch, because a transaction marker may have been lost since then. */
+  /**
+   * Rejects a transaction verification from an earlier leader epoch. The transaction may have ended since then without
+   * this log showing it, because its marker can be lost in a leader change.
+   */
   #requireCurrent(guard: VerificationGuard): void {
     if (guard.leaderEpoch !== this.#partition.leaderEpoch) throw apiError('NOT_LEADER_OR_FOLLOWER')
   }
 
   /**
-   * Validates the batch at `start` and gathers it for the write at the end of the turn. `needsAll` means acks=all.
-   * Throws ApiError, InvalidRecordError or LogError, and then the log is unchanged. After a LargeBatchError, validate
-   * the batch in a job (see jobs.ts) and call this again with the result as `checked`.
+   * Validates the batch at `start` and stages it for the write at the end of the event loop turn. `needsAll` means
+   * acks=all. If this throws ApiError, InvalidRecordError or LogError, the log is unchanged. After a LargeBatchError,
+   * validate the batch on a worker thread (see jobs.ts), and call this again with the result as `checked`.
    */
   appendFromClient(
     buffer: Buffer,
@@ -183,7 +186,7 @@ export class LeaderAppender {
     durability.onAppended(info)
   }
 
-  /** Writes the batches staged in this turn. A failure takes the log directory offline and throws LogError. */
+  /** Writes the staged batches to the log. A failure takes the log directory offline and throws LogError. */
   write(): void {
     this.#partition.log.writeGathered()
     this.#partition.durability.store()

@@ -47,10 +47,10 @@ export interface LeaderOptions {
  * The high watermark never decreases. It does not advance while the ISR is smaller than `min.insync.replicas`, so that
  * the eligible leader replicas (ELR, KIP-966) keep all committed records.
  *
- * There is one exception. A new leader begins with an old high watermark, from its checkpoint or from its time as a
- * follower, so the records that it has inherited above that offset may have been acknowledged. If the ELR is empty, no
- * replica outside the ISR can be elected cleanly, and the high watermark may advance over those records. Otherwise the
- * last copy of a partition could not be read. No request waits for inherited records, so this acknowledges no write.
+ * There is one exception: if the ELR is empty, the high watermark may advance over the records that the leader already
+ * had when it was elected. A new leader starts with an outdated high watermark, so those records may have been
+ * acknowledged, and a sole surviving replica could otherwise never serve them. This is safe: with an empty ELR, no
+ * replica outside the ISR can be elected cleanly, and no Produce request is waiting for those records.
  */
 export class LeaderState {
   readonly isr: IsrState
@@ -58,11 +58,11 @@ export class LeaderState {
   readonly #lagMsMax: Millis
   readonly #brokers: BrokerView
   #replicas: readonly number[]
-  /** The log directories of the replicas, in the same order. */
+  /** The log directory id of each replica, in the order of `#replicas`. */
   #directories: readonly string[] | undefined
   #minInsyncReplicas: number
   readonly #inheritedEnd: number
-  /** The partition epoch at which the metadata showed an empty ELR; null if the latest ELR has members. */
+  /** The partition epoch of the latest metadata if it lists no eligible leader replicas (ELR); otherwise null. */
   #epochWithoutElr: number | null
   readonly #followers = new Map<number, FollowerState>()
 
@@ -90,8 +90,8 @@ export class LeaderState {
   }
 
   /**
-   * Continues as leader in a new epoch. Forgets the followers' log end offsets if this broker skipped an epoch, because
-   * they may have truncated under another leader. `leaderEnd` is this leader's log end offset.
+   * Continues as leader in a new leader epoch. If epochs were skipped, another broker may have led in between and made
+   * the followers truncate, so their log end offsets are forgotten. `leaderEnd` is this leader's log end offset.
    */
   renew(image: LeaderMetadata, leaderEnd: number, now: Millis): void {
     if (image.leaderEpoch !== this.isr.leaderEpoch + 1) this.#followers.clear()

@@ -53,8 +53,9 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
 }
 
 /**
- * Searches by timestamp: first the local log, then the remote segments. This order cannot miss a segment that local
- * retention deletes meanwhile. Unlike in Kafka, the search for the largest timestamp includes remote records.
+ * Searches by timestamp: first the local log, then the remote segments. In the opposite order, a segment that is
+ * uploaded and deleted locally between the two searches would be missed. Unlike in Kafka, the search for the largest
+ * timestamp includes remote records.
  */
 async function search(partition: Partition, query: OffsetQuery): Promise<FoundOffset | null> {
   const { log, runJob } = partition
@@ -67,7 +68,7 @@ async function search(partition: Partition, query: OffsetQuery): Promise<FoundOf
   return (await partition.remote.search(partition, { timestamp, isLargest }, query)) ?? local
 }
 
-/** The limits of a search by time. */
+/** A timestamp search may return only offsets below `end`. `mayLag` means that `end` may be stale on a new leader. */
 interface Search {
   readonly end: number
   readonly mayLag: boolean

@@ -5,8 +5,8 @@ import type { WaitingFetch } from './waiting-requests.js'
 
 /**
  * Runs `read`, which may use a replica's leader epochs, producer state and indexes, without blocking on the disk. If
- * that data is not cached, the result is a promise, and `read` runs later, perhaps several times. Fails with the errors
- * of `read` and of `whileInPlace`.
+ * that data is not cached, returns a promise and runs `read` later, perhaps several times. The promise also rejects if
+ * the replica loses leadership, is removed or goes offline meanwhile.
  */
 export function lookUpIn<T>(partition: Partition, read: () => T): T | Promise<T> {
   const { log } = partition

@@ -38,7 +38,7 @@ export interface PartitionHost {
   now(): Millis
   /** Asks the host to call `appender.write` at the end of the turn, to write the gathered batches. */
   markGathered(partition: Partition): void
-  /** Asks the host to wake the partition's waiting fetches, after the responses of this turn are sent. */
+  /** Asks the host to wake the partition's waiting fetches, after this event loop turn's responses are sent. */
   markWaking(partition: Partition): void
   /** Asks the host to write the partition's high watermark with the next checkpoint. */
   markHighWatermarkMoved(partition: Partition): void
@@ -79,7 +79,7 @@ export class Partition {
   leaderEpochStartOffset = -1
   /** Always between the log start offset and the log end offset. Only the truncation of a follower lowers it. */
   highWatermark: number
-  /** True exactly while the partition is in the list for the next checkpoint. ReplicaManager sets it. */
+  /** True while the new high watermark waits for the next checkpoint. ReplicaManager sets and clears this. */
   isHighWatermarkMoved = false
   /** True once the log or its directory has failed. It never becomes false again. */
   isOffline = false
@@ -268,7 +268,7 @@ export class Partition {
     this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Throws Kafka's ApiError unless this broker leads in `epoch`; -1 stands for any epoch. */
+  /** Throws ApiError unless this broker is the leader in the given leader epoch; -1 accepts any epoch. */
   requireLeader(epoch: number): void {
     this.requireEpoch(epoch, true)
   }
@@ -285,8 +285,8 @@ export class Partition {
   /* ---- The log of a follower ---- */
 
   /**
-   * Adopts the leader's high watermark and log start offset, but not beyond the end of this log. `fetchOffset` is the
-   * offset of the answered fetch; all records before it are already stored. Throws LogError.
+   * Adopts the leader's high watermark and log start offset, capped at this log's end offset. `fetchOffset` is the
+   * offset that this follower requested, so all records before it are already stored. Throws LogError.
    */
   followLeader(highWatermark: number, logStartOffset: number, fetchOffset = this.log.logEndOffset): void {
     const { log } = this
@@ -300,8 +300,8 @@ export class Partition {
   }
 
   /**
-   * Syncs the log, and then raises its start offset. Without the sync, a power failure could lose new snapshots of
-   * share state after the old ones are deleted.
+   * Syncs a follower's `__share_group_state` log, then raises its start offset. That deletes old state snapshots, so
+   * the newer ones must be on disk first. Otherwise a power failure could lose both.
    */
   #pruneAfterSync(offset: number): void {
     const { log } = this
@@ -332,7 +332,10 @@ export class Partition {
     this.#afterTruncation()
   }
 
-  /** Deletes all records. The log restarts at an offset, or after its remote records. Throws LogError. */
+  /**
+   * Deletes all local records and restarts the log at `start`. For a tiered log, `start` can include the leader epochs
+   * and producer state of the remote records before it. Throws LogError.
+   */
   restartAt(start: number | LocalBeginning, cause: SetAsideCause | null = null): void {
     expectFollower(this)
     if (typeof start === 'number') this.log.truncateFullyAndStartAt(start, start, cause)
@@ -341,7 +344,7 @@ export class Partition {
     this.#afterTruncation()
   }
 
-  /** Trims the future replica to the offsets of the log. If its directory fails, the move is cancelled. */
+  /** Removes records from the future replica that the log no longer has. A disk failure there only cancels the move. */
   #alignCopy(): void {
     const copy = this.future?.log
     if (copy !== undefined) ignoreLogError(() => alignCopy(copy, this.log))
@@ -367,7 +370,7 @@ export class Partition {
     this.directory = directory
     this.future = null
     this.#isEpochAssigned = false
-    // Raise the high watermark to the copy's start offset, which may be higher if the copy missed a truncation.
+    // Keep the high watermark within the new log, which can start later than the old one if it missed a truncation.
     this.#setHighWatermark(log.localStartOffset)
     const syncName = (): void => {
       // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
@@ -393,7 +396,6 @@ export class Partition {
     this.wakeLater()
   }
 
-  /** Recalculates the high watermark of a leader. */
   advanceHighWatermark(): void {
     const { leader } = this
     if (leader === null || this.isOffline) return
@@ -474,7 +476,7 @@ export class Partition {
       throw apiError('OFFSET_OUT_OF_RANGE', `The offset ${to} for partition ${this.name} is not valid`)
     }
     this.log.advanceStart(to)
-    // Advance the future replica too. The low watermark includes it, and it may need hours to catch up by itself.
+    // Raise the future replica's start offset too. DeleteRecords waits for it, and the move may take hours.
     this.#alignCopy()
     this.wakeLater()
     return to

@@ -16,7 +16,7 @@ import { readRecords } from '#protocol/records/reader.js'
 import type { Millis } from '../../runtime/ports.js'
 import { apiError } from '../replication-error.js'
 
-/** The lowest producer id of conditional batches. Real producer ids count from 0 and never get this high. */
+/** Producer ids from this value on mark a batch as conditional. Real ids count from 0 and never get this high. */
 const FIRST_PRODUCER_ID = 7_000_000_000_000_000
 const PRODUCER_IDS = 2 ** 40
 const SEQUENCE_MAX = 2 ** 30
@@ -37,11 +37,10 @@ export function encodeCondition(offset: number, lastProducerId: number) {
   return { producerId: FIRST_PRODUCER_ID + offset - baseSequence, producerEpoch: 0, baseSequence }
 }
 
-/** Checks the conditional batches of one partition. */
 export class ConditionalAppends {
   /**
-   * How long the longest-waiting rejected writer has been retrying; reset by each append. Only a writer that has waited
-   * at least as long may append next, so that a fast writer cannot starve a slow one.
+   * The longest retry time reported by any writer that was rejected since the last append. The next batch is accepted
+   * only if its writer has been retrying for at least as long, so that a fast writer cannot starve a slow one.
    */
   #precedenceMs: Millis = 0
 

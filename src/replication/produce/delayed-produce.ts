@@ -7,11 +7,11 @@ import type { Partition } from '../partition/partition.js'
 import { changeErrorCode } from './produce-response.js'
 
 /**
- * The error for a batch that was appended, if the broker stops leading before it can acknowledge the batch.
+ * Returns the error for a batch that was appended but not yet acknowledged when the broker lost leadership.
  *
- * With acks=1, Kafka sends NOT_LEADER_OR_FOLLOWER only if nothing was appended, so librdkafka resends the batch even
- * with `retries=0`. Here the batch may survive on the new leader, and resending could duplicate it. So the error is
- * REQUEST_TIMED_OUT, which tells clients that the outcome is unknown.
+ * With acks=1, the error is REQUEST_TIMED_OUT, which tells clients that the outcome is unknown. librdkafka would take
+ * NOT_LEADER_OR_FOLLOWER to mean that nothing was appended, as it does in Kafka, and resend even with `retries=0`. That
+ * would duplicate a batch that has survived on the new leader.
  */
 export function lostLeadershipCode(needsAll: boolean): ErrorCode {
   return needsAll ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.REQUEST_TIMED_OUT

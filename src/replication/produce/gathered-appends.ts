@@ -4,17 +4,15 @@ import type { Partition } from '../partition/partition.js'
 import { changeToError } from './produce-response.js'
 
 /**
- * Tracks the batches staged in this turn and their responses. The responses are encoded in advance, assuming success.
+ * Tracks the batches staged in this event loop turn. Their responses are encoded in advance, assuming success.
  * At the end of the turn each log writes its batches with one system call, and then the responses are sent. If a write
- * fails, its responses are corrected first.
- *
- *   gather t-0 [response] | gather t-1 [response] | gather t-0 [response] | write t-0, t-1 | (correct) | send
+ * fails, the error code is patched into its responses first.
  */
 export class GatheredAppends {
   readonly #onError: (partition: Partition, error: unknown) => void
   readonly #partitions: Partition[] = []
 
-  /** The responses, in parallel arrays that are reused. `target` is null for acks=0, which has no response. */
+  /** The number of responses in the parallel arrays below. With acks=0, the entry in `#targets` is null. */
   #count = 0
   readonly #owners: Partition[] = []
   readonly #ends: number[] = []
@@ -55,7 +53,6 @@ export class GatheredAppends {
     this.#channels[i] = channel
   }
 
-  /** Writes all gathered batches. */
   write(): void {
     const partitions = this.#partitions
     if (partitions.length === 0) return
@@ -69,7 +66,7 @@ export class GatheredAppends {
         failed = true
         this.#onError(partition, error)
       }
-      // The log may also have failed in an earlier write of this turn.
+      // Check the log itself too, because it may have failed in an earlier write during this event loop turn.
       failed ||= partition.log.failure !== null
     }
     partitions.length = 0

@@ -42,9 +42,9 @@ const ACKS_LEADER = 1
 const ACKS_ALL = -1
 
 /**
- * Processing time is charged to the event loop's time budget for batches of at least this size. Timing small,
- * uncompressed batches would cost too much. A request with many partitions (METERED_PARTITIONS) is always timed,
- * because each partition may need a slow segment roll.
+ * Appending a batch of at least this size is timed and charged to the event loop's time budget. For smaller,
+ * uncompressed batches, the timing itself would cost too much. A request with many partitions (METERED_PARTITIONS) is
+ * always timed, because each partition may need a slow segment roll.
  */
 const METERED_BYTES_MIN = 32 * 1024
 const METERED_PARTITIONS = 256
@@ -63,7 +63,7 @@ type Need = 'time' | 'schemas' | 'records'
 
 /** The intermediate results of a request that takes several turns, by the position of each batch in the request. */
 interface Findings {
-  /** Batches whose schema ids are valid. */
+  /** The positions of the batches whose schema ids have passed validation. */
   readonly schemas: Set<number>
   /** Validation results from worker threads. A result is valid only while the topic still has the same `policy`. */
   readonly records: Map<number, { readonly policy: AppendPolicy; readonly checked: CheckedRecords }>
@@ -115,7 +115,7 @@ export class ProduceHandler {
   #skipped: DirectoryWait | null = null
   /** The request's deadline; null until the request first waits for a log directory. */
   #timeoutAt: Millis | null = null
-  /** The results of earlier turns of the request; null during its first turn. */
+  /** The validation results collected while the request is deferred; null until it first has to wait. */
   #findings: Findings | null = null
   /** The verification of the request's transaction; null if it has no transactional batches. */
   #verification: TransactionVerification | null = null
@@ -237,7 +237,7 @@ export class ProduceHandler {
     return wait.until(this.#timeoutAt)
   }
 
-  /** Appends the batches at `positions`, skipping those whose log is not ready. First resolves a pending `#need`. */
+  /** Appends the batches at `positions`, waiting for CPU time or checks as needed. Skips logs that are not ready. */
   async #appendAll(raw: RawRequest, positions: readonly number[]): Promise<void> {
     const { work } = this.#options
     const allowInternal = isAdminClient(raw)
@@ -356,7 +356,7 @@ export class ProduceHandler {
     return this.#skipped === null && verification.begin(nowMs)
   }
 
-  /** Collects the transactional batches. If their producers differ, fails the request and returns true. */
+  /** Prepares the transaction's verification. Returns true if it fails the request for mixing several producers. */
   #rejectsTransaction(raw: RawRequest, transactionalId: string): boolean {
     const request = this.#request
     const { buffer, apiVersion } = raw
@@ -433,8 +433,8 @@ export class ProduceHandler {
   }
 
   /**
-   * Whether the client lacks permission to write to the topic. A denial is cached for the whole request. Otherwise an
-   * ACL change could admit a batch that was left out of transaction verification.
+   * Whether the client lacks permission to write to the topic. A denial stays in force for the whole request. Denied
+   * batches skip transaction verification, so they must not be appended if the ACLs change while the request waits.
    */
   #isDenied(raw: RawRequest, i: number, topic: HostedTopic | undefined, checks: ProduceChecks): boolean {
     const request = this.#request
@@ -442,7 +442,7 @@ export class ProduceHandler {
     if (this.#denied?.has(position)) return true
     let name = topic?.name
     if (name === undefined) {
-      // An unknown topic id cannot be authorized. Decode an unknown topic name only once, because it may be long.
+      // Skip unknown topic ids: ACLs need a name. Check an unknown name only at its first partition, as it may be long.
       if (raw.apiVersion >= TOPIC_IDS_FROM || i !== request.topicFirst[position]) return false
       const at = request.topicAt[position]!
       name = raw.buffer.utf8Slice(at, at + request.topicBytes[position]!)
@@ -594,7 +594,7 @@ export class ProduceHandler {
     this.#note(raw, target)
   }
 
-  /** Responds to a request that took several turns. */
+  /** Responds to a request whose appends took several event loop turns. */
   #respondDeferred(raw: RawRequest, response: Response): void {
     const results = this.#results
     for (let i = 0; i < results.count; i++) {
@@ -630,7 +630,7 @@ export class ProduceHandler {
     delayed.start()
   }
 
-  /** The minimum timeout: DIRECTORY_TIMEOUT_MS_MIN if the response waits only for queued writes, otherwise 0. */
+  /** The lower bound for the request's timeout. It is 0 unless the response waits only for queued disk writes. */
   #timeoutMsMin(): Millis {
     if (this.#request.timeoutMs >= DIRECTORY_TIMEOUT_MS_MIN) return 0
     const needsAll = this.#request.acks === ACKS_ALL

@@ -1,6 +1,5 @@
 import { ProtocolError } from '#protocol/errors.js'
 
-/** Maximum number of partitions in a request. */
 const PARTITIONS_MAX = 500_000
 
 const FLEXIBLE_FROM = 9
@@ -10,8 +9,8 @@ const TOPIC_IDS_FROM = 13
  * Reads Produce requests in place. One reader serves all requests and reuses its parallel arrays, so reading a request
  * creates no objects. A request is read completely before any batch is appended, so a malformed request has no effect.
  *
- *   topics      at, bytes                     the name, or the 16 bytes of the topic id since version 13
- *   partitions  topic, index, at, bytes       `topic` is the position in the list of topics; null records have -1 bytes
+ * Fields ending in `At` and `Bytes` give a position and a length in the request buffer; null has the length -1. A topic
+ * is a name, or a 16-byte id from version 13 on. `partitionTopic` holds each partition's index into the topic arrays.
  */
 export class ProduceRequestReader {
   acks = 0

@@ -40,9 +40,9 @@ export interface CoordinatorAccess {
 }
 
 /**
- * Verifies the transaction of a Produce request (KIP-890): its partitions must belong to it, or a batch that arrives
- * late would start a transaction that nobody ends. Producers of Produce 12 and later leave it to the leader to add the
- * partitions. See `maybeSendPartitionsToTransactionCoordinator` of Kafka's ReplicaManager.
+ * Verifies that a Produce request's partitions belong to the producer's open transaction (KIP-890). Without this check,
+ * a late batch could start a transaction that nobody ends. From Produce v12 on, the leader also adds the partitions to
+ * the transaction. See `maybeSendPartitionsToTransactionCoordinator` in Kafka's ReplicaManager.
  */
 export class TransactionVerification {
   readonly #transactionalId: string
@@ -159,7 +159,7 @@ export class TransactionVerification {
   }
 }
 
-/** Temporary errors of the coordinator that some producers do not retry. */
+/** Temporary coordinator errors that some producers would not retry. They get NOT_ENOUGH_REPLICAS instead. */
 const UNRETRIED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

@@ -3,7 +3,7 @@ import { BackOff, type BackOffPolicy } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** The type parameters of a report. `item` describes one partition, and `result` is the controller's answer. */
+/** The types of one kind of report to the controller. An `item` concerns one partition, and gets one `result`. */
 export interface ReportTypes {
   readonly item: { readonly topicId: string; readonly partition: number }
   readonly request: object
@@ -17,7 +17,7 @@ export interface ReportRules<T extends ReportTypes> {
   /** The maximum number of items in one request. */
   readonly itemsMax: number
   readonly backOff: BackOffPolicy
-  /** The result that rejects a second item for the same partition. If unset, the new item replaces the old one. */
+  /** The result for a new item if its partition already has one queued. If unset, the new item replaces the old. */
   readonly duplicateResult?: T['result']
   buildRequest(items: readonly T['item'][]): T['request']
   /** Indexes a response, and returns a function that finds the result for an item. */

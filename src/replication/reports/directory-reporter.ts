@@ -92,7 +92,8 @@ export class DirectoryReporter {
     if (outcome.type === 'refused') {
       logger.error({ code: errorName(outcome.errorCode as ErrorCode) }, 'the controller refuses AssignReplicasToDirs')
     } else if (outcome.type === 'failed') {
-      // This error is expected: the controller awaits a leader heartbeat before it replaces a missing directory.
+      // Retry without logging. If a replica's old directory is gone, the controller accepts the new one only after a
+      // heartbeat has shown that the partition's leader is alive.
       if (outcome.result === ErrorCode.LEADER_NOT_AVAILABLE) return
       const code = outcome.result === undefined ? null : errorName(outcome.result as ErrorCode)
       logger.error({ ...outcome.item, code }, 'the controller rejected the directory of a replica; retrying')

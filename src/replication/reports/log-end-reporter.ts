@@ -25,16 +25,16 @@ export interface LogEndReporterParts {
 }
 
 /**
- * The broker's side of unclean recovery: adds the log ends of leaderless partitions to its heartbeats. A change is sent
- * at once, in extra heartbeats. Regular heartbeats then repeat all log ends in rotation until the partitions have
- * leaders. So a lost heartbeat needs no retry, and the controller needs no timer.
+ * Reports the log end offsets of leaderless partitions in the broker's heartbeats, so that the controller can choose
+ * the best replica for an unclean recovery. A change is sent at once, in an extra heartbeat. Regular heartbeats repeat
+ * the reports until the partitions have leaders, so a lost heartbeat needs no retry, and the controller needs no timer.
  */
 export class LogEndReporter implements MetadataSubscriber {
   readonly name = 'log ends'
   readonly #parts: LogEndReporterParts
   /** Replicas without a leader that were not reported since their last change. */
   readonly #fresh = new Set<Partition>()
-  /** Leaderless replicas whose log end was already reported, ordered from the oldest report to the newest. */
+  /** Leaderless replicas whose log end offset was already reported, least recently reported first. */
   readonly #repeated = new Set<Partition>()
   /** Logs whose epochs are being read from the disk. */
   readonly #loading = new Set<PartitionLog>()
@@ -78,15 +78,15 @@ export class LogEndReporter implements MetadataSubscriber {
     if (this.hasNews) this.#parts.onNews()
   }
 
-  /** Schedules all log ends to be reported again, after the controller or this broker's registration has changed. */
+  /** Reports all log end offsets again with the next heartbeats. Used after a controller change or re-registration. */
   reportAgain(): void {
     for (const partition of this.#repeated) this.#fresh.add(partition)
     this.#repeated.clear()
   }
 
   /**
-   * Builds the report for the next heartbeat. A fenced broker omits its log ends, because most of its partitions get a
-   * leader anyway when it is unfenced.
+   * Builds the report for the next heartbeat. A fenced broker reports no log end offsets: most of its leaderless
+   * partitions need no recovery, because they get a leader as soon as the broker is unfenced.
    */
   take(isUnfenced: boolean): LogEnds {
     const chosen: Partition[] = []

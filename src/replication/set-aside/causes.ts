@@ -20,8 +20,8 @@ export function truncationCause(
   const leader = `leader ${partition.leaderId}`
   if (partition.isPassedOver) return loss(`${leader} lacks them after an unclean election`)
   if (Math.max(offset, logStartOffset) < partition.highWatermark) return loss(`${leader} lacks committed records`)
-  // An ISR member does not set aside a truncated tail, because the extra syncs would delay producers. Such a tail is
-  // always uncommitted: after an unclean election, a follower truncates before it joins the ISR.
+  // An ISR member simply deletes a truncated tail: keeping it would need syncs, which delay producers. The tail cannot
+  // be committed, because only an unclean election loses committed records, and that puts followers outside the ISR.
   const isInSync = partition.isr.includes(nodeId)
   const dropsAll = offset <= logStartOffset
   if (isInSync && !dropsAll) return null
@@ -30,9 +30,9 @@ export function truncationCause(
 }
 
 /**
- * Decides whether to set aside a follower's log when it ends before the leader's log starts. Returns the reason, or
- * null. Normally the records have expired or are in the object store. But after an unclean election, the leader may
- * never have had them.
+ * Returns the reason to keep (set aside) a follower's records when its log ends before the leader's log starts, or null
+ * to delete them. Normally they have expired or are in the object store. But after an unclean election, the leader may
+ * never have had them, so this may be the only copy.
  */
 export function restartCause(partition: Partition, timeMs: number): SetAsideCause | null {
   if (!partition.isPassedOver) return null
@@ -40,8 +40,9 @@ export function restartCause(partition: Partition, timeMs: number): SetAsideCaus
 }
 
 /**
- * Returns the reason to set aside a reassigned replica's log, or null to delete it. The log is also kept if the change
- * came from a metadata snapshot, because a snapshot does not show whether an unclean election happened.
+ * Returns the reason to keep (set aside) the log of a replica that was reassigned away, or null to delete it. After
+ * another replica won an unclean election (`isPassedOver`), this log may be the only copy of some records. A metadata
+ * snapshot does not show such elections, so the log is also kept if the change came from a snapshot.
  */
 export function removalCause(isPassedOver: boolean, isFromSnapshot: boolean, timeMs: number): SetAsideCause | null {
   if (isPassedOver) return { kind: 'loss', reason: 'the replica was reassigned after an unclean election', timeMs }

@@ -17,7 +17,7 @@ const CHECK_MS: Millis = 5000
 
 /** Reports a node's set-aside records in the broker log, and deletes them when they exceed their age or size limit. */
 export class SetAsideKeeper {
-  /** How many entries of the kind `loss` this process has deleted. */
+  /** How many set-aside entries this process has deleted that probably held lost records (the kind `loss`). */
   lossesGivenUp = 0
   readonly #parts: KeeperParts
   readonly #housekeeping: Housekeeping
@@ -80,7 +80,7 @@ export class SetAsideKeeper {
     })
   }
 
-  /** Runs `work`, and only logs disk errors. The directory stays online, because set-aside files are not essential. */
+  /** Runs `work`. A disk error is logged but leaves the directory online, as set-aside files are not essential. */
   async #attempt(directory: LogDirectory, work: () => Promise<void>): Promise<void> {
     try {
       await work()

@@ -4,8 +4,8 @@ export interface SetAsideLimits {
   /** How long set-aside records are kept (`log.set.aside.retention.ms`); -1 for no limit. */
   readonly retentionMs: number
   /**
-   * `log.set.aside.retention.bytes`; -1 for no limit. Null allows half the disk and deletes only `precaution` entries
-   * when that is exceeded.
+   * `log.set.aside.retention.bytes`; -1 for no limit. If it is unset (null), the limit is half the disk. Exceeding that
+   * default deletes only records that were kept as a precaution, not records that the cluster has probably lost.
    */
   readonly retentionBytes: number | null
 }
@@ -27,8 +27,9 @@ const FREE_BYTES_MIN = 5120 * MIB
 const MARGIN_BYTES = 256 * MIB
 
 /**
- * Selects the set-aside entries to delete when a directory exceeds a limit, and gives a reason for each. Entries of
- * kind `precaution` go before `loss`, oldest first. Entries of kind `stray` are never deleted.
+ * Selects the set-aside entries to delete when a directory exceeds a limit, and gives a reason for each. Expired
+ * entries go first, then records kept as a `precaution`, then records from a probable data `loss`; within each group,
+ * the oldest first. Stray logs are never deleted.
  */
 export function entriesToGiveUp(
   entries: readonly SetAsideEntry[],

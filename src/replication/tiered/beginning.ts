@@ -1,13 +1,14 @@
 /*
  * A follower does not copy records that are only in the object store. To restart its log after those records, it
- * needs the leader epochs and the producer state. Each remote segment stores both as of its end offset:
+ * needs the leader epochs and the producer state. Each remote segment stores both as of its end offset. So instead of
+ * continuing at the offset that the leader has named (the target), the follower continues at the end of that segment:
  *
  *   leader     ... only remote ...|--- local ------------
  *   segment             [=================]
  *                                 ^ target ^ the follower continues here
  *
- * After an unclean election, the end of that segment may belong to a history that the leader does not have. Then the
- * follower continues at the target, with the snapshot of an earlier segment and the remote batches after it.
+ * After an unclean election, the end of that segment may have diverged from the leader's log. Then the follower
+ * continues at the target itself. It rebuilds the producer state by replaying remote batches after an earlier snapshot.
  */
 import { hasProducerId, magic } from '#protocol/records/batch.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
@@ -39,7 +40,7 @@ interface Replica {
   readonly index: number
 }
 
-/** Loads the epochs and producer state that let a follower skip remote records. Closing the store aborts it. */
+/** Loads the leader epochs and producer state that a follower needs in order to skip the records in the store. */
 export class Beginnings {
   readonly #parts: BeginningParts
   readonly #limiter = new Limiter(CONCURRENT_MAX)
@@ -107,7 +108,7 @@ export class Beginnings {
     return { epochs: history.entries(), producers }
   }
 
-  /** Rebuilds the producer state at `lineage.logEndOffset`, an offset within the segment `last`. */
+  /** Rebuilds the producer state at an offset inside the segment `last`, by replaying batches after a snapshot. */
   async #producersWithin(last: RemoteSegment, lineage: Lineage): Promise<ProducerState> {
     const { logEndOffset } = lineage
     const replayed = [last]
@@ -154,7 +155,7 @@ export class Beginnings {
   }
 }
 
-/** Whether all records of the segment belong to `lineage`. */
+/** Whether the whole segment matches the log that `lineage` describes, judging by their leader epochs. */
 function isWithin({ endOffset, epochs }: RemoteSegment, lineage: Lineage): boolean {
   const lastEpoch = (entries: readonly EpochEntry[]) => entries.findLast(([, start]) => start <= endOffset)?.[0]
   return endOffset < lineage.logEndOffset && lastEpoch(epochs) === lastEpoch(lineage.epochs)

@@ -32,7 +32,7 @@ export function expectDispensable(
   }
 }
 
-/** Asserts that all records before `startOffset` have exceeded `retention.ms`. Skipped with a size limit. */
+/** Asserts that all records before `startOffset` have exceeded `retention.ms`, unless `retention.bytes` is set. */
 export function expectExpired(
   segments: PartitionSegments,
   lineage: Lineage,
@@ -66,7 +66,7 @@ export function expectOrphans(segments: PartitionSegments, keys: readonly string
   }
 }
 
-/** Asserts that a follower's restart offset is not past the uploaded segment or the end of the target epoch. */
+/** Asserts that a follower skips only records that are fully uploaded and that match the leader's log. */
 export function expectBeginningWithin(
   segment: RemoteSegment,
   target: RemoteTarget,

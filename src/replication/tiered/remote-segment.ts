@@ -23,7 +23,7 @@ export interface RemoteSegment {
   readonly size: number
   /** The leader epochs in the segment, ascending. The first entry starts no earlier than `startOffset`. */
   readonly epochs: readonly EpochEntry[]
-  /** True if the segment is known to have no aborted transactions. False does not guarantee that an index exists. */
+  /** True if the segment is known to have no aborted transactions. If false, it may still lack a transaction index. */
   readonly isTransactionIndexEmpty: boolean
   readonly customMetadata: Buffer | null
   readonly state: SegmentState
@@ -48,8 +48,9 @@ export interface Catalog {
   /** Finds the segment that holds `offset` with the leader epoch `epoch`, in logarithmic time. */
   segmentAt(of: TieredPartitionId, epoch: number, offset: number): RemoteSegment | undefined
   /**
-   * Lists the segments of `lineage` in offset order, from `fromOffset` or the log start offset, whichever is higher. A
-   * segment may overlap its predecessor, but always ends after it. Finding the first segment takes logarithmic time.
+   * Lists the segments that match a replica's log (`lineage`) in offset order, from `fromOffset` or the log start
+   * offset, whichever is higher. A segment may overlap its predecessor, but always ends after it. Finding the first
+   * segment takes logarithmic time.
    */
   segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment>
 }

@@ -18,9 +18,9 @@ export interface DeadLetters {
   /** Whether the cluster's `share.version` supports dead-letter topics and the group has configured one. */
   isEnabled(groupId: string): boolean
   /**
-   * Writes one record for each offset. Call it on the leader of the partition, after the state ARCHIVING is stored.
-   * Resolves with true when the records may be archived: they are written, or the failure is final and logged. Resolves
-   * with false if this broker stops or loses the leadership first, or if `owner` closes. Does not reject.
+   * Writes one dead letter for each offset in the range. Call this on the partition's leader, after the ARCHIVING state
+   * is stored. Resolves with true once the letters are written or have failed for good; the records may then be
+   * archived. Resolves with false if the broker stops or loses leadership first, or if `owner` closes. Never rejects.
    */
   write(key: ShareKey, range: DeadLetterRange, owner?: LetterOwner): Promise<boolean>
 }

@@ -27,9 +27,9 @@ export function areWellFormed(acknowledgements: readonly Acknowledgement[], mayR
 }
 
 /**
- * Starts the state transitions for well-formed acknowledgements, and returns the runs to store. If an acknowledgement
- * fails, undoes all transitions and returns the error. Renewals take effect at once. Offsets before the start offset
- * are ignored.
+ * Begins to apply validated acknowledgements, and returns the record ranges whose new state must be stored. If one
+ * acknowledgement fails, undoes all state changes and returns the error. Lock renewals take effect at once. Offsets
+ * before the start offset are ignored.
  */
 export function acknowledge(
   inFlight: InFlight,

@@ -162,7 +162,7 @@ class Acquisition {
     return this.#acquired
   }
 
-  /** Acquires records for their first delivery. Groups them into delivery batches at the boundaries of log batches. */
+  /** Acquires records for their first delivery, in ranges of about `batchSize` records. Splits between log batches. */
   #takeNew(from: number, lastOffsetMax: number): void {
     const { isRecordLimit, batchSize } = this.#demand
     const wanted = Math.min(lastOffsetMax, from + this.#left - 1)

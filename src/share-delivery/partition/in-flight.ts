@@ -31,7 +31,7 @@ export interface RecordRun {
   /** The delivery batch of the records; null if they have not been read from the log. */
   batch: DeliveryBatch | null
   state: RecordState
-  /** The state that is being written to the share coordinator, or null. The run is frozen until the write ends. */
+  /** The state being written to the share coordinator, or null. These records must not change during the write. */
   nextState: RecordState | null
   deliveryCount: number
   /** The owner of the lock while the state is ACQUIRED. */
@@ -68,7 +68,7 @@ export class InFlight {
     this.endOffset = startOffset
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
       if (lastOffset < Math.max(firstOffset, this.endOffset)) continue
-      // Treat gaps in the stored state as available records, because a record's first delivery is not persisted.
+      // Records between the stored ranges become available. They may have been delivered once, which is not stored.
       this.extendTo(firstOffset)
       this.extendTo(lastOffset + 1)
       const run = this.runs.at(-1)!
@@ -126,7 +126,7 @@ export class InFlight {
     return low
   }
 
-  /** Splits off and returns a run that starts at `firstOffset` and ends at or before `lastOffset`. */
+  /** Returns the run at `firstOffset`, first splitting off any of its records that lie outside the given range. */
   cut(firstOffset: number, lastOffset: number): RecordRun {
     let index = this.indexOf(firstOffset)
     if (this.runs[index]!.firstOffset < firstOffset) this.#split(index++, firstOffset)
@@ -192,7 +192,7 @@ function areAlike(a: RecordRun, b: RecordRun): boolean {
   return a.state === RecordState.AVAILABLE && b.state === a.state && a.deliveryCount === b.deliveryCount
 }
 
-/** Releases the lock of a run and sets its state. */
+/** Unlocks a range of records and sets their state. */
 export function unlock(run: RecordRun, state: RecordState): void {
   run.state = state
   run.nextState = null

@@ -8,7 +8,7 @@ export function expectDeliverable({ firstOffset, lastOffset }: InclusiveRange, i
   assert.fail(`acknowledged share records are not delivered again: ${firstOffset} to ${lastOffset} are not available`)
 }
 
-/** Asserts that no unfinished records lie between the start offset and the finished range that it moves past. */
+/** Asserts that a finished range begins at the start offset, so that advancing past it skips no other records. */
 export function expectNothingSkipped(startOffset: number, { firstOffset }: InclusiveRange): void {
   // Skip the check for offsets above 2^53. The stored state may contain them, but a number cannot hold them exactly.
   if (firstOffset <= startOffset || !Number.isSafeInteger(firstOffset)) return

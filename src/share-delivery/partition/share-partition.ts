@@ -24,7 +24,7 @@ import {
 import { InFlight, type RecordRun, RecordState } from './in-flight.js'
 import { archive, commit, expire, releaseAll, rollBack } from './transitions.js'
 
-/** The estimated memory of a share partition, and of each of its runs. */
+/** The estimated memory of a share partition, and of each RecordRun (adjacent records with the same state) in it. */
 export const SHARE_PARTITION_BYTES = 1000
 const RUN_BYTES = 150
 
@@ -58,9 +58,9 @@ interface Change {
 }
 
 /**
- * The delivery state of one share group on one partition that this broker leads. It is loaded from the share
- * coordinator, and each transition is stored there before it takes effect, so a later leader does not redeliver
- * acknowledged records. One write runs at a time; the next write carries all transitions that began meanwhile.
+ * The delivery state of one share group on one partition that this broker leads. The state is loaded from the share
+ * coordinator. Acknowledgements and lock expiries are stored there before they take effect, so a later leader does not
+ * redeliver acknowledged records. One write runs at a time; changes made meanwhile are batched into the next write.
  */
 export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly key: ShareKey
@@ -73,7 +73,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   readonly waiters = new Set<ShareWaiter>()
   /** Whether a fetch is reading from the disk. Other fetches must not read now, as they would get the same records. */
   isReading = false
-  /** True if the log ends with an offset gap, so that the last read found no batch despite `hasRecords`. */
+  /** True if the last read found no batch although unread offsets remain, because the log ends with an offset gap. */
   isAtGap = false
   nextWaiting: WaitingFetch | null = null
   previousWaiting: WaitingFetch | null = null
@@ -90,7 +90,10 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   #isWriting = false
   #deadLetterWrites = 0
   #isUsed = true
-  /** Whether the start offset still has to be persisted. Otherwise the next leader could start at a later offset. */
+  /**
+   * True while the initial start offset, chosen by `share.auto.offset.reset`, still has to be stored. Without it, the
+   * next leader would choose again, and with 'latest' would skip records.
+   */
   #mustStoreStart = false
   #bytes = 0
 
@@ -125,7 +128,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     this.inFlight = new InFlight(startOffset, stored.stateBatches)
     const { deliveryCountLimit } = this.#config
     for (const run of this.inFlight.runs) {
-      // The reason for archiving is not stored, so it is derived from the delivery count.
+      // The cause is not stored, so infer it: records below the delivery limit must have been rejected by a member.
       if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, run.deliveryCount < deliveryCountLimit)
     }
     this.#afterChange()
@@ -346,8 +349,9 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   }
 
   /**
-   * Sets whether the group still has members on this broker. An unused share partition closes once its writes finish.
-   * Its locks are dropped immediately, so a member that joins before the close sees the same state as after a reload.
+   * Sets whether the group still has members on this broker. If not, the share partition closes once its writes finish.
+   * Closing would lose the record locks, so they are dropped right away. A new member then gets the same records
+   * whether it joins before or after the close.
    */
   setUsed(isUsed: boolean): void {
     this.#isUsed = isUsed

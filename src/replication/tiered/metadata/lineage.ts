@@ -26,9 +26,9 @@ export function lastEpochOf(segment: RemoteSegment): number {
 }
 
 /**
- * Compares a segment's leader epochs with a replica's, starting at `fromOffset`. Returns the last offset at which they
- * match, or `fromOffset - 1` if there is none. For offsets whose epochs the replica has lost, any epoch up to its first
- * known epoch counts as a match.
+ * Returns the last offset up to which a segment and a replica have the same leader epochs, starting at `fromOffset`.
+ * Returns `fromOffset - 1` if they differ at once. The replica's epoch history may start later than the segment. Before
+ * that start, the segment counts as matching unless its epoch is higher than the replica's first epoch.
  */
 export function findSharedEnd(segment: RemoteSegment, { epochs, logEndOffset }: Lineage, fromOffset: number): number {
   const end = Math.min(segment.endOffset + 1, logEndOffset)

@@ -46,12 +46,12 @@ export class MetadataTopic implements Catalog {
   #topicId: string | null = null
   #sources: MetadataPartition[] = []
   /**
-   * The partition counts that may have been used to hash records to metadata partitions, most likely first. The
-   * original count still applies after partitions are added. A count is ruled out when a record's partition contradicts
-   * it.
+   * The candidates for N in `hash % N`, which maps a tiered partition to its metadata partition; most likely first. N
+   * is the metadata topic's original partition count, which differs from the current one if partitions were added. A
+   * candidate is dropped when a record turns up in a partition that it would not have chosen.
    */
   #counts: number[] = []
-  /** True if the actual and configured partition counts differ. Lookups then wait until the whole topic is read. */
+  /** True if the metadata topic's partition count is not as configured. Lookups then wait until all of it is read. */
   #isCountInDoubt = false
   /** The leaders to which `poll` has a request in progress. */
   readonly #polled = new Set<number>()
@@ -181,7 +181,7 @@ export class MetadataTopic implements Catalog {
       failures.push(end)
       return []
     })
-    // Fetch even if the end is reached already, to detect a log that has the same length but has diverged.
+    // Fetch at least once, even if nothing seems new. The leader's log may have the same end offset but other records.
     while (open.length > 0) {
       const positions = open.map(({ source: { partition, offset, lastEpoch } }) => ({ partition, offset, lastEpoch }))
       const results = await fetchRecords(reading, topic, positions)

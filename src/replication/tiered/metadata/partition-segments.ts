@@ -11,17 +11,17 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
   [SegmentState.DELETE_FINISHED]: [],
 }
 
-/** How many abandoned uploads are remembered. Only a recently abandoned upload can still complete late. */
+/** How many of the latest abandoned uploads are remembered, in case their objects still appear in the store. */
 const ABANDONED_IDS_MAX = 100
 
-/** The part of a finished segment that belongs to a replica's log: `fromOffset` to `endOffset`, inclusive. */
+/** The part of an uploaded segment that matches a replica's log: `fromOffset` to `endOffset`, inclusive. */
 export interface SegmentRange {
   readonly segment: RemoteSegment
   readonly fromOffset: number
   readonly endOffset: number
 }
 
-/** The remote segments of one partition. They change only when a record is replayed. */
+/** The remote segments of one partition. They change only when a `__remote_log_metadata` record is applied. */
 export class PartitionSegments {
   readonly of: TieredPartitionId
   readonly finished = new SegmentList()
@@ -30,7 +30,7 @@ export class PartitionSegments {
   /** The segments that are being copied or deleted, by id. */
   readonly unsettled = new Map<string, RemoteSegment>()
   readonly #finishedById = new Map<string, RemoteSegment>()
-  /** The highest offset that was ever copied in each epoch. */
+  /** The highest offset that was ever uploaded, for each leader epoch. */
   readonly #highestByEpoch = new Map<number, number>()
   #lowestStartOffset = Infinity
   #deletedEndOffset = -1
@@ -94,8 +94,8 @@ export class PartitionSegments {
   }
 
   /**
-   * Finds the finished segment that holds `offset` in `epoch`; -1 accepts any epoch. If several segments match, the
-   * segment that ends in the latest epoch wins, because the others may end with records lost in an unclean election.
+   * Finds the uploaded segment that holds `offset` with the given leader epoch; -1 accepts any epoch. Of several
+   * matches, the one whose last epoch is highest wins: the others may end with records lost in an unclean election.
    */
   segmentAt(epoch: number, offset: number): RemoteSegment | undefined {
     let best: RemoteSegment | undefined
@@ -110,8 +110,8 @@ export class PartitionSegments {
   }
 
   /**
-   * Yields the segment ranges that make up `lineage` from `fromOffset` on. The ranges do not overlap, and leave a gap
-   * where no segment has the records. Segments may be added or removed during the iteration.
+   * Yields the parts of remote segments that make up a replica's log, from `fromOffset` on. The ranges do not overlap,
+   * and leave a gap where no segment has the records. Segments may be added or removed during the iteration.
    */
   *rangesFrom(lineage: Lineage, fromOffset: number): Generator<SegmentRange, void, void> {
     let offset = Math.max(fromOffset, lineage.logStartOffset)
@@ -122,7 +122,7 @@ export class PartitionSegments {
     }
   }
 
-  /** Picks the segment range at `fromOffset`. Prefers a segment that fully matches `lineage`, then the longest. */
+  /** Picks the segment for `fromOffset`. Prefers one that matches the replica's log to its end, then the longest. */
   #rangeAt(lineage: Lineage, fromOffset: number): SegmentRange | null {
     let best: SegmentRange | null = null
     for (const segment of this.finished.holding(fromOffset)) {
@@ -136,8 +136,8 @@ export class PartitionSegments {
   }
 
   /**
-   * Returns the last offset of the contiguous remote range that starts at `fromOffset`. A segment counts only if it
-   * matches `lineage` all the way to the segment's end.
+   * Returns the last offset up to which remote segments cover the replica's log without a gap, starting at
+   * `fromOffset`. A segment counts only if its leader epochs match the replica's (`lineage`) up to the segment's end.
    */
   coveredEnd(lineage: Lineage, fromOffset: number, toOffset = Infinity): number {
     let end = Math.max(fromOffset, lineage.logStartOffset) - 1
@@ -150,8 +150,9 @@ export class PartitionSegments {
   }
 
   /**
-   * Returns the replica's highest uploaded offset, or -1 if there is none. Local segments up to this offset may be
-   * deleted. So, unlike in Kafka, the result never passes a local record that is missing from the store.
+   * Returns the offset up to which the replica's log is uploaded, or -1. Local segments up to this offset may be
+   * deleted. So, unlike in Kafka, the result stops before the first local record that the store lacks, even if the
+   * store has later records.
    */
   highestOffset(lineage: Lineage, localStartOffset: number): number {
     const { epochs, logEndOffset } = lineage
@@ -173,8 +174,8 @@ export class PartitionSegments {
   }
 
   /**
-   * Whether the offset belongs to a listed segment or to one that is known to be deleted. If not, the metadata topic
-   * has lost records, and an unlisted object may hold the only copy of the offset.
+   * Whether the metadata shows a current or deleted segment for this offset. If an uploaded offset has neither, the
+   * metadata topic has lost entries, and an object that it does not list may hold the record's only copy.
    */
   accountsFor(offset: number): boolean {
     if (offset < this.#lowestStartOffset) return false

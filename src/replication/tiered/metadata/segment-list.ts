@@ -4,7 +4,7 @@ import type { RemoteSegment } from '../remote-segment.js'
 /** Segments sorted by start offset; they may overlap. Adding at the end and removing at the front are cheap. */
 export class SegmentList {
   readonly #segments: (RemoteSegment | undefined)[] = []
-  /** `#reach[i]` is an upper bound for the end offsets of the segments up to index `i`. */
+  /** No segment up to index `i` ends after `#reach[i]`. This tells a backward search for an offset when to stop. */
   readonly #reach: number[] = []
   /** The index of the first segment. The slots before it are empty. */
   #first = 0

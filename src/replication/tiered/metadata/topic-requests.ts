@@ -16,7 +16,7 @@ const FETCH_BYTES = 128 * 1024
 export interface MetadataPosition {
   readonly partition: number
   readonly offset: number
-  /** The epoch of the record before `offset`; -1 at the start. */
+  /** The leader epoch of the record before `offset`; -1 if nothing has been read yet. */
   readonly lastEpoch: number
 }
 

@@ -15,11 +15,11 @@ export interface AbortedRange {
 }
 
 /**
- * Collects the aborted transactions that overlap `[from, toMax)`. If there are many, the range shrinks to `[from,
- * toMin)`. `toMax` must not exceed the last stable offset.
+ * Collects the aborted transactions for the offsets `[from, toMin)`. Unless there are too many, also collects those up
+ * to `toMax` for later reads. `toMax` must not exceed the last stable offset.
  *
  * A transaction is indexed in the segment that holds its abort marker. That segment may come much later, or be local.
- * So the search continues until it finds a marker whose last stable offset is at or after the end of the range.
+ * So the search continues until an index entry's last stable offset shows that all transactions in the range had ended.
  */
 export async function collectAborted(
   { files, pace }: ReadTools,

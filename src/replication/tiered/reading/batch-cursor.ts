@@ -52,7 +52,10 @@ export class BatchCursor {
     }
   }
 
-  /** Loads and pins `bytes` from `position` on, or the rest of the segment. The cursor must not be at the end. */
+  /**
+   * Loads at least the given number of bytes at the cursor, or the rest of the segment if that is shorter. They stay
+   * pinned in the cache until the next call. The cursor must not be at the end of the segment.
+   */
   async hold(bytes: number): Promise<void> {
     const wanted = Math.max(HEADER_BYTES_MAX, bytes + Math.min(this.#slackBytes, Math.max(bytes, this.#readBytesMin)))
     const end = Math.min(this.of.log.size, this.position + wanted)

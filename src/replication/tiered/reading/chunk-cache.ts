@@ -52,7 +52,6 @@ const LENT_SHARE = 1 / 8
 /** Once idle chunks fill this fraction of the cache, their buffers are recycled, to reduce garbage collection. */
 const IDLE_SHARE = 1 / 4
 
-/** A reader that waits for memory. */
 export interface ChunkWaiter {
   /** Tries to pin the reader's chunks. Returns false if there is still no room. */
   tryAgain(): boolean
@@ -104,8 +103,8 @@ export class ChunkCache {
   }
 
   /**
-   * Returns the chunks that cover `[start, end)`. Missing chunks are created in the state `planned`, and are not read
-   * yet. The last new chunk is extended to `bytesMin` bytes, as far as the next cached chunk allows.
+   * Returns the chunks that cover the bytes `[start, end)` of a segment. Each gap in the cache gets a new chunk, which
+   * is not read yet. A new chunk has at least `bytesMin` bytes, unless a cached chunk or the segment's end comes first.
    */
   plan(of: OpenSegment, start: number, end: number, bytesMin: number): CachedChunk[] {
     const { alignment, size } = of.log
@@ -208,7 +207,7 @@ export class ChunkCache {
     this.#bytes += chunk.cost
     this.#parts.budget.take(chunk.cost)
     this.trim(-Infinity)
-    // Take the buffer right after the eviction, to reuse the evicted buffer. The pool keeps only a few large buffers.
+    // Allocate right after the eviction, so that the pool can hand back the buffer that the eviction has just freed.
     chunk.buffer = this.#parts.pool.take(chunk.end - chunk.start)
     this.#parts.slots.add(chunk, isNeeded)
   }

@@ -14,7 +14,7 @@ export class ChunkLease {
   readonly #pinned = new Set<CachedChunk>()
   #waiter: ChunkWaiter | null = null
   #isClosed = false
-  /** A callback that rejects the pending `hold` call. */
+  /** Rejects the pending `hold` call, in which the reader waits for its chunks. Null if it is not waiting. */
   #interrupt: (() => void) | null = null
 
   constructor(cache: ChunkCache, counts: ReadCounts) {
@@ -48,8 +48,8 @@ export class ChunkLease {
   }
 
   /**
-   * Pins and reads `[start, end)`, and unpins all earlier chunks. The result is valid until the next `hold` or
-   * `release`. A request to the store reads at least `readBytesMin` bytes if the segment has that many.
+   * Loads the bytes `[start, end)` of a segment and pins them in the cache. Unpins this reader's earlier chunks. The
+   * result is valid until the next `hold` or `release`. Reads from the store are padded to `readBytesMin` if possible.
    */
   hold(of: OpenSegment, start: number, end: number, readBytesMin: number): Promise<HeldBytes> {
     const cache = this.#cache
@@ -99,7 +99,6 @@ export class ChunkLease {
     return true
   }
 
-  /** Unpins all chunks of this lease. */
   release(): void {
     this.#unpin([...this.#pinned])
   }

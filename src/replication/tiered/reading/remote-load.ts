@@ -25,18 +25,18 @@ export interface RemoteRequest {
   readonly isReadCommitted: boolean
 }
 
-/** The state of a sequential reader. Each load passes it on to the next load. */
+/** The read-ahead state of a sequential consumer. Each background read passes it on to the next one. */
 export interface ReadAheadState {
   readonly place: BatchPlace | null
   /** The number of bytes to prefetch for this reader. */
   readonly aheadBytes: number
-  /** The aborted transactions of the rest of a segment, and the leader epoch in which they were collected. */
+  /** Cached aborted transactions up to the segment's end, with the partition's leader epoch when they were read. */
   readonly aborted: (AbortedRange & { readonly leaderEpoch: number }) | null
 }
 
 export const NO_READ_AHEAD: ReadAheadState = { place: null, aheadBytes: 0, aborted: null }
 
-/** A prefix of a load's batches: its size, and the offset that follows it. */
+/** The first few batches of a background read: their total size, and the offset that follows them. */
 export interface BatchPrefix {
   readonly bytes: number
   readonly nextOffset: number
@@ -54,9 +54,9 @@ export class RemoteLoad implements BatchPrefix {
   readonly waiters = new Set<LoadWaiter>()
   /** A dormant load has not started to read. It only remembers where a reader is expected to continue. */
   state: 'dormant' | 'running' | 'done' = 'dormant'
-  /** The time of the first fetch for this load; null for a prefetch that no fetch has requested yet. */
+  /** When a fetch first asked for these records. Null if they are being prefetched and no fetch has asked yet. */
   askedAt: Millis | null = null
-  /** The read limit of the latest fetch for this load. Read-ahead may go up to this offset. */
+  /** The offset up to which the latest fetch could read, such as the high watermark. Read-ahead stops there. */
   askedBoundOffset: number
   /** The time of the load's latest event: its creation, its completion, or a fetch that asked for it. */
   wantedAt: Millis
@@ -144,7 +144,7 @@ export class RemoteLoad implements BatchPrefix {
     }
   }
 
-  /** Reads one batch of the local log, so that the reader gets past an offset gap at the end of the remote records. */
+  /** Reads one local batch, so that a consumer advances when compaction has removed the last remote records. */
   async #readLocal(offset: number): Promise<void> {
     const result = await readRecordsUnblocked(this.log, offset, 1, this.request.boundOffset)
     if (result === null) return
@@ -157,7 +157,7 @@ export class RemoteLoad implements BatchPrefix {
     this.#isTransactional = true
   }
 
-  /** Whether the finished load is still valid for a request. `log.loadHistory()` must have run. */
+  /** Whether the loaded records are still valid for this request. The log's leader epochs must already be loaded. */
   answers({ partition, boundOffset }: RemoteRequest): boolean {
     if (partition.log !== this.log) return false
     if (this.bytes === 0) return boundOffset === this.request.boundOffset

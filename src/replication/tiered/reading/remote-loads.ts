@@ -22,9 +22,9 @@ const WAITED_MS: Millis = 5
 /** The read-ahead window holds this many requests per reader thread, so that no thread runs out of work. */
 const WINDOW_FACTOR = 1.5
 
-/** A load that no fetch has asked for is dropped after this time. */
+/** A background read's result is dropped if no fetch asks for it for this long. */
 const UNWANTED_MS: Millis = 30_000
-/** The shorter expiry time for unrequested loads, used under memory pressure. */
+/** While memory is short, a result that no fetch asks for is dropped after this shorter time. */
 const UNTAKEN_MS: Millis = 1000
 /** The pause before a failed load is repeated. It is needed because clients retry at once. */
 const RETRY_MS: Millis = 250
@@ -44,7 +44,8 @@ export interface RemoteLoadsParts {
  * Manages the background reads ("loads") of all remote fetches. When a fetch consumes a load, a new load starts for
  * the following records and inherits the prefetched chunks:
  *
- *   fetch 100 -> load 100 -> taken -> load 180 runs    fetch 180 -> taken at once -> load 260 runs    ...
+ *   fetch at offset 100: waits for offsets 100-179 to load; the load from 180 starts
+ *   fetch at offset 180: gets offsets 180-259 at once; the load from 260 starts
  *
  * Read-ahead memory is divided equally among the readers. If a reader's share is too small for a load, its next load
  * starts only when a fetch asks for it. This avoids reading data that might be evicted before it is used.
@@ -73,8 +74,8 @@ export class RemoteLoads {
   }
 
   /**
-   * Returns the running or finished load for a request. If there is none and `mayStart` is true, starts a load. Returns
-   * null if no load may start, or too many are running. `log.loadHistory()` must have run.
+   * Returns the running or finished background read for a request, starting one if needed. Returns null if a new read
+   * is needed but `mayStart` is false or too many are running. The log's leader epochs must already be loaded.
    */
   ask(wanted: RemoteRequest, mayStart: boolean): RemoteLoad | null {
     const { clock, slotsMax, pendingMax, counts } = this.#parts
@@ -138,7 +139,7 @@ export class RemoteLoads {
     const starving = loads.filter(load => load.lease.isWaitingForMemory && load.waiters.size > 0)
     const { waiters } = this.#parts.chunks
     const abandoned = unasked(UNTAKEN_MS)
-    // Any waiter for memory that is not a load is a lookup, such as a search by timestamp.
+    // If more readers wait for memory than there are waiting loads, the others are lookups, such as timestamp searches.
     const hasLookups = waiters.size > loads.filter(({ lease }) => lease.isWaitingForMemory).length
     if (!isShort && !hasLookups && starving.length === 0) return
     // First drop the abandoned loads that wait for memory. Otherwise they would take the memory that is freed below.
@@ -162,12 +163,12 @@ export class RemoteLoads {
 
   #chooseWindow({ ahead, request }: RemoteLoad): ReadAheadWindow {
     const calls = Math.ceil(this.#parts.slotsMax() * WINDOW_FACTOR)
-    // Leave a quarter of the reader's share free, because reads are rounded up to whole chunks.
+    // Plan with only three quarters of this reader's memory, because reads are rounded up to whole chunks.
     const affordable = (this.#shareBytes * 3) / 4
     const wanted = Math.min(ahead.aheadBytes, calls * READ_BYTES_MAX, affordable)
     const bytes = Math.floor(wanted)
-    // Prefer a few large store requests. Each covers at least one whole load if the read-ahead window fits two loads.
-    // Round down to a power of two to match the sizes of pooled buffers.
+    // Choose the size of each request to the store. Prefer a few large requests: at least the size of one fetch, or
+    // half the window if that is less. Round down to a power of two to match the sizes of pooled buffers.
     const perCall = Math.max(READ_BYTES_MIN, (2 * bytes) / calls, Math.min(request.bytesMax, bytes / 2))
     return { bytes, readBytes: Math.min(READ_BYTES_MAX, 2 ** Math.floor(Math.log2(perCall))) }
   }
@@ -188,7 +189,7 @@ export class RemoteLoads {
     return load
   }
 
-  /** Replaces a load with a new, dormant load that keeps its chunks pinned. */
+  /** Replaces a background read with a new one that has not started. The data read so far stays pinned in the cache. */
   #replace(load: RemoteLoad, request: RemoteRequest, ahead: ReadAheadState): RemoteLoad {
     const lease = load.lease.forkFrom(null, 0)
     this.#drop(load)

@@ -1,5 +1,5 @@
 /*
- * Reads the records that are only in the store, for consumers, share groups and lookups by time:
+ * Reads the records that are only in the store, for consumers, share groups and lookups by time. An arrow means "uses":
  *
  *   RemoteLoad or TimeSearch -> SegmentSpans (which segment) -> SegmentFiles (manifest, indexes) -> IndexCache
  *                            -> BatchCursor -> ChunkLease -> ChunkCache -> Limiter -> the store
@@ -114,9 +114,9 @@ export class RemoteReader {
   }
 
   /**
-   * Returns the running or finished load for a request. Starts a new load if needed and `mayStart` is true. Returns
-   * null if there is no load, the fetch quota is exceeded, or too many reads are queued. Throws a retriable error if
-   * the load has failed. Call `log.loadHistory()` first.
+   * Returns the running or finished background read for a request, starting one if needed and `mayStart` is true.
+   * Returns null if none could be started or the fetch quota is exceeded. Throws a retriable error if the read has
+   * failed. The log's leader epochs must already be loaded.
    */
   load(request: RemoteRequest, mayStart = true): RemoteLoad | null {
     if (this.#isThrottled()) return null
@@ -127,12 +127,12 @@ export class RemoteReader {
     throw load.error
   }
 
-  /** Lends the first `bytes` of a finished load to a response. Returns null if the caller must copy them instead. */
+  /** Lets a response send remote records straight from the cache. Returns null if it must copy them instead. */
   lend({ segment, position }: RemoteLoad, bytes: number): Loan | null {
     return segment === null ? null : this.#chunks.lend(segment, position, position + bytes)
   }
 
-  /** Counts the `bytes` that a response has taken from a load, and reads ahead from `nextOffset`. */
+  /** Counts the remote bytes in a response towards metrics and the quota, then prefetches from `nextOffset`. */
   take(load: RemoteLoad, bytes: number, nextOffset: number): void {
     const { count, clock } = this.#parts
     const topic = load.request.partition.topic.name
@@ -223,7 +223,7 @@ export class RemoteReader {
   #report(partition: Partition, error: unknown): unknown {
     if (this.#closing.signal.aborted || partition.isRemoved) return apiError('NOT_LEADER_OR_FOLLOWER')
     const code = errorCodeOf(error)
-    // A local segment was deleted during the read. The next attempt finds out where its records are.
+    // A local segment was deleted during the read. Return a retriable error: its records may be in the store.
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) return apiError('REPLICA_NOT_AVAILABLE', (error as Error).message)
     const isRemoteFailure = error instanceof ApiError && code === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isOffline
     if (isExpectedError(error) && !isRemoteFailure) return error

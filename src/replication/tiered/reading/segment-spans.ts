@@ -1,6 +1,6 @@
 /*
- * After an unclean election, a remote segment may begin with records of this replica's history and go on with records
- * that were given up. Readers use only the span in which both have the same leader epochs:
+ * After an unclean election, a remote segment may match this replica's log at first, and then continue with records
+ * that the election discarded. Readers use only the part with the same leader epochs, which is called a span:
  *
  *   replica   | epoch 3          | epoch 5
  *   segment       | epoch 3              | epoch 4 |
@@ -36,7 +36,7 @@ export class SegmentSpans {
     this.#lineage = { epochs: log.epochEntries(), logStartOffset: log.logStartOffset, logEndOffset: log.logEndOffset }
   }
 
-  /** Takes a snapshot of the partition's epochs. Rejects with REPLICA_NOT_AVAILABLE until the catalog is loaded. */
+  /** Snapshots the log's leader epochs. Rejects with REPLICA_NOT_AVAILABLE while segment metadata is loading. */
   static async of(catalog: Catalog, partition: Partition): Promise<SegmentSpans> {
     const spans = await lookUpIn(partition, () => new SegmentSpans(catalog, partition))
     if (catalog.isReady(spans.#of)) return spans
@@ -48,7 +48,7 @@ export class SegmentSpans {
     return epochAt(this.#lineage.epochs, offset)
   }
 
-  /** Finds the span that contains `offset`; null if the catalog has no such segment now. */
+  /** Finds the remote segment that holds the replica's record at `offset`; null if the metadata lists none. */
   find(offset: number): Span | null {
     const span = this.#spanOf(this.#catalog.segmentAt(this.#of, this.epochOf(offset), offset), offset)
     if (span !== null) return span
@@ -88,7 +88,7 @@ function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
   return bisect(0, epochs.length, i => epochs[i]![1] <= offset)
 }
 
-/** Scans from `offset` and returns where the segment diverges from the replica's epochs, or else where it ends. */
+/** Returns the first offset from `offset` on at which the segment ends, or its leader epoch differs from `own`. */
 function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: number): number {
   const { epochs, endOffset } = segment
   for (let at = offset; at <= endOffset; ) {

@@ -37,7 +37,7 @@ export class CopyQuota {
     return waitedMs
   }
 
-  /** Reduces the debt by the quota earned since the last call. Returns the time until the debt is zero. */
+  /** Credits the time since the last call against the uploaded bytes. Returns how long the next upload must wait. */
   #pay(): Millis {
     const bytesPerMs = this.#bytesPerSecond() / 1000
     const now = this.#clock.now()

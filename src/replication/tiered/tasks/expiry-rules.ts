@@ -14,12 +14,12 @@ export interface RemoteRetention {
   readonly nowMs: number
 }
 
-/** Computes the log start offset that retention requires. It advances one remote segment of `lineage` at a time. */
+/** Computes the new log start offset: just past the replica's remote segments that exceed the retention limits. */
 export function retainedStart(segments: PartitionSegments, lineage: Lineage, retention: RemoteRetention): number {
   const { retentionMs, retentionBytes, onlyLocalBytes, highWatermark, nowMs } = retention
   const ranges = () => segments.rangesFrom(lineage, 0)
   let excess = retentionBytes < 0 ? -1 : onlyLocalBytes + segments.finishedBytes - retentionBytes
-  // `finishedBytes` also counts segments outside of `lineage`. Compute the slower, exact sum only if it matters.
+  // `finishedBytes` may be too high: it includes segments that this log does not use. Recount only if it matters.
   const first = ranges().next().value
   if (first !== undefined && excess >= certainBytesOf(first)) {
     excess = onlyLocalBytes - retentionBytes
@@ -38,8 +38,9 @@ export function retainedStart(segments: PartitionSegments, lineage: Lineage, ret
 }
 
 /**
- * Returns the size that a range contributes to `retention.bytes`. A partial segment counts as 0, because its size is
- * unknown. Kafka counts the whole segment, and so deletes too much if the segments of two leaders overlap.
+ * Returns the size that a range contributes to `retention.bytes`. A range that covers only part of a segment counts as
+ * 0, because its size is unknown. Kafka counts the whole segment, and so deletes too much if two leaders have uploaded
+ * overlapping segments.
  */
 function certainBytesOf({ segment, fromOffset, endOffset }: SegmentRange): number {
   return fromOffset === segment.startOffset && endOffset === segment.endOffset ? segment.size : 0
@@ -47,9 +48,9 @@ function certainBytesOf({ segment, fromOffset, endOffset }: SegmentRange): numbe
 
 export interface Leadership {
   readonly leaderEpoch: number
-  /** Whether all replicas are in the ISR. If not, an unclean election could make a diverged log current again. */
+  /** Whether all replicas are in the ISR. If not, one with a diverged log may yet be elected and need its segments. */
   readonly areAllInSync: boolean
-  /** The ids of this leader's uploads that failed before it tried to write COPY_FINISHED. */
+  /** The segment ids of this leader's failed uploads for which no COPY_FINISHED record can have been written. */
   readonly failedIds: ReadonlySet<string>
   /** An unused segment above the log start offset is deleted only if its state last changed before this time. */
   readonly settledBeforeMs: number
@@ -76,14 +77,14 @@ export function uselessSegments(segments: PartitionSegments, lineage: Lineage, l
     const isGivenUp = state === SegmentState.DELETE_STARTED || failedIds.has(id)
     if (isGivenUp || segments.coveredEnd(lineage, startOffset, endOffset) >= endOffset) useless.push(segment)
   }
-  // Keep segments with a later epoch. They come from a newer leader, whose log may differ from this log.
+  // Keep segments with a later leader epoch. They come from a newer leader, whose log may still need them.
   return useless.filter(segment => lastEpochOf(segment) <= leaderEpoch)
 }
 
 /**
- * Selects the finished segments that `lineage` does not use: duplicates of other segments, and segments whose records
- * were lost in an unclean election. Lost records are kept for `retention.ms`, because this may be their only copy. The
- * cost is linear in the number of segments.
+ * Selects the uploaded segments that the leader's log does not use: duplicates of other segments, and segments whose
+ * records were lost in an unclean election. The latter are kept for `retention.ms`, because they may be the only copy
+ * of those records. The cost is linear in the number of segments.
  */
 export function unusedSegments(segments: PartitionSegments, lineage: Lineage, leader: Leadership): RemoteSegment[] {
   if (!leader.areAllInSync) return []
@@ -91,7 +92,7 @@ export function unusedSegments(segments: PartitionSegments, lineage: Lineage, le
   for (const { segment } of segments.rangesFrom(lineage, 0)) used.add(segment)
   const isSettled = (segment: RemoteSegment): boolean =>
     segment.eventMs < leader.settledBeforeMs && lastEpochOf(segment) < leader.leaderEpoch
-  // Delete nothing if the replica has lost its oldest epochs: it cannot tell which old segments are its own.
+  // Delete nothing if the replica has lost its oldest leader epochs, which identify the segments that match its log.
   const knownFrom = lineage.epochs[0]?.[1] ?? Infinity
   if (knownFrom > lineage.logStartOffset) return []
   const mayGo = (segment: RemoteSegment): boolean =>

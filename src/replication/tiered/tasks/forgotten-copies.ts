@@ -20,7 +20,8 @@ export async function findForgottenCopy(
       const name = isManifest(key) ? parseKey(key) : null
       if (name === null || name.startOffset >= to || segments.isAbandoned(name.id)) continue
       const listed = segments.byId(name.id)
-      // Assume that an unlisted segment reaches into the range, because its key has no end offset.
+      // The metadata does not know this segment, and its key shows only where it starts. Assume that it has the
+      // records.
       if (listed === undefined) return key
       const isOpen = listed.state === SegmentState.COPY_STARTED
       if (isOpen && listed.endOffset >= from && !segments.hasExpired(listed.endOffset)) return key

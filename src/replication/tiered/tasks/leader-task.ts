@@ -17,7 +17,10 @@ import { findForgottenCopy } from './forgotten-copies.js'
 import { idOf, lineageOf, noteRemoteOffset, restoreLostEpochs } from './replica-view.js'
 import type { TieringContext } from './task-context.js'
 
-/** While uploads and deletions both fail, upload only once in this many runs. Each try adds a metadata record. */
+/**
+ * While both uploads and deletions fail, an upload is tried only once in this many runs. Each failed upload leaves an
+ * entry in the segment metadata, and those entries pile up until deletions work again.
+ */
 const RUNS_PER_ATTEMPT = 10
 /** A warning is logged when a segment has waited this long to be uploaded. */
 const LATE_MS: Millis = 600_000
@@ -44,7 +47,7 @@ export class LeaderTask {
   #deleting: readonly RemoteSegment[] = []
   #copyFailure: string | null = null
   #deleteFailure: string | null = null
-  /** The reason why unreadable remote records are being kept until an operator intervenes, or null. */
+  /** The warning for the operator if the store has segments that the metadata topic has lost; otherwise null. */
   #holdReason: string | null = null
 
   constructor(context: TieringContext, partition: Partition) {
@@ -147,7 +150,7 @@ export class LeaderTask {
     await this.#withLog(() => this.#reportOtherHistory())
   }
 
-  /** Warns if the store holds records lost in an unclean election. Checks the segments at this epoch's start. */
+  /** Warns if the remote segments around this leader's first offset hold records lost in an unclean election. */
   #reportOtherHistory(): void {
     const lineage = lineageOf(this.#log)
     const finished = this.#segments?.finished
@@ -304,9 +307,9 @@ export class LeaderTask {
   }
 
   /**
-   * Advances the log start offset past records that are neither local nor in a listed segment. Usually an earlier
-   * leader has deleted those records, but the metadata topic may instead have lost their segments. So the store is
-   * searched first, because advancing the start offset deletes all segments below it.
+   * Advances the log start offset past records that are neither local nor in a known remote segment. Usually an earlier
+   * leader has deleted them. But if the metadata topic has lost entries, the records may still be in the store, and
+   * advancing would get them deleted. So the store is searched first. If it may have them, this only logs a warning.
    */
   async #skipMissingRecords(): Promise<void> {
     const { store, logger, warnings } = this.#context
@@ -323,7 +326,7 @@ export class LeaderTask {
       return
     }
     this.#holdReason = null
-    // Check the start again, because the metadata may have changed while the store was searched.
+    // Recheck the first readable offset, because the metadata may have gained earlier segments during the search.
     if (to <= from || (await this.#withLog(() => this.#listedStart())) < to) return
     if (!segments.accountsFor(from)) {
       logger.warn({ partition: name, from, to }, 'the log start offset moves over records that neither tier has')
@@ -344,7 +347,8 @@ export class LeaderTask {
     if (segments === undefined) return []
     if (!this.#log.isTiered) return this.#untiered(segments)
     const lineage = lineageOf(this.#log)
-    // Keep unused segments for the first `safeAgeMs` as leader: another unclean election may restore the previous log.
+    // A new leader waits `safeAgeMs` before it deletes segments that its log does not use. Another unclean election may
+    // bring back the previous leader, whose log still needs them.
     const isSettled = clock.now() - this.#startedAt >= safeAgeMs
     const settledBeforeMs = isSettled ? clock.wallTime() - safeAgeMs : -Infinity
     const areAllInSync = this.#partition.isr.length === this.#partition.replicas.length

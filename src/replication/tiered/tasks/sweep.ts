@@ -27,7 +27,7 @@ export interface SweepParts {
 /** The schedule for cleaning up the objects of a deleted partition. */
 interface DeletionSchedule {
   readonly foundAt: Millis
-  /** When to list the folder again. An aborted upload may complete late, so the check repeats with growing pauses. */
+  /** When to look for leftover objects again. The check repeats, because an aborted upload may still complete. */
   dueAt: Millis
 }
 
