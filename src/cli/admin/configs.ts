@@ -69,8 +69,9 @@ async function change(
   })
   const rows = changes.map(({ name, value }) => {
     const entry = entries.get(name)
-    // Brokers list all options of a topic or a group, so an option that is not listed does not exist.
-    if (entry === undefined && (options.topic ?? options.group)) throw missing('option', name, entries.keys())
+    // Brokers have checked the names to set, which include unlisted internal options. They accept any name to unset.
+    const isUnknown = entry === undefined && value === null
+    if (isUnknown && (options.topic ?? options.group)) throw missing('option', name, entries.keys())
     const isSecret = entry?.sensitive ?? SECRET_NAME.test(name)
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })

@@ -83,3 +83,13 @@ test('times and sizes may have units, and the question about a shorter retention
   assert.deepEqual(await valuesOf('--user units'), ['1048576'])
   await fails('topics create doubtful -c retention.bytes=1GB', 2, /retention.bytes=1GB: .* write 1GiB/)
 })
+
+test('an option that brokers do not list can be set, but a misspelt one cannot be set or unset', async () => {
+  await ok('topics create checked')
+  await ok('configs set --topic checked confluent.value.schema.validation=true')
+  await assert.rejects(kafka.produce('checked', 'text'), /INVALID_RECORD/)
+  for (const resource of ['--topic checked', '--group g']) {
+    await fails(`configs set ${resource} retention.sm=1`, 1, /retention.sm/)
+    await fails(`configs unset ${resource} retention.sm`, 1, /retention.sm/)
+  }
+})
