@@ -194,3 +194,8 @@ function describeLegacy(buffer: Uint8Array, position: number, inflatedBytesMax: 
     recordsCount: null,
   }
 }
+
+/** Copies a key or a value, so that it no longer references the buffer of its batch. */
+export function copyBytes(bytes: Uint8Array | null): Buffer | null {
+  return bytes === null ? null : Buffer.from(bytes)
+}

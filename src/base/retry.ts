@@ -1,4 +1,6 @@
 /** The retry loop shared by all clients. Each client configures it with a RetryPolicy. */
+
+import { deferred } from '#storage/control-flow.js'
 import { now, pause } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
@@ -96,10 +98,7 @@ export class Retry {
     const pauseMs = this.#backOff.next()
     if (signal?.aborted) return
     if (clock === null) return await pause(pauseMs, signal)
-    let wake = (): void => {}
-    const aborted = new Promise<void>(resolve => {
-      wake = resolve
-    })
+    const { promise: aborted, resolve: wake } = deferred<unknown>()
     signal?.addEventListener('abort', wake)
     await pauseUntil(clock, clock.now() + pauseMs, signal && aborted)
     signal?.removeEventListener('abort', wake)

@@ -49,10 +49,3 @@ export type Steps<Result = void> = Generator<void, Result>
 export function isPause(round: number): boolean {
   return (round & 255) === 0
 }
-
-export function finished<Result>(steps: Steps<Result>): Result {
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
-}

@@ -2,6 +2,7 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
+import { deferred } from '#storage/control-flow.js'
 import { type LogDirectory, lockName } from '#storage/directory/log-directory.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TopicMaker } from '../controller/internal-topics.js'
@@ -108,16 +109,10 @@ export class BrokerRole {
   readonly #topicMaker: TopicMaker
   readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
-  #onUnfenced: () => void = () => {}
   /** Resolves when the published metadata shows this broker unfenced, so that clients see it in Metadata responses. */
-  readonly #isSeenUnfenced = new Promise<void>(resolve => {
-    this.#onUnfenced = resolve
-  })
-  #onClusterKnown: () => void = () => {}
+  readonly #seenUnfenced = deferred()
   /** Resolves when the cluster has a metadata.version. The controller refuses a registration before that. */
-  readonly #isClusterKnown = new Promise<void>(resolve => {
-    this.#onClusterKnown = resolve
-  })
+  readonly #clusterKnown = deferred()
 
   constructor(parts: BrokerRoleParts) {
     this.#parts = parts
@@ -233,7 +228,7 @@ export class BrokerRole {
   async start(): Promise<void> {
     this.lifecycle.start()
     await this.lifecycle.setReady()
-    await this.#isSeenUnfenced
+    await this.#seenUnfenced.promise
     this.replicas.startHousekeeping()
     this.#tiering.start()
   }
@@ -292,7 +287,7 @@ export class BrokerRole {
   }
 
   #onRegistration({ brokers }: MetadataDelta, image: MetadataImage): void {
-    if (image.features.hasMetadataVersion) this.#onClusterKnown()
+    if (image.features.hasMetadataVersion) this.#clusterKnown.resolve()
     const { incarnationId, config } = this.#parts
     const { nodeId } = config.node
     for (const { before, after } of brokers.values()) {
@@ -307,7 +302,7 @@ export class BrokerRole {
     if (own.incarnationId !== incarnationId) this.lifecycle.seenOther(own.epoch)
     if (own.epoch !== this.lifecycle.epoch) return
     if (own.fenced) this.lifecycle.seenFenced()
-    else this.#onUnfenced()
+    else this.#seenUnfenced.resolve()
   }
 
   #makeShareDelivery(): ShareDelivery {
@@ -425,7 +420,7 @@ export class BrokerRole {
       logEnds: this.#logEnds,
       controller: {
         register: async () => {
-          await this.#isClusterKnown
+          await this.#clusterKnown.promise
           return lifecycleChannel.call(BrokerRegistration, registration(), clock.now() + answerMsMax)
         },
         heartbeat: request => lifecycleChannel.call(BrokerHeartbeat, request, clock.now() + answerMsMax),

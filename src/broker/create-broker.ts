@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import { deferred } from '#storage/control-flow.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { Millis } from '../runtime/ports.js'
 import { type BoundListener, NodeIdentity } from './network/identity.js'
@@ -57,17 +58,11 @@ export interface BrokerHooks {
 /** Creates a node without starting it. */
 export function createBroker(configured: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
   const config = withinMemory(configured, ports)
-  let fail: (error: Error) => void = () => {}
-  const failed = new Promise<Error>(resolve => {
-    fail = resolve
-  })
+  const { promise: failed, resolve: fail } = deferred<Error>()
   const identity = new NodeIdentity(config, ports.hostname)
   let running: Node | null = null
   let stopping: Promise<void> | null = null
-  let endStart: (error: Error) => void = () => {}
-  const ended = new Promise<Error>(resolve => {
-    endStart = resolve
-  })
+  const { promise: ended, resolve: endStart } = deferred<Error>()
   let clusterId = ''
   let phase: 'starting' | 'running' | 'stopping' = 'starting'
   const logger = new NodeLogger(ports.logger, () => phase === 'running')

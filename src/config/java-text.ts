@@ -3,7 +3,10 @@
  * the necessary rules.
  */
 
-/** String.trim of Java: removes characters up to U+0020 from both ends. */
+/**
+ * String.trim of Java: removes characters up to U+0020 from both ends. JavaScript's `trim` also removes no-break
+ * spaces, which could make two user names equal.
+ */
 export function trimText(text: string): string {
   let start = 0
   let end = text.length

@@ -1,4 +1,5 @@
 import type { ConfigMap } from './layers.js'
+import { commaSeparated } from './values.js'
 
 type Options = Readonly<Record<string, string>>
 
@@ -29,9 +30,9 @@ export interface NodeOptions {
  */
 export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptions {
   const effective = (name: string): string => given.get(name) ?? profile[name] ?? ''
-  const roles = listOf(effective('process.roles'))
+  const roles = commaSeparated(effective('process.roles'))
   const nodeId = given.get('node.id') ?? given.get('broker.id') ?? effective('node.id')
-  const controllerNames = listOf(effective('controller.listener.names').toUpperCase())
+  const controllerNames = commaSeparated(effective('controller.listener.names').toUpperCase())
   const isController = ({ name }: Endpoint): boolean => controllerNames.includes(name.toUpperCase())
 
   const endpoints = endpointsOf(given.get('listeners') ?? defaultListeners(given, profile, roles, nodeId))
@@ -65,8 +66,8 @@ export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptio
 
 /** Returns the profile's listeners that these roles need. The controller gets its port from the list of voters. */
 function defaultListeners(given: ConfigMap, profile: Options, roles: readonly string[], nodeId: string): string {
-  const [controllerName = ''] = listOf(given.get('controller.listener.names') ?? '')
-  const voters = listOf(given.get('controller.quorum.voters') ?? '')
+  const [controllerName = ''] = commaSeparated(given.get('controller.listener.names'))
+  const voters = commaSeparated(given.get('controller.quorum.voters'))
   const voterPort = voters.find(voter => voter.startsWith(`${nodeId}@`))?.replace(/^.*:/, '')
   return (endpointsOf(profile.listeners!) ?? [])
     .flatMap(endpoint => {
@@ -82,14 +83,14 @@ function defaultListeners(given: ConfigMap, profile: Options, roles: readonly st
 
 /** Parses `listeners`. Returns null if an entry cannot be read. */
 function endpointsOf(listeners: string): Endpoint[] | null {
-  const matches = listOf(listeners).map(entry => ENDPOINT.exec(entry))
+  const matches = commaSeparated(listeners).map(entry => ENDPOINT.exec(entry))
   if (matches.includes(null)) return null
   return matches.map(match => ({ name: match![1]!, host: match![2]!, port: match![3]! }))
 }
 
 /** The value of `listener.security.protocol.map` for these listeners. Those with custom names use PLAINTEXT. */
 function protocolMapOf(endpoints: readonly Endpoint[]): string {
-  const known = listOf(PROTOCOL_MAP).map(entry => entry.replace(/:.*/, ''))
+  const known = commaSeparated(PROTOCOL_MAP).map(entry => entry.replace(/:.*/, ''))
   const names = endpoints.map(({ name }) => name.toUpperCase()).filter(name => !known.includes(name))
   return [...new Set(names)].map(name => `${name}:PLAINTEXT,`).join('') + PROTOCOL_MAP
 }
@@ -105,11 +106,4 @@ function addressOf({ host, port }: Endpoint): string {
 
 function endpointText(endpoint: Endpoint): string {
   return `${endpoint.name}://${addressOf(endpoint)}`
-}
-
-function listOf(text: string): readonly string[] {
-  return text
-    .split(',')
-    .map(entry => entry.trim())
-    .filter(entry => entry !== '')
 }

@@ -234,3 +234,11 @@ export const CONFIG_TYPE_IDS: Readonly<Record<OptionType, number>> = {
   CLASS: 8,
   PASSWORD: 9,
 }
+
+/** Splits a list at its commas, trims the entries, and drops empty entries. */
+export function commaSeparated(text = ''): readonly string[] {
+  return text
+    .split(',')
+    .map(entry => entry.trim())
+    .filter(entry => entry !== '')
+}

@@ -7,17 +7,17 @@ import type { Millis } from '../runtime/ports.js'
 
 type NewTopic = CreateTopicsRequest['topics'][number]
 
-export const GROUP_TOPIC = '__consumer_offsets'
+export const OFFSETS_TOPIC = '__consumer_offsets'
 export const TRANSACTION_TOPIC = '__transaction_state'
 export const SHARE_TOPIC = '__share_group_state'
 
 /** Topics that brokers create for themselves. Clients cannot write to them. */
-export const INTERNAL_TOPICS: readonly string[] = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
+export const INTERNAL_TOPICS: readonly string[] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 
 /** Builds the CreateTopics entry for an internal topic from the requesting broker's configuration. */
 export function internalTopic(name: string, config: BrokerConfig): NewTopic {
   switch (name) {
-    case GROUP_TOPIC:
+    case OFFSETS_TOPIC:
       return {
         name,
         numPartitions: config.get('offsets.topic.num.partitions'),

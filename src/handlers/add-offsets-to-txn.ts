@@ -1,5 +1,5 @@
 import { AddOffsetsToTxn } from '#protocol/messages/add-offsets-to-txn.js'
-import { GROUP_TOPIC } from '../controller/internal-topics.js'
+import { OFFSETS_TOPIC } from '../controller/internal-topics.js'
 import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
@@ -23,7 +23,7 @@ export const addOffsetsToTxn = handler(
     permissions.require('WRITE', 'TRANSACTIONAL_ID', request.transactionalId)
     permissions.require('READ', 'GROUP', request.groupId)
     const { transactionalId, producerId, producerEpoch, groupId } = request
-    const topics = [{ name: GROUP_TOPIC, partitions: [groups.partitionOf(groupId)] }]
+    const topics = [{ name: OFFSETS_TOPIC, partitions: [groups.partitionOf(groupId)] }]
     const added = { transactionalId, producerId, producerEpoch, topics, transactionVersion: 0 }
     return { errorCode: fencedErrorFor(await transactions.addPartitions(added), apiVersion >= 2) }
   },

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { entryOf } from '../base/lists.js'
 import { handler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
 import { outcomeOf, type ShareGroupServices, standardError } from './support/share-requests.js'
@@ -44,8 +45,7 @@ export const alterShareGroupOffsets = handler(
       ...denied.filter(topic => topic.partitions.length > 0),
       ...allowed,
     ]) {
-      const response = responses.get(topicName) ?? { topicName, topicId, partitions: [] }
-      responses.set(topicName, response)
+      const response = entryOf(responses, topicName, () => ({ topicName, topicId, partitions: [] }))
       const refusal = isAllowed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED
       for (const { partitionIndex } of partitions) {
         response.partitions.push({

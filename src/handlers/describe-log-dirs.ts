@@ -112,8 +112,7 @@ function add(
   tellsTier: boolean,
 ): void {
   if (!isWanted(log.topic, log.partition)) return
-  const partitions = topics.get(log.topic) ?? []
-  topics.set(log.topic, partitions)
+  const partitions = entryOf(topics, log.topic, () => [])
   const replica = replicas.topics.byName(log.topic)?.hosted[log.partition]
   const status = tellsTier && replica !== undefined ? replicas.tier?.statusOf(replica) : null
   partitions.push({

@@ -4,6 +4,7 @@ import {
   type DescribeShareGroupOffsetsRequest,
 } from '#protocol/messages/describe-share-group-offsets.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { batches } from '../base/lists.js'
 import { codeOf } from '../coordinator/coordinator-error.js'
 import { withTopicNames } from '../coordinator/group/heartbeats.js'
 import { NO_SHARE_OFFSET } from '../coordinator/group/share/share-groups.js'
@@ -30,8 +31,7 @@ export const describeShareGroupOffsets = handler(
   async (services: ShareGroupServices, request, _context, permissions) => {
     const repeated = new RepeatedItems()
     const groups = []
-    for (let index = 0; index < request.groups.length; index += GROUPS_AT_ONCE) {
-      const asked = request.groups.slice(index, index + GROUPS_AT_ONCE)
+    for (const asked of batches(request.groups, GROUPS_AT_ONCE)) {
       for (const group of await Promise.all(asked.map(each => describeGroup(services, each, permissions)))) {
         repeated.addIfRepeated(group.groupId, group)
         groups.push(group)

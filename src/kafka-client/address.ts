@@ -1,9 +1,5 @@
 import { isIPv6 } from 'node:net'
-
-export interface Address {
-  readonly host: string
-  readonly port: number
-}
+import type { Address } from '../runtime/host-addresses.js'
 
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 export const PORT_MAX = 65_535
@@ -20,8 +16,4 @@ export function parseAddress(text: string): Address | null {
 
 export function isLocal({ host }: { readonly host: string | null }): boolean {
   return host !== null && LOOPBACK.test(host)
-}
-
-export function addressText({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

@@ -3,11 +3,10 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
 import { createDialer, type DialSecurity } from '../peers/dialer.js'
 import { Peer, PeerError } from '../peers/peer.js'
+import { type Address, addressText } from '../runtime/host-addresses.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
 import type { Network, Timer } from '../runtime/ports.js'
-import type { Address } from './address.js'
-import { addressText } from './address.js'
 import { checked, Failure, Status } from './failure.js'
 
 /**

@@ -16,6 +16,7 @@ import {
 import { Reader } from '#protocol/reader.js'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
+import { asBuffer } from '#protocol/records/compression/compression.js'
 import { buildControlBatch, type ControlRecord, controlTypeOf } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { ColdRead } from '#storage/directory-io.js'
@@ -307,10 +308,6 @@ export function decodeControlRecords(
     if (type !== 'UNKNOWN' && value !== null) records.push({ type, value: asBuffer(value), offset })
   }
   return records
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 interface BatchAt {

@@ -1,6 +1,7 @@
 /** Voters of the quorum, their endpoints, and the changes of the voter set in the log. All values are immutable. */
 import type { KRaftVersionRecord, VotersRecord } from '#protocol/internal/raft-records.js'
 import { type InputOf, type ValueOf, ZERO_UUID } from '#protocol/schema.js'
+import type { Address } from '../runtime/host-addresses.js'
 
 /** The supported levels of kraft.version. */
 export const kraftVersions = { min: 0, max: 1 } as const
@@ -29,11 +30,6 @@ export interface Voter {
 
 /** The voters of the quorum, sorted by id and without duplicates. */
 export type VoterSet = readonly Voter[]
-
-export interface Address {
-  readonly host: string
-  readonly port: number
-}
 
 export function replicaKey(id: number, directoryId: string = ZERO_UUID): ReplicaKey {
   return { id, directoryId }
@@ -86,10 +82,6 @@ export function addressOn(endpoints: readonly RaftEndpoint[], listenerName: stri
 /** Whether two addresses are equal. False if either is null. */
 export function sameAddress(a: Address | null, b: Address | null): boolean {
   return a !== null && b !== null && a.host === b.host && a.port === b.port
-}
-
-export function describeAddress({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
 /** Returns the voter set with `voter` added; null if its id is already in the set. */

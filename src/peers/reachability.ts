@@ -1,4 +1,4 @@
-import { type Address, describeAddress } from '../metadata/voters.js'
+import { type Address, addressText } from '../runtime/host-addresses.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 
 /** How long an outage must last to be logged. Brief ones are normal during a restart or an election. */
@@ -43,7 +43,7 @@ export class Reachability {
   /** Records that a connection or request that began at `beganAt` has failed or timed out. */
   failed(peer: Address, cause: string, beganAt: Millis): void {
     const now = this.#clock.now()
-    const address = describeAddress(peer)
+    const address = addressText(peer)
     const outage = this.#outages.get(address) ?? this.#add(address)
     if (outage.since === null) this.#openCount++
     if (outage.since === null || beganAt - outage.failedAt > PAUSE_MS_MAX) outage.since = beganAt
@@ -58,7 +58,7 @@ export class Reachability {
   /** Records a valid response, which ends the peer's outage. This must be cheap, because every fetch calls it. */
   responded(peer: Address): void {
     if (this.#openCount === 0) return
-    const address = describeAddress(peer)
+    const address = addressText(peer)
     const outage = this.#outages.get(address)
     if (outage === undefined || outage.since === null) return
     const seconds = secondsOf(this.#clock.now() - outage.since)

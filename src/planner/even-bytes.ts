@@ -7,8 +7,7 @@ import { sortedBy, sum } from '../base/lists.js'
 import type { Steps } from '../base/slices.js'
 import { allCandidates, type CopyCost, placeFor } from './candidates.js'
 import { marginalCost } from './even-counts.js'
-import type { Placement, PlannedNode } from './placement.js'
-import { hasSeveralDirectories } from './placement.js'
+import { hasSeveralDirectories, type Placement, type PlannedNode } from './placement.js'
 import {
   byOriginalDirectory,
   byRole,

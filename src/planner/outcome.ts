@@ -1,6 +1,8 @@
 /** Computes the layout and the loads that result from a plan. */
+
+import { runToEnd } from '#storage/control-flow.js'
 import { entryOf, sortedBy } from '../base/lists.js'
-import { finished, isPause, type Steps } from '../base/slices.js'
+import { isPause, type Steps } from '../base/slices.js'
 import type { Move } from './goal.js'
 import type { Layout, NodeLayout, PartitionLayout } from './layout.js'
 
@@ -51,7 +53,7 @@ export function copiedBytes({ from, to, directories, bytes }: Move): number {
 
 /** The layout when the moves have ended and the preferred leaders were elected. */
 export function applied(layout: Layout, moves: readonly Move[]): Layout {
-  return finished(applying(layout, moves))
+  return runToEnd(applying(layout, moves))
 }
 
 export function* applying(layout: Layout, moves: readonly Move[]): Steps<Layout> {

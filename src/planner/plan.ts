@@ -1,6 +1,8 @@
 /** The planner: a pure function from a layout and a goal to moves. docs/internals/planner.md has its rules. */
+
+import { runToEnd } from '#storage/control-flow.js'
 import { sum } from '../base/lists.js'
-import { finished, isPause, type Steps } from '../base/slices.js'
+import { isPause, type Steps } from '../base/slices.js'
 import { evenBytes } from './even-bytes.js'
 import { evenDirectories } from './even-directories.js'
 import { evenLeaders, swapLeaders } from './even-leaders.js'
@@ -8,8 +10,7 @@ import { evenReplicas } from './even-replicas.js'
 import type { Goal, Move, MoveBlocker, Plan } from './goal.js'
 import { buildPlacement } from './initial-placement.js'
 import { expectSafeMove } from './invariants.js'
-import type { Layout, PartitionLayout } from './layout.js'
-import { endsBelowMinIsr } from './layout.js'
+import { endsBelowMinIsr, type Layout, type PartitionLayout } from './layout.js'
 import { applying } from './outcome.js'
 import { directoryOf, type Placement, type PlannedPartition } from './placement.js'
 import { makeRequiredMoves, relieve, repairRacks } from './required-moves.js'
@@ -18,7 +19,7 @@ import { makeRequiredMoves, relieve, repairRacks } from './required-moves.js'
 const PASSES_MAX = 20
 
 export function plan(layout: Layout, goal: Goal): Plan {
-  return finished(planning(layout, goal))
+  return runToEnd(planning(layout, goal))
 }
 
 /** Computes a plan in steps. It repeats passes until nothing changes, so that a second plan would be empty. */

@@ -1,8 +1,7 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
 import { entryOf } from '../base/lists.js'
 import { type BlockReason, type Move, PARALLEL_MAX } from './goal.js'
-import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from './layout.js'
-import { endsBelowMinIsr } from './layout.js'
+import { type DirectoryLayout, endsBelowMinIsr, type Layout, type NodeLayout, type PartitionLayout } from './layout.js'
 
 export interface Schedule {
   readonly start: readonly Move[]

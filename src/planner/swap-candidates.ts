@@ -1,5 +1,4 @@
-import type { PlannedNode, PlannedPartition } from './placement.js'
-import { hasSeveralDirectories } from './placement.js'
+import { hasSeveralDirectories, type PlannedNode, type PlannedPartition } from './placement.js'
 
 /** The replicas that a heavy and a light node could exchange. Both lists are sorted by size. */
 export interface SwapCandidates {

@@ -11,6 +11,7 @@
  */
 import { type ConfigOperation, OPERATIONS } from '../config/alter.js'
 import type { ConfigMap } from '../config/layers.js'
+import { commaSeparated } from '../config/values.js'
 import type { Move } from './goal.js'
 
 export type Owner = 'command' | 'auto'
@@ -127,8 +128,7 @@ export function throttledPartitions(owner: Owner, topic: ConfigMap): Set<number>
 }
 
 function entriesOf(topic: ConfigMap, name: string): Set<string> {
-  const entries = topic.get(name)?.split(',') ?? []
-  return new Set(entries.map(entry => entry.trim()).filter(entry => entry !== ''))
+  return new Set(commaSeparated(topic.get(name)))
 }
 
 function markerFor(owner: Owner, entry: string): string {

@@ -111,3 +111,13 @@ export class HostAddresses {
 function isUnknown(error: unknown): boolean {
   return (error as { readonly code?: unknown }).code === 'ENOTFOUND'
 }
+
+export interface Address {
+  readonly host: string
+  readonly port: number
+}
+
+/** Formats an address as host:port, with an IPv6 host in square brackets. */
+export function addressText({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}

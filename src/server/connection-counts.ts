@@ -1,4 +1,5 @@
 import type { ListenerKind } from '#protocol/schema.js'
+import { addCount } from '../base/lists.js'
 
 /** Limits on the number of connections. */
 export interface ConnectionCountLimits {
@@ -60,8 +61,8 @@ export class ConnectionCounts {
 
   #change({ kind, listener, address }: CountedConnection, by: number): void {
     this.#ofKind[kind] += by
-    change(this.#ofListener, listener, by)
-    change(this.#ofAddress[kind], address, by)
+    addCount(this.#ofListener, listener, by)
+    addCount(this.#ofAddress[kind], address, by)
   }
 }
 
@@ -69,10 +70,4 @@ export class ConnectionCounts {
 export function addressLimit(limits: ConnectionCountLimits, address: string): number {
   // Ignore the interface in an IPv6 address, as in fe80::1%eth0.
   return limits.connectionsPerIpOverrides.get(address.replace(/%.*$/, '')) ?? limits.connectionsPerIpMax
-}
-
-function change(counts: Map<string, number>, key: string, by: number): void {
-  const count = (counts.get(key) ?? 0) + by
-  if (count === 0) counts.delete(key)
-  else counts.set(key, count)
 }

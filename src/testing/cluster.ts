@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { deferred } from '#storage/control-flow.js'
 import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
@@ -48,14 +49,11 @@ export class Cluster {
   readonly #hasStaticVoters: boolean
   readonly #ports: Omit<BrokerPorts, 'logger'>
   readonly #network: HeldListeners
-  readonly failed: Promise<Error>
-  #fail: (error: Error) => void = () => {}
+  readonly #failure = deferred<Error>()
+  readonly failed = this.#failure.promise
   readonly #seed: Seed
   readonly #controls: Controls
-  #onSeeded: () => void = () => {}
-  readonly #seeded = new Promise<void>(resolve => {
-    this.#onSeeded = resolve
-  })
+  readonly #seeded = deferred()
   #replicasMax = 1
   #closing: Promise<void> | null = null
 
@@ -76,9 +74,6 @@ export class Cluster {
     this.#temporary = dataDirectory === undefined ? makeTemporaryDirectory() : null
     this.#directory = dataDirectory ?? this.#temporary!.path
     this.#hasStaticVoters = options.hasStaticVoters ?? this.#kept?.hasStaticVoters ?? false
-    this.failed = new Promise(resolve => {
-      this.#fail = resolve
-    })
     this.clusterId = this.#kept?.clusterId ?? random.uuid()
     this.#network = new HeldListeners(ports.network)
     this.#ports = { ...ports, network: this.#network }
@@ -159,7 +154,7 @@ export class Cluster {
     await this.#security.store(this.#nodeSet.running())
     await applySeed(this.#seed, this.#nodeSet.running, this.#registry)
     this.#controls.lifecycle.saveInitial()
-    this.#onSeeded()
+    this.#seeded.resolve()
     return Object.assign(this, this.#controls.forClusters)
   }
 
@@ -377,7 +372,8 @@ export class Cluster {
       rmSync(directory, { recursive: true, force: true })
       this.#format(node, config, this.#quorumOfJoining(node), this.#ports.random.uuid())
     }
-    node.prepare(directory, { configOf, ports, controls, seeded: this.#seeded, fail: this.#fail, replaceDisk })
+    const seeded = this.#seeded.promise
+    node.prepare(directory, { configOf, ports, controls, seeded, fail: this.#failure.resolve, replaceDisk })
     return config
   }
 }

@@ -3,6 +3,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
 import { CreateAcls, type CreateAclsRequest } from '#protocol/messages/create-acls.js'
 import { ConfigError, OperationError } from '../base/errors.js'
+import { batches } from '../base/lists.js'
 import type { Broker } from '../broker/create-broker.js'
 import { STANDARD_AUTHORIZER } from '../config/authorizer.js'
 import type { ConfigMap } from '../config/layers.js'
@@ -143,11 +144,11 @@ export class EmbeddedSecurity implements EmbeddedTls {
         const saltedPassword = pbkdf2Sync(password, salt, SCRAM_ITERATIONS_MIN, bytes, hash)
         return { name, mechanism, iterations: SCRAM_ITERATIONS_MIN, salt, saltedPassword }
       })
-      for (const upsertions of inRequests(all)) {
+      for (const upsertions of batches(all, USER_RECORDS_MAX)) {
         expectSuccess('users', await first.callController(AlterUserScramCredentials, { deletions: [], upsertions }))
       }
     }
-    for (const creations of inRequests(this.#acls))
+    for (const creations of batches(this.#acls, USER_RECORDS_MAX))
       expectSuccess('acls', await first.callController(CreateAcls, { creations }))
     await Promise.all(nodes.map(node => node.catchUp()))
   }
@@ -167,10 +168,6 @@ function checkedUsers(users: Readonly<Record<string, string>>): [string, string]
 /** Quotes a text as a string in JAAS syntax. */
 function quoted(text: string): string {
   return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`
-}
-
-function* inRequests<T>(items: readonly T[]): Generator<readonly T[]> {
-  for (let at = 0; at < items.length; at += USER_RECORDS_MAX) yield items.slice(at, at + USER_RECORDS_MAX)
 }
 
 interface Results {

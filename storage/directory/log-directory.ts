@@ -1,3 +1,4 @@
+import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
 import type { Disk, Lock } from '../disk.js'
 import {
@@ -12,7 +13,7 @@ import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
 import { LogEnvironment } from '../log/log-environment.js'
 import { LogError } from '../log/log-error.js'
-import { loadLog, newSegment, runToEnd } from '../log/log-loader.js'
+import { loadLog, newSegment } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
 import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
 import { QueuedIo } from '../queue/queued-io.js'

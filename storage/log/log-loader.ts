@@ -312,11 +312,3 @@ function removeStraySnapshots(state: LogState): void {
     offset > state.logEndOffset || (!bases.has(offset) && (offset < newest || offset < state.active.baseOffset))
   state.snapshots.remove(isStray)
 }
-
-/** Runs a generator to completion and returns its result. */
-export function runToEnd<T>(steps: Generator<void, T, void>): T {
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
-}

@@ -1,12 +1,7 @@
+import { type Deferred, deferred } from '../control-flow.js'
 import { partitionMetadataName } from '../file-names.js'
 import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
-
-interface Waiting {
-  readonly promise: Promise<void>
-  readonly resolve: () => void
-  readonly reject: (error: unknown) => void
-}
 
 const done = Promise.resolve()
 
@@ -18,7 +13,7 @@ const done = Promise.resolve()
 export class Syncer {
   readonly #state: LogState
   #isRunning = false
-  #waiting: Waiting | null = null
+  #waiting: Deferred | null = null
   /** What the pending background sync must cover: only the rolled segments, or the whole log. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The offset up to which the sync in progress will make the log durable. */
@@ -90,15 +85,7 @@ export class Syncer {
   }
 
   #wait(): Promise<void> {
-    if (this.#waiting === null) {
-      let resolve: Waiting['resolve'] = () => {}
-      let reject: Waiting['reject'] = () => {}
-      const promise = new Promise<void>((resolveIt, rejectIt) => {
-        resolve = resolveIt
-        reject = rejectIt
-      })
-      this.#waiting = { promise, resolve, reject }
-    }
+    this.#waiting ??= deferred()
     return this.#waiting.promise
   }
 

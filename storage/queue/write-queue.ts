@@ -1,3 +1,4 @@
+import { type Deferred, deferred } from '../control-flow.js'
 import type { ThreadShares } from './thread-share.js'
 
 /** One change to a file or folder, waiting in the write queue. */
@@ -11,14 +12,8 @@ interface Entry {
   readonly operation: QueuedOperation
   bytes: number
   isStarted: boolean
-  ended: Outcome | null
+  ended: Deferred | null
   next: Entry | null
-}
-
-interface Outcome {
-  readonly promise: Promise<void>
-  readonly resolve: () => void
-  readonly reject: (error: Error) => void
 }
 
 /** The queue of one folder's operations. They run one at a time, in order. Only WriteQueue modifies a lane. */
@@ -70,7 +65,7 @@ export class WriteQueue {
   /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
-  #room: Outcome | null = null
+  #room: Deferred | null = null
 
   constructor(onFailure: (error: Error) => void) {
     this.#onFailure = onFailure
@@ -234,14 +229,10 @@ export class WriteQueue {
   }
 }
 
-function newOutcome(): Outcome {
-  let resolve: Outcome['resolve'] = ignore
-  let reject: Outcome['reject'] = ignore
-  const promise = new Promise<void>((resolveIt, rejectIt) => {
-    resolve = resolveIt
-    reject = rejectIt
-  })
-  return { promise: handled(promise), resolve, reject }
+function newOutcome(): Deferred {
+  const outcome = deferred()
+  void handled(outcome.promise)
+  return outcome
 }
 
 /** Suppresses the promise's unhandled rejection. If the queue stops, nothing may be left to await the promise. */

@@ -147,7 +147,7 @@ export function decompress(
   return isScratch(plain) ? Buffer.from(plain) : asBuffer(plain)
 }
 
-function asBuffer(bytes: Uint8Array): Buffer {
+export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 

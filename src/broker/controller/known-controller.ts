@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
@@ -19,10 +20,7 @@ export async function knownController(
   if (found !== -1) return found
   const deadline = clock.now() + WAIT_MS_MAX
   let isGone = false
-  let wake: () => void = () => {}
-  const gone = new Promise<void>(resolve => {
-    wake = resolve
-  })
+  const { promise: gone, resolve: wake } = deferred()
   const takeBack = onClose(() => {
     isGone = true
     wake()

@@ -1,6 +1,7 @@
 import { compressionTypeOf } from '#protocol/records/compression/compression.js'
+import { entryOf } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { GROUP_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import { OFFSETS_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { ClusterView } from '../../coordinator/group/cluster-view.js'
 import type { GroupConfig } from '../../coordinator/group/group-config.js'
 import {
@@ -21,7 +22,7 @@ import { createShardLog } from './partition-shard-log.js'
 /** The maximum number of waiting requests of one coordinator partition. */
 const TICKETS_MAX = 100_000
 /** The coordinator topics, indexed by FindCoordinator key type. */
-const TOPICS_BY_KEY_TYPE = [GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
+const TOPICS_BY_KEY_TYPE = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 const MINUTE_MS = 60_000
 
 export type Groups = GroupCoordinator & GroupCoordinatorControl
@@ -38,7 +39,7 @@ export function openGroups(
     config: new LiveGroupConfig(config),
     cluster: new ClusterView(config, image),
     partitionCount: () =>
-      image().topics.byName(GROUP_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
+      image().topics.byName(OFFSETS_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
     commitTimeoutMs: start.get('offsets.commit.timeout.ms'),
     loadBytesMax: start.get('offsets.load.buffer.size'),
     compression: compressionTypeOf(start.get('offsets.topic.compression.codec')),
@@ -115,7 +116,7 @@ export class CoordinatorLeadership implements MetadataSubscriber {
 
   constructor(groups: Groups, transactions: LedCoordinator, wallTime: () => number) {
     this.#coordinators = new Map([
-      [GROUP_TOPIC, groups],
+      [OFFSETS_TOPIC, groups],
       [TRANSACTION_TOPIC, transactions],
     ])
     this.#groups = groups
@@ -130,8 +131,7 @@ export class CoordinatorLeadership implements MetadataSubscriber {
       coordinator.resign(partition.index)
       return
     }
-    const log = this.#led.get(partition) ?? createShardLog(partition, this.#wallTime)
-    this.#led.set(partition, log)
+    const log = entryOf(this.#led, partition, () => createShardLog(partition, this.#wallTime))
     coordinator.lead(partition.index, log)
   }
 

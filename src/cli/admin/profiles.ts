@@ -1,8 +1,8 @@
 /** `ottla profiles`. These commands open no connection, so they work even if the active profile is broken. */
 import { resolve } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
-import { addressText } from '../../kafka-client/address.js'
 import { Failure, usage } from '../../kafka-client/failure.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import { loadClientSettings } from '../connection/client-settings.js'
 import type { Profiles } from '../connection/profile-store.js'
 import { loadRegistrySettings } from '../connection/registry-settings.js'

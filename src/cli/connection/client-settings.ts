@@ -1,8 +1,9 @@
 import type { ConfigMap } from '../../config/layers.js'
-import { type Address, PORT_MAX } from '../../kafka-client/address.js'
+import { PORT_MAX } from '../../kafka-client/address.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
 import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { usage } from '../../kafka-client/failure.js'
+import type { Address } from '../../runtime/host-addresses.js'
 
 export interface ConnectionOptions {
   readonly bootstrapServer?: string | undefined

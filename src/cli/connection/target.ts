@@ -11,9 +11,9 @@
 
 import type { ConfigMap } from '../../config/layers.js'
 import type { Environment } from '../../config/sources.js'
-import { addressText } from '../../kafka-client/address.js'
 import type { ClientSettings } from '../../kafka-client/connections.js'
 import { usage } from '../../kafka-client/failure.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import type { RemoteRegistry } from '../../serde/registry/remote-registry.js'
 import { loadClientSettings } from './client-settings.js'
 import { Profiles } from './profile-store.js'

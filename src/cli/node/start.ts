@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
+import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log/log-error.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { type Broker, readyLine } from '../../broker/create-broker.js'
@@ -90,14 +91,8 @@ export interface StopRequests {
 
 /** Listens for requests to stop. Call it early: process 1 of a container ignores signals that have no listener. */
 export function listenForStop(): StopRequests {
-  let ask: (reason: string) => void = () => {}
-  let askAgain: () => void = () => {}
-  const asked = new Promise<string>(resolve => {
-    ask = resolve
-  })
-  const askedAgain = new Promise<void>(resolve => {
-    askAgain = resolve
-  })
+  const { promise: first, resolve: ask } = deferred<string>()
+  const { promise: second, resolve: askAgain } = deferred()
   let signals = 0
   onSignals(SIGNALS, signal => (++signals === 1 ? ask(signal) : askAgain()))
   // A closed IPC channel means that the parent ended before this process began to listen.
@@ -106,7 +101,7 @@ export function listenForStop(): StopRequests {
     process.once('disconnect', () => ask(PARENT_ENDED))
     process.channel?.unref()
   }
-  return { first: asked, second: askedAgain, ask }
+  return { first, second, ask }
 }
 
 export interface ReadyActions {

@@ -1,7 +1,6 @@
 /** Finds nodes that are still running although a quorum recovery requires them to be stopped. */
 import type { NodeConfig } from '../../config/broker-config.js'
-import { addressText } from '../../kafka-client/address.js'
-import type { Address } from '../../metadata/voters.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import type { Network } from '../../runtime/ports.js'
 import type { MetadataOnDisk } from './stored-metadata.js'
 

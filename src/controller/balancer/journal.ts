@@ -1,9 +1,10 @@
 import { groupBy } from '../../base/lists.js'
+import type { Plan } from '../../planner/goal.js'
 import { nodesText } from '../../runtime/text.js'
 import type { LogLine, Redirect } from './effects.js'
 import type { Wait } from './node-watch.js'
 import { type MoveReason, type OwnMove, partitionKey } from './state.js'
-import type { BalanceTask, TaskPlan } from './tasks.js'
+import type { BalanceTask } from './tasks.js'
 
 const WHY: Readonly<Record<MoveReason, (nodes: string) => string>> = {
   repair: nodes => `to re-create the replicas of ${nodes}`,
@@ -54,7 +55,7 @@ export class Journal {
     this.#logOnce('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
   }
 
-  planned(task: BalanceTask, { moves, blockers }: TaskPlan): void {
+  planned(task: BalanceTask, { moves, blockers }: Plan): void {
     const { reason, nodes } = task
     const counts = Array.from(
       groupBy(blockers, one => one.reason),

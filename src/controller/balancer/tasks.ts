@@ -1,7 +1,7 @@
 /** Turns a task of the balancer into moves: calls the planner, then filters and orders its moves. */
 import { groupBy, sortedBy, sum } from '../../base/lists.js'
 import { isPause, type Steps } from '../../base/slices.js'
-import type { Goal, Move, MoveBlocker } from '../../planner/goal.js'
+import type { Goal, Move, Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
 import { planning } from '../../planner/plan.js'
 import type { MoveReason } from './state.js'
@@ -21,18 +21,13 @@ export interface TaskInput {
   readonly silent: readonly number[]
 }
 
-export interface TaskPlan {
-  readonly moves: readonly Move[]
-  readonly blockers: readonly MoveBlocker[]
-}
-
 const GOALS: Readonly<Record<MoveReason, (nodes: readonly number[]) => Goal>> = {
   repair: nodes => ({ leaving: nodes.map(node => ({ node })) }),
   relief: () => ({ relieves: true }),
   fill: nodes => ({ evens: 'all', onto: nodes }),
 }
 
-export function* planTask({ reason, nodes }: BalanceTask, input: TaskInput): Steps<TaskPlan> {
+export function* planTask({ reason, nodes }: BalanceTask, input: TaskInput): Steps<Plan> {
   const { layout, fullPercent, silent } = input
   const plan = yield* planning(layout, { ...GOALS[reason](nodes), fullPercent })
   const racks = new Map(layout.nodes.map(({ id, rack }) => [id, rack]))

@@ -33,7 +33,7 @@ import { topicNameProblem } from '../topic-name.js'
 import { checkRegistryOptions } from '../topics/registry-guard.js'
 
 /** The fields that AlterConfigs and IncrementalAlterConfigs share. */
-interface Resource<Entry> {
+export interface AlteredResource<Entry> {
   readonly resourceType: number
   readonly resourceName: string
   readonly configs: readonly Entry[]
@@ -57,7 +57,7 @@ export type AskedNode = 'broker' | 'controller'
 
 /** Handles IncrementalAlterConfigs. Each resource succeeds or fails independently. Results are in request order. */
 export function incrementalAlterConfigs(
-  resources: readonly Resource<ConfigOperation>[],
+  resources: readonly AlteredResource<ConfigOperation>[],
   validateOnly: boolean,
   asked: AskedNode = 'broker',
   permissions: Permissions = ALL_PERMISSIONS,
@@ -67,7 +67,7 @@ export function incrementalAlterConfigs(
 
 /** AlterConfigs: replaces all options of a resource. */
 export function legacyAlterConfigs(
-  resources: readonly Resource<NamedValue>[],
+  resources: readonly AlteredResource<NamedValue>[],
   validateOnly: boolean,
   asked: AskedNode = 'broker',
   permissions: Permissions = ALL_PERMISSIONS,
@@ -82,7 +82,7 @@ export function legacyAlterConfigs(
  */
 export function clearsLeavingBroker(
   { cluster, configs }: MetadataImage,
-  { resourceType, resourceName, configs: entries }: Resource<unknown>,
+  { resourceType, resourceName, configs: entries }: AlteredResource<unknown>,
   apply: unknown,
 ): boolean {
   if (apply !== alterLegacy || resourceType !== ResourceType.BROKER || entries.length > 0) return false
@@ -92,7 +92,7 @@ export function clearsLeavingBroker(
 }
 
 function alter<Entry extends NamedValue>(
-  resources: readonly Resource<Entry>[],
+  resources: readonly AlteredResource<Entry>[],
   validateOnly: boolean,
   asked: AskedNode,
   permissions: Permissions,
@@ -116,20 +116,24 @@ function alter<Entry extends NamedValue>(
   }
 }
 
-function checkPermission(permissions: Permissions, resource: Resource<unknown>, asked: AskedNode): ItemError | null {
+function checkPermission(
+  permissions: Permissions,
+  resource: AlteredResource<unknown>,
+  asked: AskedNode,
+): ItemError | null {
   const denial = configDenial(permissions, 'ALTER_CONFIGS', resource)
   // Omit the message when a broker denies a change of broker options, as Kafka does.
   const isOfBroker = asked === 'broker' && resource.resourceType === ResourceType.BROKER
   return denial !== null && isOfBroker ? itemError(denial.errorCode) : denial
 }
 
-function resourceKey({ resourceType, resourceName }: Resource<unknown>): string {
+function resourceKey({ resourceType, resourceName }: AlteredResource<unknown>): string {
   return `${resourceType}:${resourceName}`
 }
 
 function alterOne<Entry extends NamedValue>(
   context: ControllerContext,
-  { resourceType, resourceName, configs }: Resource<Entry>,
+  { resourceType, resourceName, configs }: AlteredResource<Entry>,
   asked: AskedNode,
   apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
   records: MetadataRecord[],

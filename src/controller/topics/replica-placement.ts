@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { entryOf } from '../../base/lists.js'
 import type { ClusterImage } from '../../metadata/image.js'
 import type { Random } from '../../runtime/ports.js'
 import { isCordoned } from '../cluster-view.js'
@@ -44,8 +45,7 @@ export class ReplicaPlacer {
       // Skip brokers that are shutting down. A fenced broker has finished its shutdown, even if the flag is still set.
       if (broker.inControlledShutdown && !broker.fenced) continue
       if (isCordoned(cluster, broker.id)) continue
-      let rack = byRack.get(broker.rack)
-      if (rack === undefined) byRack.set(broker.rack, (rack = { unfenced: [], fenced: [] }))
+      const rack = entryOf(byRack, broker.rack, () => ({ unfenced: [], fenced: [] }))
       ;(broker.fenced ? rack.fenced : rack.unfenced).push(broker.id)
       total++
       if (!broker.fenced) unfenced++

@@ -1,6 +1,7 @@
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../../base/java-order.js'
 import { groupBy } from '../../base/lists.js'
+import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { named } from '../../runtime/text.js'
 import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { keptBytes } from '../record-codec.js'
@@ -51,8 +52,6 @@ import { MemberConnections } from './member-connections.js'
 import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
 import { StartingMembers } from './starting-members.js'
-
-export const OFFSETS_TOPIC = '__consumer_offsets'
 
 export type { GroupCoordinator, GroupCoordinatorControl, GroupCoordinatorOptions }
 

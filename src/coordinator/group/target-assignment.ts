@@ -6,8 +6,10 @@
  * its result is written with the group epoch of that snapshot. If the group has changed meanwhile, its epoch is higher,
  * so a later heartbeat starts the next assignment.
  */
+
+import { runToEnd } from '#storage/control-flow.js'
 import type { Millis } from '../../runtime/ports.js'
-import { completed, type Work } from './assignors/assignor.js'
+import type { Work } from './assignors/assignor.js'
 import { type GroupTurn, groupAlarm, write } from './group-turn.js'
 import type { GroupRecord } from './records.js'
 
@@ -60,7 +62,7 @@ export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Targ
     let result = slice(work)
     bytes += SLICE_BYTES
     // A paused assignor holds memory. If the budget has no room for that, finish now instead of pausing.
-    if (!job.mayPause || !now.account.hasRoomFor(bytes)) result ??= completed(work)
+    if (!job.mayPause || !now.account.hasRoomFor(bytes)) result ??= runToEnd(work)
     if (result !== null) {
       writeTargets(now, group, job, result)
       return

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
+import { entryOf } from '../../base/lists.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import { RemoteCoordinator } from './remote-coordinator.js'
@@ -60,8 +61,7 @@ export class StateRouter {
     if (this.#calls >= CALLS_MAX) return Promise.resolve(unavailable('Too many calls wait for share coordinators.'))
     this.#calls++
     const id = coordinatorKeyOf(operation.key)
-    const queue = this.#queues.get(id) ?? { id, calls: [], failures: 0, pause: null }
-    this.#queues.set(id, queue)
+    const queue = entryOf(this.#queues, id, () => ({ id, calls: [], failures: 0, pause: null }))
     const deadline = this.#parts.clock.now() + this.#parts.timeoutMs
     return new Promise(resolve => {
       if (queue.calls.push({ operation, deadline, resolve }) === 1) void this.#serve(queue)
@@ -118,8 +118,7 @@ export class StateRouter {
     const { local, clients, clock } = this.#parts
     if (nodeId === this.#parts.nodeId) return local.run(operation)
     if (nodeId === -1) return Promise.resolve(unavailable('The coordinator is not available.'))
-    const remote = this.#remotes.get(nodeId) ?? new RemoteCoordinator(nodeId, clients, clock)
-    this.#remotes.set(nodeId, remote)
+    const remote = entryOf(this.#remotes, nodeId, () => new RemoteCoordinator(nodeId, clients, clock))
     return remote.run(operation)
   }
 

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { partitionOf } from '../../base/java-order.js'
 import { inSlices } from '../../base/slices.js'
+import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { codeOf, coordinatorError } from '../coordinator-error.js'
 import type { ShardLog } from '../shard-log.js'
@@ -24,8 +25,6 @@ import { TransactionFinisher } from './transaction-finisher.js'
 import { TransactionMachine } from './transaction-machine.js'
 import { NO_TIMEOUT_MS, type TransactionConfig } from './transaction-turn.js'
 import { TRANSACTION_STATES } from './transitions.js'
-
-export const TRANSACTION_TOPIC = '__transaction_state'
 
 export interface ProducerIdentity {
   readonly producerId: number

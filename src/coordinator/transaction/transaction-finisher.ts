@@ -1,4 +1,5 @@
 import { ApiError } from '#protocol/errors.js'
+import { deferred } from '#storage/control-flow.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -63,10 +64,7 @@ export class TransactionFinisher {
     if (!this.#underway.has(transactionalId)) return true
     const { clock } = this.#parts
     const waiting = entryOf(this.#waiting, transactionalId, () => new Set())
-    let wake = (): void => {}
-    const finished = new Promise<void>(resolve => {
-      wake = resolve
-    })
+    const { promise: finished, resolve: wake } = deferred()
     waiting.add(wake)
     await pauseUntil(clock, clock.now() + msMax, finished)
     waiting.delete(wake)

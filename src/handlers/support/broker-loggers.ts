@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { entriesProblem } from '../../config/alter.js'
+import { type ConfigOperation, entriesProblem } from '../../config/alter.js'
 import { isInt } from '../../config/java-text.js'
 import type { ItemError } from '../../controller/command.js'
 
@@ -14,18 +14,12 @@ export interface BrokerLoggers {
 const LEVELS = ['DEBUG', 'ERROR', 'FATAL', 'INFO', 'TRACE', 'WARN']
 const ROOT_LOGGER = 'root'
 
-export interface LoggerOperation {
-  readonly name: string
-  readonly configOperation: number
-  readonly value: string | null
-}
-
 /** Validates changes of logger levels. Returns Kafka's error, or null if the changes are valid. */
 export function loggerProblem(
   loggers: BrokerLoggers,
   nodeId: number,
   resourceName: string,
-  operations: readonly LoggerOperation[],
+  operations: readonly ConfigOperation[],
 ): ItemError | null {
   const malformed = entriesProblem(operations)
   if (malformed !== null) return invalidRequest(malformed.message ?? '')
@@ -45,7 +39,7 @@ export function loggerProblem(
 
 function operationProblem(
   known: ReadonlyMap<string, string>,
-  { name, configOperation, value }: LoggerOperation,
+  { name, configOperation, value }: ConfigOperation,
 ): ItemError | null {
   switch (configOperation) {
     case 0:
@@ -69,7 +63,7 @@ function operationProblem(
 }
 
 /** Sets levels after `loggerProblem` has accepted them. */
-export function applyLoggerOperations(loggers: BrokerLoggers, operations: readonly LoggerOperation[]): void {
+export function applyLoggerOperations(loggers: BrokerLoggers, operations: readonly ConfigOperation[]): void {
   for (const { name, configOperation, value } of operations)
     loggers.setLevel(name, configOperation === 0 ? value : null)
 }

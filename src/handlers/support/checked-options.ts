@@ -5,10 +5,10 @@ import { componentRefusal } from '../../config/broker-change.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { itemError } from '../../controller/command.js'
-import type { AlterResult } from '../../controller/configs/alter-configs.js'
+import type { AlteredResource, AlterResult } from '../../controller/configs/alter-configs.js'
 import { ResourceType } from '../../metadata/image.js'
 import { type Handler, permissionsOf } from '../../request/handler.js'
-import type { AlteredResource, OwnOptionsServices } from './own-options.js'
+import type { OwnOptionsServices } from './own-options.js'
 
 /** Why options cannot take effect, or null. */
 export type OptionsProblem = string | null | Promise<string | null>

@@ -1,7 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { isOnlineDirectory } from '../../metadata/directory-id.js'
-import type { BrokerRegistration, ClusterImage, PartitionImage, RegisteredEndpoint } from '../../metadata/image.js'
-import { NO_LEADER } from '../../metadata/image.js'
+import {
+  type BrokerRegistration,
+  type ClusterImage,
+  NO_LEADER,
+  type PartitionImage,
+  type RegisteredEndpoint,
+} from '../../metadata/image.js'
 
 /** The endpoint of a node on a listener; undefined if it has none there. */
 export function endpointOf(

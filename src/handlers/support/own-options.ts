@@ -3,7 +3,12 @@ import { type Altered, type AlterTarget, DUPLICATE_RESOURCE } from '../../config
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { type ItemError, itemError } from '../../controller/command.js'
-import { type AlterResponse, type AlterResult, clearsLeavingBroker } from '../../controller/configs/alter-configs.js'
+import {
+  type AlteredResource,
+  type AlterResponse,
+  type AlterResult,
+  clearsLeavingBroker,
+} from '../../controller/configs/alter-configs.js'
 import type { PublishedMetadata } from '../../metadata/delta.js'
 import { ResourceType } from '../../metadata/image.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
@@ -13,12 +18,6 @@ import type { SplitRequest } from './forwarded.js'
 export interface OwnOptionsServices {
   readonly metadata: PublishedMetadata
   readonly config: () => BrokerConfig
-}
-
-export interface AlteredResource<Entry> {
-  readonly resourceType: number
-  readonly resourceName: string
-  readonly configs: readonly Entry[]
 }
 
 interface AlterRequest<Entry> {

@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { entryOf } from '../../base/lists.js'
 
 /** The most bytes that duplicate names in a request may add to its response. */
 const REPEATED_BYTES_MAX = 32 * 1024 * 1024
@@ -23,12 +24,7 @@ export class RepeatedItems {
 
   /** Adds a duplicate item's size to the total. Throws ApiError once the total exceeds `REPEATED_BYTES_MAX`. */
   add(item: object): void {
-    let size = this.#sizes.get(item)
-    if (size === undefined) {
-      size = Math.max(ITEM_BYTES_MIN, estimateBytes(item))
-      this.#sizes.set(item, size)
-    }
-    this.#bytes += size
+    this.#bytes += entryOf(this.#sizes, item, () => Math.max(ITEM_BYTES_MIN, estimateBytes(item)))
     if (this.#bytes <= REPEATED_BYTES_MAX) return
     const message = `The request repeats names that add more than ${REPEATED_BYTES_MAX} bytes to the response.`
     throw new ApiError(ErrorCode.INVALID_REQUEST, message)

@@ -3,7 +3,7 @@ import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
-import { addressText } from '../address.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import type { ClusterMetadata } from '../client.js'
 import { checked } from '../failure.js'
 import type { PartitionInfo } from '../partitions.js'

@@ -1,7 +1,7 @@
 /** Deletes a removed node's dynamic options, so that a new node with the same id does not inherit a cordon. */
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
-import type { Address } from '../address.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Client } from '../client.js'
 import { checked, hasCode } from '../failure.js'
 import { toActiveController } from './controllers.js'

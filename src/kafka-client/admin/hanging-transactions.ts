@@ -18,13 +18,14 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, unique } from '../../base/lists.js'
+import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { AclResourceType } from '../../metadata/acl/acl-codes.js'
 import { pause } from '../../runtime/node/real-time.js'
 import type { Client, ClusterMetadata } from '../client.js'
 import { checked, Failure, fallback, refusal } from '../failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition, toLeaders } from '../partitions.js'
 import { findAcls } from './acls.js'
-import { type FoundTransaction, STATE_TOPIC, transactionsOn } from './transactions.js'
+import { type FoundTransaction, transactionsOn } from './transactions.js'
 
 /** A transaction as the leader of one partition knows it. */
 export interface PartitionTransaction extends TopicPartition {
@@ -117,12 +118,13 @@ async function checkWithCoordinators(
  * list incomplete, so the attempt fails if the leaders or epochs of the state topic change.
  */
 async function listFromCoordinators(client: Client, producerIds: readonly number[]): Promise<FoundTransaction[]> {
-  const expected = coordinatorsOf(await client.metadata([STATE_TOPIC]))
+  const expected = coordinatorsOf(await client.metadata([TRANSACTION_TOPIC]))
   const unavailable = (errorMessage: string) =>
     refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }, 'cannot tell which transactions hang')
-  if (expected.some(({ leaderId }) => leaderId < 0)) throw unavailable(`A partition of ${STATE_TOPIC} has no leader`)
+  if (expected.some(({ leaderId }) => leaderId < 0))
+    throw unavailable(`A partition of ${TRANSACTION_TOPIC} has no leader`)
   const expectUnchanged = async (broker: number) => {
-    const request = { topics: [{ name: STATE_TOPIC }], allowAutoTopicCreation: false }
+    const request = { topics: [{ name: TRANSACTION_TOPIC }], allowAutoTopicCreation: false }
     const seen = coordinatorsOf(await client.toBroker(broker, Metadata, request))
     if (JSON.stringify(seen) !== JSON.stringify(expected)) throw unavailable('Coordinators are moving')
   }
@@ -139,7 +141,7 @@ async function listFromCoordinators(client: Client, producerIds: readonly number
 
 function coordinatorsOf({ topics: [topic] }: ClusterMetadata) {
   if (topic!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return []
-  return checked(topic!, `topic '${STATE_TOPIC}'`)
+  return checked(topic!, `topic '${TRANSACTION_TOPIC}'`)
     .partitions.map(({ partitionIndex, leaderId, leaderEpoch }) => ({ partitionIndex, leaderId, leaderEpoch }))
     .sort((left, right) => left.partitionIndex - right.partitionIndex)
 }

@@ -1,6 +1,5 @@
 import type { Client } from '../client.js'
-import type { LogPosition } from '../offsets.js'
-import { type LogRange, listRanges, offsetsAt, within } from '../offsets.js'
+import { type LogPosition, type LogRange, listRanges, offsetsAt, within } from '../offsets.js'
 import { nameOf, type TopicPartition } from '../partitions.js'
 import { checkStart, warnBeyondEnd } from './beyond-end.js'
 import type { Committed } from './group-offsets.js'

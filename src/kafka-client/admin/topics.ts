@@ -8,8 +8,7 @@ import type { Client } from '../client.js'
 import { Failure, hasCode } from '../failure.js'
 import { LATEST, listOffsets } from '../offsets.js'
 import type { PartitionInfo, Topic } from '../partitions.js'
-import type { ConfigEntry } from './configs.js'
-import { withOptionHint } from './configs.js'
+import { type ConfigEntry, withOptionHint } from './configs.js'
 
 /** The usual topic of a schema registry, whether it is Ottla's, Confluent's or Karapace. */
 export const SCHEMAS_TOPIC = '_schemas'

@@ -7,6 +7,7 @@ import { ListTransactions } from '#protocol/messages/list-transactions.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, sortedBy } from '../../base/lists.js'
+import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import type { Client } from '../client.js'
 import { checked, Failure, hasCode, refusal } from '../failure.js'
 import { inOrder, type TopicPartition } from '../partitions.js'
@@ -32,16 +33,15 @@ export interface TransactionFilter {
   readonly producerIds?: readonly number[]
 }
 
-export const STATE_TOPIC = '__transaction_state'
 const TRANSACTION_KEY = 1
 const IDS_PER_REQUEST = 1000
 
 /** Lists the transactions of all responding coordinators, in sorted order. */
 export async function listTransactions(survey: Survey, filter: TransactionFilter): Promise<FoundTransaction[]> {
   const { client } = survey
-  const { brokers, topics } = await client.metadata([STATE_TOPIC])
+  const { brokers, topics } = await client.metadata([TRANSACTION_TOPIC])
   if (topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)) {
-    survey.addGap(`Some partitions of ${STATE_TOPIC} have no leader.`)
+    survey.addGap(`Some partitions of ${TRANSACTION_TOPIC} have no leader.`)
   }
   const lists = await allFinished(
     brokers.map(async ({ nodeId }) => {
@@ -67,7 +67,7 @@ export async function transactionsOn(client: Client, broker: number, filter: Tra
 /** Describes the transaction with this id. Returns null if the cluster does not know it. */
 export async function findTransaction(client: Client, transactionalId: string): Promise<FoundTransaction | null> {
   // Check that `__transaction_state` exists first, because FindCoordinator would create it.
-  const { topics } = await client.metadata([STATE_TOPIC])
+  const { topics } = await client.metadata([TRANSACTION_TOPIC])
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
   return client.retrying(async () => {
     const request = { key: transactionalId, keyType: TRANSACTION_KEY }

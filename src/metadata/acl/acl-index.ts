@@ -1,4 +1,4 @@
-import { entryOf } from '../../base/lists.js'
+import { addCount, entryOf } from '../../base/lists.js'
 import type { AclEntry } from '../image.js'
 import { PatternType, PermissionType, WILDCARD, WILDCARD_PRINCIPAL } from './acl-codes.js'
 import { addressBits, hostText, parseRange, rangeKey } from './acl-hosts.js'
@@ -112,9 +112,9 @@ export class AclIndex {
   }
 
   #count({ resourceName, host }: AclEntry, { lengths }: Patterns, change: number): void {
-    count(lengths, resourceName.length, change)
+    addCount(lengths, resourceName.length, change)
     const range = parseRange(host)
-    if (typeof range !== 'string') count(this.#rangeLengths, range.length, change)
+    if (typeof range !== 'string') addCount(this.#rangeLengths, range.length, change)
     this.#changeNumber++
   }
 }
@@ -137,10 +137,4 @@ function patternsKey(resourceType: number, patternType: number): number {
 
 function grantsKey(resourceType: number, operation: number, subject: string): string {
   return `${resourceType} ${operation} ${subject}`
-}
-
-function count(counts: Map<number, number>, key: number, change: number): void {
-  const total = (counts.get(key) ?? 0) + change
-  if (total === 0) counts.delete(key)
-  else counts.set(key, total)
 }

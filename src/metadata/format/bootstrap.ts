@@ -6,6 +6,7 @@
 import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
+import { commaSeparated } from '../../config/values.js'
 import { METADATA_TOPIC, type SnapshotId } from '../metadata-log.js'
 import {
   METADATA_VERSION,
@@ -253,14 +254,10 @@ function initialVoters(options: StorageFormatOptions, ports: FormatPorts): Voter
     return voterSet([{ key: replicaKey(nodeId, ports.uuid()), endpoints: [{ name, host, port }], ...range }])
   }
   if (quorum.kind !== 'initialControllers') return null
-  const voters = quorum.voters
-    .split(',')
-    .map(text => text.trim())
-    .filter(text => text !== '')
-    .map(text => {
-      const { id, host, port, directoryId } = parseDynamicVoter(text)
-      return { key: replicaKey(id, directoryId), endpoints: [{ name, host, port }], ...range }
-    })
+  const voters = commaSeparated(quorum.voters).map(text => {
+    const { id, host, port, directoryId } = parseDynamicVoter(text)
+    return { key: replicaKey(id, directoryId), endpoints: [{ name, host, port }], ...range }
+  })
   if (voters.length === 0) throw new FormatError('No voters given.')
   const twice = voters.find((voter, index) => voters.findIndex(other => other.key.id === voter.key.id) < index)
   if (twice !== undefined) throw new FormatError(`Node id ${twice.key.id} was specified more than once.`)

@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import { AclIndex } from '../acl/acl-index.js'
 import type {
   AclEntry,
@@ -84,8 +85,7 @@ export class ScramState implements ScramImage {
   replayUserScramCredential(record: MetadataRecordValues['UserScramCredentialRecord']): void {
     const { name, mechanism, iterations } = record
     if (!scramMechanisms.includes(mechanism)) throw new Error(`UserScramCredentialRecord with mechanism ${mechanism}`)
-    let users = this.#byMechanism.get(mechanism)
-    if (users === undefined) this.#byMechanism.set(mechanism, (users = new Map()))
+    const users = entryOf(this.#byMechanism, mechanism, () => new Map())
     // Copy the bytes, because a decoded record only holds views of the read buffer.
     const salt = Buffer.from(record.salt)
     const storedKey = Buffer.from(record.storedKey)

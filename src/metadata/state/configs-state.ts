@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import { type ConfigResource, type ConfigsImage, ResourceType } from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
 
@@ -61,11 +62,10 @@ export class ConfigsState implements ConfigsImage {
 
   #touch(type: number, name: string): Map<string, string> {
     const key = `${type}:${name}`
-    let touched = this.#touched.get(key)
-    if (touched === undefined) {
-      touched = { resource: { type, name }, config: new Map(this.of(type, name)) }
-      this.#touched.set(key, touched)
-    }
+    const touched = entryOf(this.#touched, key, () => ({
+      resource: { type, name },
+      config: new Map(this.of(type, name)),
+    }))
     return touched.config
   }
 }

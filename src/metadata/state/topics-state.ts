@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import type { TopicDelta } from '../delta.js'
 import type { PartitionImage, TopicImage, TopicsImage } from '../image.js'
 import type { MetadataRecordValues } from '../record.js'
@@ -173,10 +174,7 @@ export class TopicsState implements TopicsImage {
 
   #noteName(name: string): void {
     if (!/[._]/.test(name)) return
-    const key = unified(name)
-    const similar = this.#similarNames.get(key)
-    if (similar === undefined) this.#similarNames.set(key, new Set([name]))
-    else similar.add(name)
+    entryOf(this.#similarNames, unified(name), () => new Set()).add(name)
   }
 
   #touch(topicId: string, record: string): Touched {

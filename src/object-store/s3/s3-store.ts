@@ -1,7 +1,12 @@
 import type { BucketLocation } from '../../config/tiering/store-url.js'
 import { expectKey, isKey } from '../keys.js'
-import type { ObjectContent, ObjectStore, StoredObject, UnfinishedUpload } from '../object-store.js'
-import { StoreFailure } from '../object-store.js'
+import {
+  type ObjectContent,
+  type ObjectStore,
+  type StoredObject,
+  StoreFailure,
+  type UnfinishedUpload,
+} from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
 import type { Variables } from './aws-settings.js'
 import { BucketClient, type S3Limits } from './bucket-client.js'

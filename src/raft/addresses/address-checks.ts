@@ -1,15 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { RefusedAddress } from '../../metadata/voter-links.js'
-import {
-  type Address,
-  addressOn,
-  describeAddress,
-  endpointsOf,
-  isVoter,
-  kraftVersions,
-  replicaKey,
-  sameAddress,
-} from '../../metadata/voters.js'
+import { addressOn, endpointsOf, isVoter, kraftVersions, replicaKey, sameAddress } from '../../metadata/voters.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Raft } from '../machine/raft.js'
@@ -57,7 +49,7 @@ export class AddressChecks {
   get refused(): RefusedAddress[] {
     return [...this.#checks].flatMap(([voter, check]) => {
       const problem = this.#currentResult(check)?.problem ?? null
-      return problem === null ? [] : [{ voter, address: describeAddress(check.address), problem }]
+      return problem === null ? [] : [{ voter, address: addressText(check.address), problem }]
     })
   }
 
@@ -121,7 +113,7 @@ export class AddressChecks {
     // Let the followers test the leader's address. A self-probe is only the fallback if no follower reports, because it
     // would pass for "localhost" and may fail behind a NAT.
     const links = voter.id === config.nodeId ? await survey.run('all') : []
-    const reports = links.filter(({ to, address }) => to === voter.id && address === describeAddress(check.address))
+    const reports = links.filter(({ to, address }) => to === voter.id && address === addressText(check.address))
     const { problem } = reports.find(link => link.problem === null) ?? reports[0] ?? (await probe(voter, check.address))
     check.running = null
     check.result = { problem, expiresAt: clock.now() + KEPT_FETCH_TIMEOUTS * config.fetchTimeoutMs }
@@ -138,8 +130,8 @@ export class AddressChecks {
     if (last !== undefined && sameAddress(last.address, address) && clock.now() - last.at < REPEAT_MS) return
     this.#warnings.set(voterId, { address, at: clock.now() })
     logger.warn(
-      { voterId, address: describeAddress(address) },
-      `the address ${describeAddress(address)} of voter ${voterId} is refused: ${problem}. The quorum keeps the ` +
+      { voterId, address: addressText(address) },
+      `the address ${addressText(address)} of voter ${voterId} is refused: ${problem}. The quorum keeps the ` +
         `previous address. Check the controller listener in listeners and advertised.listeners of node ${voterId}`,
     )
   }

@@ -1,7 +1,9 @@
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { entryOf } from '../../base/lists.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { askForLinks, type LinkScope, readLinkReport, type VoterLink } from '../../metadata/voter-links.js'
-import { type Address, addressOn, describeAddress, type ReplicaKey } from '../../metadata/voters.js'
+import { addressOn, type ReplicaKey } from '../../metadata/voters.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Raft } from '../machine/raft.js'
 import type { RaftChannel } from '../network/channel.js'
@@ -23,9 +25,7 @@ export class LinkSurvey {
   }
 
   run(scope: LinkScope): Promise<VoterLink[]> {
-    const running = this.#running.get(scope) ?? this.#survey(scope).finally(() => this.#running.delete(scope))
-    this.#running.set(scope, running)
-    return running
+    return entryOf(this.#running, scope, () => this.#survey(scope).finally(() => this.#running.delete(scope)))
   }
 
   async #survey(scope: LinkScope): Promise<VoterLink[]> {
@@ -34,8 +34,8 @@ export class LinkSurvey {
       const named = (key.id === raft.leaderId ? raft.leaderAddress : null) ?? addressOn(endpoints, config.listenerName)
       if (key.id === config.nodeId || named === null) return []
       const { problem, found } = await this.#reach(key, named)
-      const detour = problem !== null && found !== null ? describeAddress(found) : null
-      const link = { from: config.nodeId, to: key.id, address: describeAddress(named), problem, detour }
+      const detour = problem !== null && found !== null ? addressText(found) : null
+      const link = { from: config.nodeId, to: key.id, address: addressText(named), problem, detour }
       return scope === 'own' || found === null ? [link] : [link, ...(await this.#ask(key.id, found))]
     })
     return (await Promise.all(surveys)).flat()

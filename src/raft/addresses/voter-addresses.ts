@@ -1,6 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { entryOf } from '../../base/lists.js'
 import type { LinkReport, LinkScope } from '../../metadata/voter-links.js'
-import { type Address, type ReplicaKey, replicaKey } from '../../metadata/voters.js'
+import { type ReplicaKey, replicaKey } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { HistoryGuard } from '../history/history-guard.js'
 import type { Raft } from '../machine/raft.js'
@@ -50,8 +52,7 @@ export class VoterAddresses {
     const address = this.routes.resolve(nodeId, named)
     const receiver = call.api === 'vote' || call.api === 'beginQuorumEpoch' ? call.voter : null
     const { clock, config, raft } = this.#parts
-    const silence = this.#silences.get(nodeId) ?? { searchAt: clock.now() + config.requestTimeoutMs / 2 }
-    this.#silences.set(nodeId, silence)
+    const silence = entryOf(this.#silences, nodeId, () => ({ searchAt: clock.now() + config.requestTimeoutMs / 2 }))
     if (address !== named || silence.searchAt <= clock.now())
       void this.routes.search(receiver ?? replicaKey(nodeId), named)
     const noteFailure = (): void => {

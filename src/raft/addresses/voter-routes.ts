@@ -1,13 +1,6 @@
 import { BackOff, doubling } from '../../base/back-off.js'
-import {
-  type Address,
-  addressOn,
-  describeAddress,
-  endpointsOf,
-  type ReplicaKey,
-  sameAddress,
-  type VoterSet,
-} from '../../metadata/voters.js'
+import { addressOn, endpointsOf, type ReplicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import type { ProbeResult } from './voter-probe.js'
@@ -102,14 +95,14 @@ export class VoterRoutes {
     await Promise.all([named, ...alternatives].map(tryAddress))
     route.searchAt = clock.now() + route.backOff.next()
     if (route.detour === null || sameAddress(route.detour, before)) return
-    const address = describeAddress(route.detour)
+    const address = addressText(route.detour)
     logger.warn(
       { voterId: voter.id, address },
-      `found voter ${voter.id} at ${address} instead of ${describeAddress(named)}`,
+      `found voter ${voter.id} at ${address} instead of ${addressText(named)}`,
     )
   }
 }
 
 function routeKey(nodeId: number, named: Address): string {
-  return `${nodeId}@${describeAddress(named)}`
+  return `${nodeId}@${addressText(named)}`
 }

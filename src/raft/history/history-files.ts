@@ -12,7 +12,7 @@ import { readInt64, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { bool, message } from '#protocol/schema.js'
 import type { Disk, File } from '#storage/disk.js'
-import type { EpochEndOffset } from '../machine/log-queries.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { LogHistory } from './history.js'
 import { Spans } from './history-tag.js'
 
@@ -56,7 +56,7 @@ export function writeHistoryFile(disk: Disk, folder: string, history: SavedHisto
   disk.replaceFile(`${folder}/${HISTORY_NAME}`, withChecksum(encodeMessage(HistoryFile, 0, history)))
 }
 
-export function readCommittedFile(disk: Disk, folder: string): EpochEndOffset | null {
+export function readCommittedFile(disk: Disk, folder: string): EpochEnd | null {
   const bytes = readIfPresent(disk, `${folder}/${COMMITTED_NAME}`)
   for (let end = bytes.length - (bytes.length % ENTRY_BYTES); end > 0; end -= ENTRY_BYTES) {
     const entry = bytes.subarray(end - ENTRY_BYTES, end)
@@ -77,7 +77,7 @@ export class CommittedFile {
     this.#file = disk.open(this.#path, { create: true })
   }
 
-  append({ endOffset, epoch }: EpochEndOffset): void {
+  append({ endOffset, epoch }: EpochEnd): void {
     if (this.#file === null) return
     const content = Buffer.alloc(ENTRY_BYTES - CRC_BYTES)
     writeInt64(content, 0, endOffset)

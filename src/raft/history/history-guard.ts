@@ -11,11 +11,12 @@
  */
 
 import { ErrorCode } from '#protocol/errors.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { Tagged } from '../../base/private-tag.js'
-import { type Address, replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
+import { replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import type { EpochEndOffset } from '../machine/log-queries.js'
 import type { FetchCall, FetchedResult, InboundResult, OutboundCall } from '../machine/raft-calls.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import type { RaftChannel } from '../network/channel.js'
@@ -131,7 +132,7 @@ export class HistoryGuard {
    * Whether this node withholds its vote. A voter with an empty log may have lost records that the candidate also
    * lacks. It therefore waits for the other voters' histories, for at most the duration of one election.
    */
-  abstains(request: Tagged, candidateEnd: EpochEndOffset): boolean {
+  abstains(request: Tagged, candidateEnd: EpochEnd): boolean {
     const { own, clock, config } = this.#options
     const candidate = own.current.spans.length === 0 ? HISTORY_TAG.read(request) : null
     if (candidate === null) return false
@@ -260,7 +261,7 @@ export class HistoryGuard {
     return raft.voters.map(({ key }) => key.id).filter(id => id !== config.nodeId)
   }
 
-  #isBehindVoter(end: EpochEndOffset): boolean {
+  #isBehindVoter(end: EpochEnd): boolean {
     return this.#otherVoters.some(id => this.#peers.isAhead(id, end, this.#options.clock.now()))
   }
 

@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
-import type { EpochEndOffset } from '../machine/log-queries.js'
 import {
   boundedSpans,
   contradict,
@@ -26,7 +26,7 @@ export class HistoryReader {
   /** Whether `add` also needs the batches that the snapshot covers, because the saved history ends too early. */
   readonly needsWholeLog: boolean
   readonly #saved: SavedHistory
-  readonly #committed: EpochEndOffset | null
+  readonly #committed: EpochEnd | null
   readonly #snapshot: EpochSpan | null
   readonly #beforeSnapshot: EpochSpan[] = []
   readonly #afterSnapshot: EpochSpan[] = []

@@ -1,7 +1,7 @@
+import type { EpochEnd } from '#storage/log/log-types.js'
 import { ascending } from '../../base/lists.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { EpochEndOffset } from '../machine/log-queries.js'
 
 const PEERS_MAX = 1000
 /** How long `ottla doctor` keeps listing a node with a conflicting history. Such a node usually exits at once. */
@@ -11,7 +11,7 @@ interface PeerComparison {
   readonly at: Millis
   readonly isForeign: boolean
   /** The end of the peer's committed records; null if it has none or sends no history. */
-  readonly committed: EpochEndOffset | null
+  readonly committed: EpochEnd | null
 }
 
 /** Remembers the result of the last history comparison with each peer. */
@@ -36,7 +36,7 @@ export class PeerHistories {
   }
 
   /** Whether the peer has committed records beyond `end`. If so, a candidate whose log ends there must not win. */
-  isAhead(nodeId: number, end: EpochEndOffset, now: Millis): boolean {
+  isAhead(nodeId: number, end: EpochEnd, now: Millis): boolean {
     const comparison = this.recent(nodeId, now)
     return comparison?.committed != null && !comparison.isForeign && compareSnapshots(comparison.committed, end) > 0
   }

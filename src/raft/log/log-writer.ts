@@ -3,10 +3,10 @@ import { encodeMessage } from '#protocol/codec.js'
 import { KRaftVersionRecord, LeaderChangeMessage, VotersRecord } from '#protocol/internal/raft-records.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { buildControlBatch, type ControlRecord } from '#protocol/records/control.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import { kraftVersionToRecord, votersToRecord } from '../../metadata/voters.js'
 import type { Clock } from '../../runtime/ports.js'
 import type { OwnHistory } from '../history/own-history.js'
-import type { EpochEndOffset } from '../machine/log-queries.js'
 import type { RaftControlRecord, RaftEffect } from '../machine/raft-events.js'
 import type { FetchedRecords } from '../network/wire-calls.js'
 import type { BufferedBatch } from './append-buffer.js'
@@ -73,7 +73,7 @@ export class RaftLogWriter {
    * Preloads the data that a truncation to `diverging` will read, because the machine cannot wait for the disk during a
    * step. Returns null if nothing needs to be loaded.
    */
-  prepareTruncation(diverging: EpochEndOffset | null): Promise<void> | null {
+  prepareTruncation(diverging: EpochEnd | null): Promise<void> | null {
     if (diverging === null || this.#log.isClosed) return null
     const own = this.#log.endOffsetOf(diverging.epoch)
     if (own.endOffset < 0) return null

@@ -2,7 +2,6 @@
 import { strict as assert } from 'node:assert'
 import { ErrorCode } from '#protocol/errors.js'
 import {
-  type Address,
   addressOn,
   endpointsOf,
   isVoter,
@@ -17,6 +16,7 @@ import {
   type Voter,
   withUpdatedVoter,
 } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { QuorumConnections } from './connections.js'
@@ -28,16 +28,18 @@ import { LeaderProgress } from './progress.js'
 import type { FetchResult, OutboundCall, OutboundResult, QuorumHint } from './raft-calls.js'
 import type { RaftConfig } from './raft-config.js'
 import type { DiskState, RaftControlRecord, RaftEffect } from './raft-events.js'
-import type {
-  CandidateRole,
-  FollowerRole,
-  LeaderRole,
-  ProspectiveRole,
-  RaftRole,
-  ResignedRole,
-  UnattachedRole,
+import {
+  type CandidateRole,
+  comingElection,
+  type FollowerRole,
+  type LeaderRole,
+  leaderEndpointsOf,
+  leaderOf,
+  type ProspectiveRole,
+  type RaftRole,
+  type ResignedRole,
+  type UnattachedRole,
 } from './roles.js'
-import { comingElection, leaderEndpointsOf, leaderOf } from './roles.js'
 
 /** With `quickElections`, how long a follower waits before it sends UpdateRaftVoter to a new leader. */
 const REPORT_MS: Millis = 100

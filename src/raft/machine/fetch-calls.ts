@@ -1,10 +1,10 @@
 /** Fetch and FetchSnapshot: how followers copy records and snapshots from the leader. */
 import { ErrorCode } from '#protocol/errors.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import { replicaKey, sameReplica } from '../../metadata/voters.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { RaftCore } from './core.js'
-import type { EpochEndOffset } from './log-queries.js'
 import type {
   FetchCall,
   FetchedBatch,
@@ -76,7 +76,7 @@ function validate(
   core: RaftCore,
   offset: number,
   epoch: number,
-): { readonly diverging: EpochEndOffset | null; readonly snapshotId: SnapshotId | null } {
+): { readonly diverging: EpochEnd | null; readonly snapshotId: SnapshotId | null } {
   const { earliestSnapshot, latestSnapshot, startOffset } = core.log
   // A follower with an empty log catches up faster with a snapshot, even if the log is complete.
   if (offset === 0 && latestSnapshot !== null && latestSnapshot.endOffset > bootstrapSnapshotId.endOffset) {
@@ -214,7 +214,7 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
  *   own {epoch 1: 0..20}{epoch 2: 20..35}, leader's end of epoch 2 is 30 -> 30
  *   own {epoch 1: 0..20}{epoch 3: 20..35}, leader's end of epoch 2 is 30 -> 20
  */
-function truncateTo(core: RaftCore, leaderEnd: EpochEndOffset): void {
+function truncateTo(core: RaftCore, leaderEnd: EpochEnd): void {
   const own = core.positions.endOffsetForEpoch(leaderEnd.epoch)
   core.truncate(own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset)
 }

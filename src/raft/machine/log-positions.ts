@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
-import type { EpochEndOffset, LogQueries, RaftStart } from './log-queries.js'
+import type { LogQueries, RaftStart } from './log-queries.js'
 import type { RaftEffect } from './raft-events.js'
 
 /**
@@ -113,7 +114,7 @@ export class LogPositions {
   }
 
   /** The end offset of the largest epoch that is not above `epoch`, to compare with a follower's log. */
-  endOffsetForEpoch(epoch: number): EpochEndOffset {
+  endOffsetForEpoch(epoch: number): EpochEnd {
     const end = this.#log.endOffsetOf(epoch)
     if (end === null) return { epoch: this.#lastEpoch, endOffset: this.#endOffset }
     const { earliestSnapshot } = this.#log

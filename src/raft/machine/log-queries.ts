@@ -1,4 +1,6 @@
 /** The types through which the raft machine reads its stored state, its log and its snapshots. */
+
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import type { QuorumChange, ReplicaKey } from '../../metadata/voters.js'
 
@@ -11,11 +13,6 @@ export interface ElectionState {
   readonly voted: ReplicaKey | null
 }
 
-export interface EpochEndOffset {
-  readonly epoch: number
-  readonly endOffset: number
-}
-
 /** Read access to the log. Results must reflect all effects that the machine has emitted in earlier steps. */
 export interface LogQueries {
   readonly startOffset: number
@@ -23,7 +20,7 @@ export interface LogQueries {
   readonly latestSnapshot: SnapshotId | null
   readonly earliestSnapshot: SnapshotId | null
   /** The end offset of the largest epoch that is not above `epoch`; null if there is none. */
-  endOffsetOf(epoch: number): EpochEndOffset | null
+  endOffsetOf(epoch: number): EpochEnd | null
   /** The epoch of the record at `offset`; -1 if unknown. */
   epochOf(offset: number): number
   /** The size of a snapshot in bytes; null if it does not exist. */

@@ -1,6 +1,7 @@
 /** Handles expired timers and sends the requests that are due, for each role. */
 
-import { type Address, addressOn, endpointsOf, findVoter, sameAddress } from '../../metadata/voters.js'
+import { addressOn, endpointsOf, findVoter, sameAddress } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RaftCore } from './core.js'
 import { nextFetch, serveParked } from './fetch-calls.js'

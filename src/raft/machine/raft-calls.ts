@@ -3,10 +3,11 @@
  * messages.
  */
 import type { ErrorCode } from '#protocol/errors.js'
+import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
-import type { Address, QuorumChange, RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
+import type { QuorumChange, RaftEndpoint, ReplicaKey } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { EpochEndOffset } from './log-queries.js'
 
 /** The leader and its address; -1 and null if unknown. */
 export interface LeaderPlace {
@@ -163,7 +164,7 @@ export interface FetchResult extends QuorumHint {
   readonly highWatermark: number
   readonly logStartOffset: number
   /** Set if the logs diverge: the sender must truncate to this offset or below. */
-  readonly diverging: EpochEndOffset | null
+  readonly diverging: EpochEnd | null
   /** Set if the log no longer has the requested records: the sender must fetch this snapshot. */
   readonly snapshotId: SnapshotId | null
   /** The records to read from the log for the response; null for none. */

@@ -1,4 +1,5 @@
-import type { Address, RaftEndpoint, VoterSet } from '../../metadata/voters.js'
+import type { RaftEndpoint, VoterSet } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Millis } from '../../runtime/ports.js'
 
 export interface RaftConfig {

@@ -1,6 +1,7 @@
 /** Events that the raft machine receives, and effects that it returns. */
 import type { SnapshotId } from '../../metadata/metadata-log.js'
-import type { Address, QuorumChange, VoterSet } from '../../metadata/voters.js'
+import type { QuorumChange, VoterSet } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { ElectionState } from './log-queries.js'
 import type { CallFailure, InboundCall, InboundResult, OutboundCall, OutboundResult } from './raft-calls.js'

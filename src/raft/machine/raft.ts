@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { Address, VoterSet } from '../../metadata/voters.js'
+import type { VoterSet } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Machine, Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { CallUnderWay } from './connections.js'

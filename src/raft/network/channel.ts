@@ -1,4 +1,4 @@
-import type { Address } from '../../metadata/voters.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { CallFailure, OutboundCall } from '../machine/raft-calls.js'
 import type { RequestSender } from './wire-calls.js'
 

@@ -1,7 +1,7 @@
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
-import type { Address } from '../../metadata/voters.js'
 import { PeerError } from '../../peers/peer.js'
 import { isConnectionRefused, UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Clock, Millis, Network } from '../../runtime/ports.js'
 import type { OutboundCall } from '../machine/raft-calls.js'
 import { CallFailedError, type RaftChannel } from './channel.js'

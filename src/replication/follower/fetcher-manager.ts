@@ -1,10 +1,11 @@
 import { javaHash } from '../../base/java-order.js'
 import { entryOf } from '../../base/lists.js'
 import type { MetadataImage } from '../../metadata/image.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Partition } from '../partition/partition.js'
 import { ignoreLogError } from '../replication-error.js'
-import { Fetcher, type FetcherParts, type LeaderEndpoint } from './fetcher.js'
+import { Fetcher, type FetcherParts } from './fetcher.js'
 import { FollowerPartition } from './follower-partition.js'
 
 export interface FetcherManagerParts extends FetcherParts {
@@ -156,7 +157,7 @@ export class FetcherManager {
     return fetcher
   }
 
-  #endpointOf(brokerId: number, image: MetadataImage): LeaderEndpoint | null {
+  #endpointOf(brokerId: number, image: MetadataImage): Address | null {
     const { interBrokerListener } = this.#parts
     return image.cluster.broker(brokerId)?.endpoints.find(({ name }) => name === interBrokerListener) ?? null
   }

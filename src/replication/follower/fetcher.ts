@@ -3,6 +3,7 @@ import { ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -28,11 +29,6 @@ import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from './f
 import { LeaderConnection } from './leader-connection.js'
 import type { OffsetLookup, RemoteTarget } from './reset.js'
 import { type EncodedLookup, encodeLookup } from './reset-wire.js'
-
-export interface LeaderEndpoint {
-  readonly host: string
-  readonly port: number
-}
 
 export interface FetcherParts {
   readonly nodeId: number
@@ -96,7 +92,7 @@ export class Fetcher {
   readonly #clientId: string
   readonly #machine: FetcherMachine
   readonly #lastingErrors: OnceLog
-  #endpoint: LeaderEndpoint
+  #endpoint: Address
   #connection: LeaderConnection | null = null
   /** Numbers the connection attempts, so that the result of an outdated attempt can be ignored. */
   #attempt = 0
@@ -108,7 +104,7 @@ export class Fetcher {
   #isRunning = false
   #isClosed = false
 
-  constructor(leaderId: number, number: number, endpoint: LeaderEndpoint, parts: FetcherParts) {
+  constructor(leaderId: number, number: number, endpoint: Address, parts: FetcherParts) {
     this.leaderId = leaderId
     this.#parts = parts
     this.#endpoint = endpoint
@@ -132,7 +128,7 @@ export class Fetcher {
     return this.#machine.stateOf(replica)?.lag ?? -1
   }
 
-  get endpoint(): LeaderEndpoint {
+  get endpoint(): Address {
     return this.#endpoint
   }
 
@@ -146,7 +142,7 @@ export class Fetcher {
     this.#watch()
   }
 
-  moveTo(endpoint: LeaderEndpoint): void {
+  moveTo(endpoint: Address): void {
     if (endpoint.host === this.#endpoint.host && endpoint.port === this.#endpoint.port) return
     this.#endpoint = endpoint
     this.run({ type: 'moved' })

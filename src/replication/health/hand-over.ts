@@ -1,4 +1,5 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { entryOf } from '../../base/lists.js'
 import { isActiveBroker } from '../../controller/cluster-view.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
@@ -191,8 +192,7 @@ export class HandOver {
 
   #leave(partition: Partition, { image, nodeId }: ReplicaMetadata, round: Round): void {
     expectDispensable(partition.name, nodeId, image)
-    const state = this.#states.get(partition) ?? newState('back')
-    this.#states.set(partition, state)
+    const state = entryOf(this.#states, partition, () => newState('back'))
     state.stage = 'leaving'
     state.askedInEpoch = image.partitionEpoch
     state.hasLed ||= image.leader === nodeId

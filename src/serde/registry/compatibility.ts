@@ -1,8 +1,7 @@
 /** Finds out whether a registry would accept a schema, without changing the registry. */
 import { DIFFERENT_TYPE, loadFormat, type ParsedSchema } from '../formats/format.js'
 import { findVersion, optionsOf, requestOf, type SchemaTexts, type Step, walk } from './register.js'
-import type { RegistryAccess } from './registry-calls.js'
-import { callRegistry, nullFor, segment } from './registry-calls.js'
+import { callRegistry, nullFor, type RegistryAccess, segment } from './registry-calls.js'
 import { SchemaCache, SchemaLookup } from './schema-lookup.js'
 import { listVersions, readLevel, readVersion } from './subjects.js'
 import type { NewVersion, SchemaVerdict } from './types.js'

@@ -1,8 +1,7 @@
 /** Registers schemas, using only endpoints that every Confluent-compatible registry supports. */
 import { HttpError } from '../../base/http.js'
 import type { ResolvedReference, SchemaType } from '../formats/format.js'
-import type { RegistryAccess } from './registry-calls.js'
-import { callRegistry, inContextOf, nullFor, segment } from './registry-calls.js'
+import { callRegistry, inContextOf, nullFor, type RegistryAccess, segment } from './registry-calls.js'
 import type { NewVersion, Registered } from './types.js'
 
 /** A schema and its references' texts, as returned by `readSchemaFile`. `uses` names the direct references. */

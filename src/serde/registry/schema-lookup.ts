@@ -8,7 +8,6 @@ import {
   type ResolvedReference,
   type SchemaType,
 } from '../formats/format.js'
-import type { RegistryAccess } from './registry-calls.js'
 import {
   getList,
   getSchema,
@@ -16,6 +15,7 @@ import {
   NO_REGISTRY,
   nullFor,
   type RegisteredSchema,
+  type RegistryAccess,
   segment,
 } from './registry-calls.js'
 

@@ -1,7 +1,16 @@
 /** Reads subjects, using only endpoints that every Confluent-compatible registry supports. */
 import { allFinished } from '../../base/concurrency.js'
-import type { RegistryAccess } from './registry-calls.js'
-import { callRegistry, getList, getSchema, inContextOf, nullFor, segment, unexpected } from './registry-calls.js'
+import { batches } from '../../base/lists.js'
+import {
+  callRegistry,
+  getList,
+  getSchema,
+  inContextOf,
+  nullFor,
+  type RegistryAccess,
+  segment,
+  unexpected,
+} from './registry-calls.js'
 import type { SubjectDetail, SubjectLevel, SubjectList, SubjectVersion, Usage, Version } from './types.js'
 
 const CALLS_AT_ONCE = 5
@@ -108,8 +117,6 @@ export async function listVersions(registry: RegistryAccess, subject: string, de
 
 export async function mapInGroups<T, R>(items: readonly T[], call: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
-  for (let at = 0; at < items.length; at += CALLS_AT_ONCE) {
-    results.push(...(await allFinished(items.slice(at, at + CALLS_AT_ONCE).map(call))))
-  }
+  for (const some of batches(items, CALLS_AT_ONCE)) results.push(...(await allFinished(some.map(call))))
   return results
 }

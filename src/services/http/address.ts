@@ -1,4 +1,5 @@
-const PORT_MAX = 65_535
+import { PORT_MAX } from '../../kafka-client/address.js'
+import { addressText } from '../../runtime/host-addresses.js'
 
 export interface HttpAddress {
   /** The host to listen on, or the empty string for every interface. */
@@ -26,5 +27,5 @@ export function reachableHost(host: string): string {
 /** The URL at which programs on the same machine reach a server. */
 export function urlOf({ host, port }: HttpAddress, scheme = 'http'): string {
   const reachable = reachableHost(host)
-  return `${scheme}://${reachable.includes(':') ? `[${reachable}]` : reachable}:${port}`
+  return `${scheme}://${addressText({ host: reachable, port })}`
 }

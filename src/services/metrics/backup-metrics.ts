@@ -1,7 +1,6 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import { backupNameOf, latestBackupMark, overdueMsOf } from '../../kafka-client/admin/backup-groups.js'
-import type { ReportSeries, Scrape } from './catalog.js'
-import { toLabel } from './catalog.js'
+import { type ReportSeries, type Scrape, toLabel } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 
 /** Reports the backups whose consumer groups this broker coordinates. */

@@ -1,8 +1,7 @@
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import type { Group } from '../../coordinator/group/group-types.js'
 import { backupNameOf } from '../../kafka-client/admin/backup-groups.js'
-import type { ReportSeries, Scrape } from './catalog.js'
-import { toLabel } from './catalog.js'
+import { type ReportSeries, type Scrape, toLabel } from './catalog.js'
 import type { HighWatermarks } from './high-watermarks.js'
 
 const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {

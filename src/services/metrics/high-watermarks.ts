@@ -1,7 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import { groupBy } from '../../base/lists.js'
+import { entryOf, groupBy } from '../../base/lists.js'
 import type { Broker } from '../../broker/create-broker.js'
+import type { TopicPartition } from '../../kafka-client/partitions.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
@@ -13,17 +14,12 @@ const PARTITIONS_PER_REQUEST = 1000
 /** A scrape waits this long for other brokers. */
 export const WAIT_MS_MAX: Millis = 2000
 
-interface Wanted {
-  readonly topic: string
-  readonly partition: number
-}
-
 /** Finds the high watermarks of partitions for one scrape: first `want`, then `askLeaders`, then `of`. */
 export class HighWatermarks {
   readonly #broker: Broker
   /** The high watermarks from other brokers, by topic and partition. An entry is null until its response arrives. */
   readonly #remote = new Map<string, Map<number, number | null>>()
-  readonly #byLeader = new Map<number, Wanted[]>()
+  readonly #byLeader = new Map<number, TopicPartition[]>()
 
   constructor(broker: Broker) {
     this.#broker = broker
@@ -34,9 +30,7 @@ export class HighWatermarks {
     const leader = this.#broker.parts!.image().topics.partition(topic, partition)?.leader ?? NO_LEADER
     if (leader === NO_LEADER || leader === this.#broker.nodeId) return
     this.#remote.set(topic, (this.#remote.get(topic) ?? new Map()).set(partition, null))
-    const wanted = this.#byLeader.get(leader) ?? []
-    wanted.push({ topic, partition })
-    this.#byLeader.set(leader, wanted)
+    entryOf(this.#byLeader, leader, () => []).push({ topic, partition })
   }
 
   /** Fetches the high watermarks requested with `want`. Skips `late` brokers, which still owe an earlier response. */
@@ -70,7 +64,7 @@ export class HighWatermarks {
     return replica?.isr.includes(this.#broker.nodeId) && !replica.isOffline ? replica.highWatermark : null
   }
 
-  async #ask(leader: number, wanted: readonly Wanted[]): Promise<void> {
+  async #ask(leader: number, wanted: readonly TopicPartition[]): Promise<void> {
     const topics = [...groupBy(wanted, ({ topic }) => topic)].map(([name, same]) => ({
       name,
       partitions: same.map(({ partition }) => ({ partitionIndex: partition, timestamp: LATEST })),

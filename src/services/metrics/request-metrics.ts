@@ -1,7 +1,7 @@
+import { entryOf } from '../../base/lists.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { ApiCounters } from '../../server/request-metrics.js'
-import type { ReportSeries, Scrape } from './catalog.js'
-import { toLabel } from './catalog.js'
+import { type ReportSeries, type Scrape, toLabel } from './catalog.js'
 import { RecentTimes } from './recent-times.js'
 
 /** The quantiles, spelled as the JMX exporter writes them. */
@@ -66,8 +66,6 @@ export class RequestMetrics {
   }
 
   #timesOf(api: string): RecentTimes {
-    const times = this.#times.get(api) ?? new RecentTimes()
-    this.#times.set(api, times)
-    return times
+    return entryOf(this.#times, api, () => new RecentTimes())
   }
 }

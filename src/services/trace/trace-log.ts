@@ -1,6 +1,5 @@
 import type { Clock, Millis } from '../../runtime/ports.js'
-import type { ClientRequest } from './client-request.js'
-import { matchesHeader, passes, type RequestFilter } from './client-request.js'
+import { type ClientRequest, matchesHeader, passes, type RequestFilter } from './client-request.js'
 import { type MessageSide, type MessageSummary, NO_MESSAGE, summarize, WITH_CREDENTIALS } from './message-summary.js'
 import { TracedTopicNames } from './topic-names.js'
 import { traceText } from './trace-text.js'

@@ -1,4 +1,5 @@
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { copyBytes } from '#protocol/records/reader.js'
 import type { ShareKey } from '../../coordinator/share/share-state.js'
 import type { DeadLetterRange } from './dead-letters.js'
 import type { SourceReader } from './source-reader.js'
@@ -52,11 +53,6 @@ export async function buildLetters(ranges: readonly DeadLetterRange[], parts: Le
     }
   }
   return batch()
-}
-
-/** Copies the bytes, because a view would keep the whole source batch in memory. */
-function copyBytes(bytes: Uint8Array | null): Buffer | null {
-  return bytes === null ? null : Buffer.from(bytes)
 }
 
 function buildHeaders({ key, topicName }: LetterBatchParts, range: DeadLetterRange, offset: number) {

@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import { toStartError } from '../../base/errors.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -17,11 +18,11 @@ export interface SingleNodeOptions extends ControlsOptions {
 /** One node with test controls. Create it before its directories are formatted. */
 export class SingleNode implements NodeSet {
   readonly controls: Controls
-  readonly failed: Promise<Error>
+  readonly #failure = deferred<Error>()
+  readonly failed = this.#failure.promise
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts
   readonly #samePorts = new SamePorts()
-  #fail: (error: Error) => void = () => {}
   #run: { readonly broker: Broker; readonly disk: KillableDisk }
   #isRunning = false
 
@@ -29,9 +30,6 @@ export class SingleNode implements NodeSet {
     this.#config = config
     const isTemporary = directoriesOf(config).every(directory => directory === temporary)
     this.#ports = isTemporary ? { ...ports, disk: unsyncedDisk(ports.disk) } : ports
-    this.failed = new Promise(resolve => {
-      this.#fail = resolve
-    })
     this.controls = new Controls(this, ports, options)
     this.controls.lifecycle.protectKeptData(directoriesOf(config))
     this.#run = this.#create()
@@ -106,7 +104,7 @@ export class SingleNode implements NodeSet {
     const disk = new KillableDisk(this.#ports.disk)
     const network = this.#samePorts.networkOf(this.#ports.network)
     const broker = this.controls.createBroker(this.#config, { ...this.#ports, network, disk: disk.disk })
-    void broker.failed.then(this.#fail)
+    void broker.failed.then(this.#failure.resolve)
     return { broker, disk }
   }
 }

@@ -10,8 +10,7 @@
  * a full backup covers only some topics, the next backup with more topics copies those topics again.
  */
 import { sortedBy } from '../../base/lists.js'
-import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
 import { covers, selectionOf } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'

@@ -1,8 +1,7 @@
 /** Runs `ottla backup` against one destination: makes backups, prunes old ones, and frees space if needed. */
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
-import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
 import { type BackupOptions, backUp } from './back-up.js'
 import { FULL_REMEDY, isDamage } from './format/document.js'
 import type { BackupManifest } from './format/manifest.js'

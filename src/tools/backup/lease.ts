@@ -5,8 +5,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { Failure } from '../../kafka-client/failure.js'
-import type { ObjectStore } from '../../object-store/object-store.js'
-import { StoreFailure } from '../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
 import { startTimer } from '../../runtime/node/real-time.js'
 import { INDEX, leaseKey, manifestKey, PROGRESS, runTokenOf } from './format/keys.js'
 import { type BackupManifest, encodeManifest } from './format/manifest.js'

@@ -3,8 +3,15 @@ import { sortedBy } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
 import type { DataObject, SavedChunk } from './format/index-pages.js'
-import type { BackupManifest, SavedGroup, SavedOffset, SavedPartition, SavedTopic } from './format/manifest.js'
-import { limitOffset, mayRedeliver } from './format/manifest.js'
+import {
+  type BackupManifest,
+  limitOffset,
+  mayRedeliver,
+  type SavedGroup,
+  type SavedOffset,
+  type SavedPartition,
+  type SavedTopic,
+} from './format/manifest.js'
 import { LogCopy } from './log-copy.js'
 import type { Partitions } from './source/partitions.js'
 import type { BackupReport } from './source/report.js'

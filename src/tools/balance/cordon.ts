@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { OPERATIONS } from '../../config/alter.js'
+import { commaSeparated } from '../../config/values.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, suggestion } from '../../kafka-client/failure.js'
 import type { Location } from '../../planner/goal.js'
@@ -84,7 +85,7 @@ async function readCordons(client: Client, { id, directories }: NodeLayout) {
   const options = await client.retrying(() => readOptions(client, 'node', [`${id}`], [CORDONED, 'log.dirs', 'log.dir']))
   const { effective, own } = options.get(`${id}`)!
   if (!effective.has(CORDONED)) return null
-  const listOf = (text = '') => unique(text.split(',').map(entry => entry.trim())).filter(entry => entry !== '')
+  const listOf = (text = '') => unique(commaSeparated(text))
   const all = listOf(effective.get('log.dirs') || effective.get('log.dir'))
   const entryOf = (path: string) => (all.includes(path) ? path : all[directories.findIndex(one => one.path === path)]!)
   return { entries: listOf(effective.get(CORDONED)), own: own.get(CORDONED) ?? null, all, entryOf }

@@ -2,13 +2,13 @@
 
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { addressText, isLocal } from '../../kafka-client/address.js'
+import { isLocal } from '../../kafka-client/address.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import { datesFinding } from './certificate.js'
 import type { Visit } from './client.js'
 import { brokerOptions } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
-import type { Finding } from './finding.js'
-import { newWarning } from './finding.js'
+import { type Finding, newWarning } from './finding.js'
 import { fetchCertificate } from './probe.js'
 
 type Advertised = MetadataResponse['brokers'][number]

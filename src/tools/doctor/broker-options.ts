@@ -1,14 +1,14 @@
 /** Finds options that brokers accept at startup, but that conflict with each other or the cluster size. */
 
 import type { ConfigMap } from '../../config/layers.js'
-import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 
 /** The replication factor options to check. An option with a `topic` matters only until that topic exists. */
 const FACTORS = [
-  { name: 'offsets.topic.replication.factor', topic: GROUP_TOPIC, severity: 'error', what: 'Consumer groups' },
+  { name: 'offsets.topic.replication.factor', topic: OFFSETS_TOPIC, severity: 'error', what: 'Consumer groups' },
   {
     name: 'transaction.state.log.replication.factor',
     topic: TRANSACTION_TOPIC,

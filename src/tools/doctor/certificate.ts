@@ -1,10 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
-import type { Address } from '../../kafka-client/address.js'
-import { addressText } from '../../kafka-client/address.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { Finding } from './finding.js'
-import { newError } from './finding.js'
+import { type Finding, newError } from './finding.js'
 
 /** Warn 14 days before a certificate expires. For a short-lived one, warn only in the last 10% of its validity. */
 const NOTICE_MS = 14 * 86_400_000

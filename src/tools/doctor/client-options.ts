@@ -1,8 +1,7 @@
 /** Finds client options that conflict with each other or with a broker's settings. */
 
 import type { ConfigMap } from '../../config/layers.js'
-import type { Finding } from './finding.js'
-import { newError } from './finding.js'
+import { type Finding, newError } from './finding.js'
 
 const PROTOCOL_FEATURES = new Map([
   ['consumer', 'group.version'],

@@ -1,10 +1,9 @@
 /** Connects as a client does, step by step, and explains the step that fails. */
 
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
-import type { Address } from '../../kafka-client/address.js'
-import { addressText } from '../../kafka-client/address.js'
 import { SaslConnection } from '../../peers/sasl-connection.js'
 import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import type { Connection, Network } from '../../runtime/ports.js'

@@ -1,12 +1,13 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { batches } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { type Address, addressText } from '../../kafka-client/address.js'
 import { Client } from '../../kafka-client/client.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import { HEALTH_TAG } from '../../replication/private-tags.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
@@ -162,8 +163,8 @@ class Examination {
         }),
       )
     }
-    for (let from = 0; from < brokers.length; from += BROKERS_AT_ONCE) {
-      const visits = brokers.slice(from, from + BROKERS_AT_ONCE).map(one => visitBroker(one, bootstrap, this.#visit))
+    for (const some of batches(brokers, BROKERS_AT_ONCE)) {
+      const visits = some.map(one => visitBroker(one, bootstrap, this.#visit))
       for (const result of await Promise.allSettled(visits)) {
         if (result.status === 'fulfilled') this.#keep(result.value)
         else this.findings.push(incomplete('brokers', (result.reason as Error).message))

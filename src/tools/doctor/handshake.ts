@@ -1,11 +1,10 @@
 /** Explains why a client failed at an address that accepts TCP connections. */
 
 import type { SecurityProtocol } from '../../config/listeners.js'
-import { addressText } from '../../kafka-client/address.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import { datesFinding, rejectionFinding } from './certificate.js'
 import type { Visit } from './client.js'
-import type { Finding } from './finding.js'
-import { newError } from './finding.js'
+import { type Finding, newError } from './finding.js'
 import { type Probed, probe, type Resolved } from './probe.js'
 
 export interface FailedStep {

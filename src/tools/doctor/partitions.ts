@@ -3,7 +3,7 @@ import { ListPartitionReassignments } from '#protocol/messages/list-partition-re
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
-import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
+import { OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-transactions.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -182,7 +182,7 @@ export async function transactionFindings(client: Client): Promise<Finding[]> {
 
 /** The feature that depends on writes to each internal topic. */
 const USES = new Map([
-  [GROUP_TOPIC, 'consumer groups'],
+  [OFFSETS_TOPIC, 'consumer groups'],
   [TRANSACTION_TOPIC, 'transactions'],
   [SHARE_TOPIC, 'share groups'],
   [SCHEMAS_TOPIC, 'changes of schemas'],

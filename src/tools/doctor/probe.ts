@@ -6,7 +6,7 @@ import tls from 'node:tls'
 import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
-import type { Address } from '../../kafka-client/address.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import { CLIENT_ID, type Visit, within } from './client.js'
 
 /** A host and port, plus the resolved IP address that accepted a connection. */

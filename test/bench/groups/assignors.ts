@@ -1,7 +1,8 @@
 /** The time from the members of a large group to the list of changed targets. Also compares the results. */
 import assert from 'node:assert/strict'
-import { completed, NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignor.js'
+import { NO_ASSIGNMENT } from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
+import { runToEnd } from '#storage/control-flow.js'
 import {
   assignedMembers,
   type Case,
@@ -61,7 +62,7 @@ function taskSteps(random: SeededRandom): Steps {
     assigned: { active: NO_ASSIGNMENT, standby: NO_ASSIGNMENT },
   }))
   const group = { members, subtopologies, standbyReplicas: 1 }
-  const targets = completed(assignStickyTasks({ ...group, members: members.slice(1) }))
+  const targets = runToEnd(assignStickyTasks({ ...group, members: members.slice(1) }))
   const assigned = members.map(member => {
     const target = targets.get(member.memberId)
     return { ...member, target, assigned: target ?? member.assigned }

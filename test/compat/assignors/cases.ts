@@ -1,17 +1,17 @@
 /** Inputs that both Ottla and Assign.java understand. */
 
-import {
-  type AssignorMember,
-  type AssignorTopic,
-  completed,
-  type ShareAssignorGroup,
-  type TaskGroup,
+import type {
+  AssignorMember,
+  AssignorTopic,
+  ShareAssignorGroup,
+  TaskGroup,
 } from '#src/coordinator/group/assignors/assignor.js'
 import { HashTable, INTEGERS, type KeyType, STRINGS } from '#src/coordinator/group/assignors/java/hash-table.js'
 import { assignRange } from '#src/coordinator/group/assignors/range.js'
 import { assignSimple } from '#src/coordinator/group/assignors/simple.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
 import { assignUniform } from '#src/coordinator/group/assignors/uniform.js'
+import { runToEnd } from '#storage/control-flow.js'
 
 const ASSIGNORS = { uniform: assignUniform, range: assignRange, simple: assignSimple }
 
@@ -53,7 +53,7 @@ export function groupOf(
 
 /** The members after they have reached their new targets. */
 export function assignedMembers({ assignor, group }: PartitionCase): AssignorMember[] {
-  const targets = completed(ASSIGNORS[assignor](group))
+  const targets = runToEnd(ASSIGNORS[assignor](group))
   return group.members.map(member => ({ ...member, assignment: targets.get(member.memberId)! }))
 }
 
@@ -83,8 +83,8 @@ export function resultOf(input: Case): unknown[] {
   if ('operations' in input) return tableAfter(input).keys()
   const targets =
     input.assignor === 'sticky'
-      ? completed(assignStickyTasks(input.group))
-      : completed(ASSIGNORS[input.assignor](input.group))
+      ? runToEnd(assignStickyTasks(input.group))
+      : runToEnd(ASSIGNORS[input.assignor](input.group))
   const earlier = new Map(
     input.group.members.map(one => [one.memberId, 'assignment' in one ? one.assignment : one.target]),
   )

@@ -2,12 +2,12 @@
 import {
   type AssignorMember,
   type AssignorSubtopology,
-  completed,
   type GroupMembers,
   NO_ASSIGNMENT,
   type TaskMember,
 } from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
+import { runToEnd } from '#storage/control-flow.js'
 import type { SeededRandom } from '../../support/random.js'
 import {
   assignedMembers,
@@ -159,7 +159,7 @@ export function* taskHistory(random: SeededRandom): Generator<TaskCase> {
     members = membership.members.map(member => ({ ...member, taskOffsets: randomOffsets(random, subtopologies) }))
     const group = { ...membership, members, subtopologies, standbyReplicas }
     yield { assignor: 'sticky', group }
-    const targets = completed(assignStickyTasks(group))
+    const targets = runToEnd(assignStickyTasks(group))
     members = members.map(member => {
       const target = targets.get(member.memberId)!
       return { ...member, target, assigned: random.below(8) === 0 ? member.assigned : target }

@@ -1,7 +1,6 @@
 /** The options with which `consume` and `produce` choose the formats and schemas of keys and values. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Decoding } from '../../../serde/types.js'
-import { PLAIN_FORMATS } from '../../../serde/types.js'
+import { type Decoding, PLAIN_FORMATS } from '../../../serde/types.js'
 import { nonEmpty, once } from '../../flag-values.js'
 import { protoPath, registryOption } from '../definition.js'
 

@@ -1,7 +1,7 @@
 /** Writes the properties files of a pod: one for its node, and others for commands that connect to the cluster. */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { renderProperties } from '../../../config/properties.js'
-import { addressText } from '../../../kafka-client/address.js'
+import { addressText } from '../../../runtime/host-addresses.js'
 import type { PodPlacement } from './placement.js'
 import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
 

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { json } from 'node:stream/consumers'
 import type { Environment } from '../../../config/sources.js'
-import { type Address, addressText } from '../../../kafka-client/address.js'
+import { type Address, addressText } from '../../../runtime/host-addresses.js'
 import type { Pod, PodSettings } from './settings.js'
 
 const TIMEOUT_MS = 10_000

@@ -159,11 +159,6 @@ export class ClassicGroup {
     return PREVIOUS_STATES.PreparingRebalance.includes(this.#state)
   }
 
-  /** Whether the group only stores offsets, and has neither members nor a protocol type. */
-  get isSimple(): boolean {
-    return this.protocolType === null && this.#state === 'Empty' && this.pendingJoin.size === 0
-  }
-
   get usesConsumerProtocol(): boolean {
     return this.protocolType === 'consumer'
   }
@@ -197,10 +192,6 @@ export class ClassicGroup {
 
   staticMemberId(groupInstanceId: string): string | undefined {
     return this.#staticMembers.get(groupInstanceId)
-  }
-
-  get staticMemberCount(): number {
-    return this.#staticMembers.size
   }
 
   /** The largest of the members' rebalance timeouts; 0 without members. */

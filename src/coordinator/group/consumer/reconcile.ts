@@ -6,6 +6,8 @@
  *
  * A member skips the states in which it has nothing to wait for.
  */
+
+import { entryOf } from '../../../base/lists.js'
 import { NO_ASSIGNMENT } from '../assignors/assignor.js'
 import type { PartitionList } from '../heartbeats.js'
 import type { TopicView } from '../topic-view.js'
@@ -106,6 +108,5 @@ function split(topics: PartitionEpochs, keeps: (topicId: string, index: number) 
 }
 
 function add(topics: Partitions, topicId: string, index: number, epoch: number): void {
-  if (!topics.has(topicId)) topics.set(topicId, new Map())
-  topics.get(topicId)!.set(index, epoch)
+  entryOf(topics, topicId, () => new Map()).set(index, epoch)
 }

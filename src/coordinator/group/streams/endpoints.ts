@@ -1,10 +1,11 @@
 /** Tells members which instance has the state of each partition, for interactive queries. */
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import { ascending } from '../../../base/lists.js'
+import type { Address } from '../../../runtime/host-addresses.js'
 import type { Assignment } from '../assignors/assignor.js'
 import type { TopicView } from '../topic-view.js'
 import type { ConfiguredTopology } from './configured-topology.js'
-import type { StreamsGroup, StreamsMember, UserEndpoint } from './group.js'
+import type { StreamsGroup, StreamsMember } from './group.js'
 import { inputsOf, type SubtopologyTopics } from './topology.js'
 
 interface TopicPartitions {
@@ -13,12 +14,12 @@ interface TopicPartitions {
 }
 
 export interface EndpointPartitions {
-  readonly userEndpoint: UserEndpoint
+  readonly userEndpoint: Address
   readonly activePartitions: readonly TopicPartitions[]
   readonly standbyPartitions: readonly TopicPartitions[]
 }
 
-export function sameEndpoint(a: UserEndpoint | null, b: UserEndpoint | null): boolean {
+export function sameEndpoint(a: Address | null, b: Address | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
 }
 

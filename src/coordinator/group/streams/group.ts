@@ -1,5 +1,6 @@
 import { javaHash, timelineMapOrder } from '../../../base/java-order.js'
 import { addCount } from '../../../base/lists.js'
+import type { Address } from '../../../runtime/host-addresses.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import type { TaskSet } from '../assignors/assignor.js'
@@ -14,11 +15,6 @@ import { NONE, type TaskNumbers } from './tasks.js'
 import type { Topology } from './topology.js'
 import type { TopologyDescription } from './topology-description.js'
 
-export interface UserEndpoint {
-  readonly host: string
-  readonly port: number
-}
-
 export interface ThreadMetadata {
   readonly instanceId: string | null
   readonly rackId: string | null
@@ -27,7 +23,7 @@ export interface ThreadMetadata {
   readonly rebalanceTimeoutMs: Millis
   readonly topologyEpoch: number
   readonly processId: string
-  readonly userEndpoint: UserEndpoint | null
+  readonly userEndpoint: Address | null
   /** The member's client tags, sorted by key. */
   readonly clientTags: readonly KeyValue[]
 }

@@ -2,7 +2,7 @@ import { ApiError, ErrorCode, errorName, isRetriable } from '#protocol/errors.js
 import { batchPositions } from '#protocol/records/batch.js'
 import { isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
-import { groupBy } from '../../../base/lists.js'
+import { entryOf, groupBy } from '../../../base/lists.js'
 import { Deadline, Retry } from '../../../base/retry.js'
 import { REMOTE_METADATA_TOPIC } from '../../../config/tiering/tiering-settings.js'
 import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
@@ -163,8 +163,7 @@ export class MetadataTopic implements Catalog {
       this.#failingSince.delete(leader)
       return
     }
-    const since = this.#failingSince.get(leader) ?? clock.now()
-    this.#failingSince.set(leader, since)
+    const since = entryOf(this.#failingSince, leader, () => clock.now())
     if (isTemporary(failure) && clock.now() - since < QUIET_MS) return
     this.#warnings.warn({ leader }, `cannot read ${REMOTE_METADATA_TOPIC}: ${reasonOf(failure)}`)
   }

@@ -7,6 +7,7 @@ import {
   RemotePartitionDeleteMetadataRecord,
 } from '#protocol/internal/remote-log-records.js'
 import { Reader } from '#protocol/reader.js'
+import { copyBytes } from '#protocol/records/reader.js'
 import { Writer } from '#protocol/writer.js'
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 import { murmur2 } from '../../../base/hashes.js'
@@ -126,9 +127,4 @@ function readSegment(reader: Reader): RemoteSegment {
 function checkPartitionId({ name, id, partition }: { name: string; id: string; partition: number }): TieredPartitionId {
   if (!TOPIC_NAME.test(name) || partition < 0) throw new Error('it names no valid partition')
   return { topic: name, topicId: id, partition }
-}
-
-/** Copies the bytes, because a view would keep the whole fetch response in memory. */
-function copyBytes(bytes: Uint8Array | null): Buffer | null {
-  return bytes === null ? null : Buffer.from(bytes)
 }

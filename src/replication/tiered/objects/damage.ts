@@ -1,5 +1,4 @@
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 
 /** Describes an object for error messages. */
 export function objectName(store: ObjectStore, key: string): string {

@@ -1,4 +1,5 @@
 import { countOutsideStrings } from '../../../base/json-scanner.js'
+import { trimText } from '../../../config/java-text.js'
 import type { Millis } from '../../../runtime/ports.js'
 
 export type JoseObject = Readonly<Record<string, unknown>>
@@ -62,26 +63,17 @@ export function isAbsentOrText(value: unknown): boolean {
   return typeof (value ?? '') === 'string'
 }
 
-/** Trims like Java. JavaScript's `trim` also removes no-break spaces, which could make two user names equal. */
-export function trimmed(text: string): string {
-  let start = 0
-  let end = text.length
-  while (start < end && text[start]! <= ' ') start++
-  while (start < end && text[end - 1]! <= ' ') end--
-  return text.slice(start, end)
-}
-
 /** Converts a time claim from seconds to milliseconds. Returns null unless the claim is a non-negative number. */
 export function readTimeClaim(claim: unknown): Millis | null {
   return typeof claim === 'number' && claim >= 0 ? Math.min(Math.round(claim * 1000), Number.MAX_SAFE_INTEGER) : null
 }
 
 export function isUserName(claim: unknown): claim is string {
-  return typeof claim === 'string' && trimmed(claim) !== '' && claim.length <= USER_LENGTH_MAX
+  return typeof claim === 'string' && trimText(claim) !== '' && claim.length <= USER_LENGTH_MAX
 }
 
 /** Lists the scopes in a claim, with '' for each non-string item. As in Kafka, a string is not split at spaces. */
 export function readScopes(claim: unknown): readonly string[] {
-  if (typeof claim === 'string') return [trimmed(claim)]
-  return Array.isArray(claim) ? claim.map(item => (typeof item === 'string' ? trimmed(item) : '')) : []
+  if (typeof claim === 'string') return [trimText(claim)]
+  return Array.isArray(claim) ? claim.map(item => (typeof item === 'string' ? trimText(item) : '')) : []
 }

@@ -1,3 +1,4 @@
+import { trimText } from '../../../config/java-text.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { OAuthClass } from '../classes.js'
 import { quoted } from '../login-steps.js'
@@ -11,7 +12,6 @@ import {
   isUserName,
   type JoseObject,
   readScopes,
-  trimmed,
 } from './claims.js'
 import { ProviderEndpoint } from './endpoint.js'
 import type { TokenValidator, TokenVerdict } from './exchange.js'
@@ -100,7 +100,7 @@ function checkClaims(claims: JoseObject, expected: Expected, now: Millis): Token
   const problem = timeProblem(claims, Math.floor(now / 1000), expected.skewSeconds) ?? contentProblem(claims, expected)
   if (problem !== null) return { ok: false, reason: `${problem} (user ${quoted(user)})` }
   const expiresAt = Math.min(secondsOf(claims.exp)! * 1000, Number.MAX_SAFE_INTEGER)
-  return { ok: true, user: trimmed(user), expiresAt }
+  return { ok: true, user: trimText(user), expiresAt }
 }
 
 /** Reads a time claim in whole seconds, as Kafka does. Returns null if the claim is not a valid time. */

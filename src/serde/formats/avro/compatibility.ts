@@ -1,4 +1,6 @@
 /** Avro's rules of schema resolution, with the error types, paths and texts of Confluent's registry. */
+
+import { entryOf } from '../../../base/lists.js'
 import { Budget, PairMap, REASONS_MAX } from '../budget.js'
 import type { SchemaRoles } from '../format.js'
 import {
@@ -94,8 +96,7 @@ class Resolution {
 
   /** Finds the union branches that match the writer's name or kind. An index avoids quadratic time on large unions. */
   #candidates(union: UnionType, writer: AvroType): AvroType[] {
-    const index = this.#branches.get(union) ?? indexBranches(union, this.#budget)
-    this.#branches.set(union, index)
+    const index = entryOf(this.#branches, union, () => indexBranches(union, this.#budget))
     const others = isNamed(writer) ? [writer.name] : (PROMOTIONS[writer.kind] ?? [])
     const found = [branchName(writer), ...others].flatMap(name => index.get(name) ?? [])
     this.#budget.spend(found.length / 4)
@@ -158,8 +159,7 @@ function indexBranches(union: UnionType, budget: Budget): Map<string, AvroType[]
   for (const branch of union.branches) {
     for (const name of isNamed(branch) ? [branch.fullName, branch.name, ...branch.aliases.keys()] : [branch.kind]) {
       budget.spend()
-      if (!index.has(name)) index.set(name, [])
-      index.get(name)!.push(branch)
+      entryOf(index, name, () => []).push(branch)
     }
   }
   return index

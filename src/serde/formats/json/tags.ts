@@ -1,4 +1,6 @@
 /** Inline tags in JSON Schema, addressed by Confluent's paths such as `object.lines.array.oneof.1.object.price`. */
+
+import { sortedBy } from '../../../base/lists.js'
 import { Budget } from '../budget.js'
 import type { TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'
@@ -88,9 +90,7 @@ function stepsFrom(shape: SchemaShape): Step[] {
 /** Sorts the members of a combination as Confluent does. The indexes in tag paths refer to this order. */
 function inPathOrder(members: readonly SchemaShape[]): SchemaShape[] {
   const keyed = members.map(shape => ({ shape, key: sortKey(shape) }))
-  return keyed
-    .sort((left, right) => Number(left.key > right.key) - Number(left.key < right.key))
-    .map(({ shape }) => shape)
+  return sortedBy(keyed, ({ key }) => key).map(({ shape }) => shape)
 }
 
 function sortKey(shape: SchemaShape): string {

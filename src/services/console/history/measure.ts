@@ -7,7 +7,7 @@ import { allFinished } from '../../../base/concurrency.js'
 import { batches, entryOf, sum, unique } from '../../../base/lists.js'
 import type { Pace } from '../../../base/pace.js'
 import type { Broker } from '../../../broker/create-broker.js'
-import { GROUP_TOPIC } from '../../../controller/internal-topics.js'
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST, listFromLeader } from '../../../kafka-client/leader-requests.js'
 import { NodeTransport } from '../../../kafka-client/node-transport.js'
@@ -67,7 +67,7 @@ export class Measurement {
 
   /** Reports the lag of each group in each topic. Returns false if some groups could not be read. */
   async lags(ends: Ends, report: LagReport): Promise<boolean> {
-    const partitions = this.#node.parts!.image().topics.byName(GROUP_TOPIC)?.partitions ?? []
+    const partitions = this.#node.parts!.image().topics.byName(OFFSETS_TOPIC)?.partitions ?? []
     const leaders = unique(partitions.map(({ leader }) => leader))
     let isComplete = !leaders.includes(NO_LEADER)
     const coordinators = leaders.filter(leader => leader !== NO_LEADER)

@@ -1,4 +1,6 @@
 /** Chooses the versions and directions of a compatibility check. The comparison itself is in serde/formats. */
+
+import { commaSeparated } from '../../../config/values.js'
 import { DIFFERENT_TYPE, FormatError } from '../../../serde/formats/format.js'
 import type { CompatibilityLevel } from '../../../serde/registry/stored/records.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
@@ -94,6 +96,5 @@ function reservedFieldProblems(candidate: NewSchema, previous: Contract = {}): s
 }
 
 function reservedFieldsOf(contract: Contract): Set<string> {
-  const names = propertyOf(contract, RESERVED_PROPERTY)?.split(',') ?? []
-  return new Set(names.map(name => name.trim()).filter(name => name !== ''))
+  return new Set(commaSeparated(propertyOf(contract, RESERVED_PROPERTY)))
 }

@@ -1,4 +1,6 @@
 /** The list operations. They omit subjects that the caller may not describe. */
+
+import { entryOf } from '../../../base/lists.js'
 import { LATEST, type SchemaVersion } from '../state/subject.js'
 import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../state/subject-name.js'
 import type { RegistryCall } from './call.js'
@@ -59,8 +61,7 @@ export function* listSchemas({ state, access }: RegistryCall, search: SchemaSear
     yield undefined
     if (name === null || !alias || !hasPrefix(name, wanted) || !access.allows('DESCRIBE', name)) continue
     const subject = state.resolveAlias(name)
-    if (!aliasesBySubject.has(subject)) aliasesBySubject.set(subject, [])
-    aliasesBySubject.get(subject)!.push(name)
+    entryOf(aliasesBySubject, subject, () => []).push(name)
   }
   for (const subject of state.subjectNames()) {
     yield undefined

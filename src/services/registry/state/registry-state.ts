@@ -1,3 +1,4 @@
+import { entryOf } from '../../../base/lists.js'
 import type { ConfigValue, RegistryMode, RegistryRecord, SchemaRecord } from '../../../serde/registry/stored/records.js'
 import type { SchemaReference } from '../../../serde/registry/types.js'
 import { hashContent, isSameContent, type SchemaContent } from './content.js'
@@ -218,11 +219,11 @@ export class RegistryState {
 
   #useId(subject: string, id: number): ContextIndex {
     const context = contextOf(subject)
-    let index = this.#indexes.get(context)
-    if (index === undefined) {
-      index = { idMax: 0, byId: new MultiMap(), byDigest: new MultiMap() }
-      this.#indexes.set(context, index)
-    }
+    const index = entryOf(this.#indexes, context, () => ({
+      idMax: 0,
+      byId: new MultiMap<number, SchemaVersion>(),
+      byDigest: new MultiMap<string, SchemaVersion>(),
+    }))
     index.idMax = Math.max(index.idMax, id)
     return index
   }

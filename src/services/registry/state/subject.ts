@@ -1,3 +1,4 @@
+import { bisect } from '../../../base/lists.js'
 import type { SchemaValue } from '../../../serde/registry/stored/records.js'
 
 /** The special version number for a subject's highest non-deleted version. */
@@ -61,13 +62,6 @@ export class Subject {
   }
 
   #indexFrom(version: number): number {
-    let low = 0
-    let high = this.#versions.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#versions[middle]!.version < version) low = middle + 1
-      else high = middle
-    }
-    return low
+    return bisect(0, this.#versions.length, index => this.#versions[index]!.version < version)
   }
 }

@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import { BackOff, doubling } from '../../../base/back-off.js'
 import { LATE } from '../../../base/waits.js'
 import type { Millis, Timer } from '../../../runtime/ports.js'
@@ -19,14 +20,14 @@ const WARN_AFTER_MS: Millis = 30_000
 
 /** The registry's log, stored in the schemas topic. It keeps consuming the topic until `close` is called. */
 export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
+  readonly #readiness = deferred()
   /** Resolves when the topic has been loaded or found unusable, or when the log is closed. */
-  readonly ready: Promise<void>
+  readonly ready = this.#readiness.promise
   /** The number of times that `catchUp` has resolved without reaching the leader. */
   staleReads = 0
   readonly #options: WriterOptions<S>
   readonly #reader: TopicReader<S>
   readonly #writer: TopicWriter<S>
-  #markReady: () => void = () => {}
   #timer: Timer | null = null
   #isCutOff = false
   #hadTopic = false
@@ -49,9 +50,6 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     this.#reader = new TopicReader(this.#options)
     this.#writer = new TopicWriter(this.#options, this.#reader)
     this.#workedAt = ports.clock.now()
-    this.ready = new Promise(resolve => {
-      this.#markReady = resolve
-    })
     void this.#poll(new BackOff(POLL_PAUSES))
   }
 
@@ -86,7 +84,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
   close(): void {
     this.#reader.isClosed = true
     this.#timer?.cancel()
-    this.#markReady()
+    this.#readiness.resolve()
   }
 
   readonly #readCurrent = async (): Promise<void> => {
@@ -103,7 +101,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
       this.#workedAt = clock.now()
       this.#loggedProblem = ''
     } catch (error) {
-      if (error instanceof StoreError) this.#markReady()
+      if (error instanceof StoreError) this.#readiness.resolve()
       if (error instanceof StoreError || clock.now() - this.#workedAt > WARN_AFTER_MS) this.#report(error as Error)
     }
     if (this.#reader.isClosed) return
@@ -119,7 +117,7 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
       this.#hadTopic = true
     } finally {
       await (this.#isCutOff ? this.#readCurrent() : this.#reader.read())
-      this.#markReady()
+      this.#readiness.resolve()
     }
     topic.expectNoRetention()
   }

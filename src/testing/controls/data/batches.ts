@@ -1,6 +1,8 @@
 import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
 import { buildBatch, varintBytes } from '#protocol/records/build.js'
+import { groupBy } from '../../../base/lists.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
+import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
 import { partitionOfKey } from '../../../kafka-client/partitions.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
@@ -9,11 +11,6 @@ import type { InputRecord, TopicRecords } from './record-input.js'
 const BATCH_BYTES_MAX = 256 * 1024
 /** The most that a record's size can grow when its timestamp and offset deltas are not 0. */
 const DELTA_BYTES_MAX = 12
-
-export interface ProducerIdentity {
-  readonly producerId: number
-  readonly producerEpoch: number
-}
 
 /** A producer id from 6 bytes, far above those that the controller hands out. */
 export function ownProducerId(bytes: Buffer): number {
@@ -53,13 +50,7 @@ function problemOf(record: InputRecord, partitions: number, config: TopicConfig,
 
 /** Groups records by their partition, and keeps their order. */
 export function byPartition(records: readonly InputRecord[], partitions: number): Map<number, InputRecord[]> {
-  const lists = new Map<number, InputRecord[]>()
-  for (const record of records) {
-    const partition = record.partition ?? (record.key === null ? 0 : partitionOfKey(record.key, partitions))
-    if (!lists.has(partition)) lists.set(partition, [])
-    lists.get(partition)!.push(record)
-  }
-  return lists
+  return groupBy(records, ({ partition, key }) => partition ?? (key === null ? 0 : partitionOfKey(key, partitions)))
 }
 
 /** Builds one batch from `records[start]` up to the returned `end`. A record's index is its sequence number. */

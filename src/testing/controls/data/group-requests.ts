@@ -5,7 +5,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { listed } from '../../../base/place.js'
-import { GROUP_TOPIC } from '../../../controller/internal-topics.js'
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { compileTopicPattern } from '../../../coordinator/group/consumer/topic-pattern.js'
 import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
 import { counted } from '../../../runtime/text.js'
@@ -115,7 +115,7 @@ async function callCoordinator<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   request: Encodable<Q>,
 ): Promise<Decoded<R> | null> {
-  const topic = operation.image.topics.byName(GROUP_TOPIC)
+  const topic = operation.image.topics.byName(OFFSETS_TOPIC)
   if (topic === undefined) return null
   return await operation.toLeader([operation.led(topic, partitionOf(groupId, topic.partitions.length))], api, request)
 }

@@ -5,7 +5,7 @@ import { OperationError, TimeoutError } from '../../../base/errors.js'
 import { Deadline, poll, Retry } from '../../../base/retry.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
-import { Failure, isTemporary } from '../../../kafka-client/failure.js'
+import { type ApiOutcome, Failure, isTemporary } from '../../../kafka-client/failure.js'
 import { ledIn, NodeTransport } from '../../../kafka-client/node-transport.js'
 import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
 import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
@@ -28,11 +28,6 @@ export class NotYet extends Error {}
 export interface OperationLimits {
   readonly timeoutMs: Millis
   readonly signal?: WaitOptions['signal'] | undefined
-}
-
-interface Result {
-  readonly errorCode: number
-  readonly errorMessage?: string | null
 }
 
 /**
@@ -122,7 +117,7 @@ export class Operation {
   }
 
   /** Throws if a result has an error code: NotYet if the error is retriable, and OperationError otherwise. */
-  expect({ errorCode, errorMessage }: Result, subject: string): void {
+  expect({ errorCode, errorMessage }: ApiOutcome, subject: string): void {
     if (errorCode === ErrorCode.NONE) return
     const message = `${subject}: ${errorName(errorCode)}${errorMessage ? ` (${errorMessage})` : ''}`
     throw isRetriable(errorCode) ? new NotYet(printable(message)) : this.error(message)

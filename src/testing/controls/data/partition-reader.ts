@@ -1,8 +1,7 @@
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { yieldToOthers } from '../../../base/concurrency.js'
-import type { LeaderFetch } from '../../../kafka-client/leader-requests.js'
-import { fetchedBatches } from '../../../kafka-client/leader-requests.js'
+import { fetchedBatches, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
 import { NotYet } from './operation.js'
 import type { PartitionRequests } from './partition-requests.js'
 

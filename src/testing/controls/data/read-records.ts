@@ -1,4 +1,4 @@
-import type { StoredRecord } from '#protocol/records/reader.js'
+import { copyBytes, type StoredRecord } from '#protocol/records/reader.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { listed, shown } from '../../../base/place.js'
 import { INTERNAL_TOPICS } from '../../../controller/internal-topics.js'
@@ -107,7 +107,7 @@ export class RecordCollector {
     if (this.#count++ < SHOWN_RECORDS_MAX) this.#lines.push(this.#lineOf(partition, record))
     const ownKey = this.#decoder?.decode(partition, record, 'key')
     const ownValue = this.#decoder?.decode(partition, record, 'value')
-    const decode = format === 'bytes' ? copyOf : recordText
+    const decode = format === 'bytes' ? copyBytes : recordText
     return {
       key: ownKey !== undefined ? ownKey : decode(key),
       value: ownValue !== undefined ? ownValue : format === 'json' ? this.#parse(partition, record) : decode(value),
@@ -159,8 +159,4 @@ function headersOf({ headers }: StoredRecord, decode: (bytes: Uint8Array | null)
 
 function recordText(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
-}
-
-function copyOf(bytes: Uint8Array | null): Buffer | null {
-  return bytes === null ? null : Buffer.from(bytes)
 }

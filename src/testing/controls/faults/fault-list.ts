@@ -1,5 +1,4 @@
-import type { ClientRequest } from '../../../services/trace/client-request.js'
-import { matchesHeader } from '../../../services/trace/client-request.js'
+import { type ClientRequest, matchesHeader } from '../../../services/trace/client-request.js'
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
 

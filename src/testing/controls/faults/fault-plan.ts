@@ -1,8 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { TopicsImage } from '../../../metadata/image.js'
 import { errorResponse } from '../../../request/error-response.js'
-import type { ApiBody, ClientRequest } from '../../../services/trace/client-request.js'
-import { passes } from '../../../services/trace/client-request.js'
+import { type ApiBody, type ClientRequest, passes } from '../../../services/trace/client-request.js'
 import {
   type ApiItem,
   addFailures,

@@ -1,6 +1,6 @@
 import type { QuorumVoter } from '../../../config/broker-config.js'
-import type { Address } from '../../../kafka-client/address.js'
 import type { MetadataImage } from '../../../metadata/image.js'
+import type { Address } from '../../../runtime/host-addresses.js'
 
 /** Maps network addresses to node ids, using the metadata and listeners of the nodes in this process. */
 export class NodeAddresses {

@@ -1,4 +1,5 @@
 import { ApiError } from '#protocol/errors.js'
+import { batches } from '../../../base/lists.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
 import { type Command, USER_RECORDS_MAX } from '../../../controller/command.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage } from '../../../metadata/image.js'
@@ -48,9 +49,7 @@ export class Continuity {
     )
     await run(this.#skipProducerIds)
     const all = [...saved].flatMap(([topicId, partitions]) => partitions.map((was, index) => ({ topicId, index, was })))
-    for (let at = 0; at < all.length; at += USER_RECORDS_MAX) {
-      await run(this.#electAgain(all.slice(at, at + USER_RECORDS_MAX)))
-    }
+    for (const some of batches(all, USER_RECORDS_MAX)) await run(this.#electAgain(some))
     await until('the metadata', () => nodes.every(({ publisher }) => publisher.publishedOffset >= offset))
     for (const { broker, controller } of nodes) {
       if (controller !== null) controller.driver.uncleanElections = 0

@@ -1,7 +1,7 @@
 import { CompactionAbortedError, compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
-import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../controller/internal-topics.js'
+import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../../controller/internal-topics.js'
 import type { Partition } from '../../../replication/partition/partition.js'
 import type { Tier } from '../../../replication/tiered/tier.js'
 import type { Millis } from '../../../runtime/ports.js'
@@ -12,7 +12,7 @@ import { nextTurn } from './settle.js'
 export function* userReplicas({ broker }: NodeParts): Generator<Partition> {
   for (const partition of broker?.replicas.onlinePartitions() ?? []) {
     const { name } = partition.topic
-    if (name !== GROUP_TOPIC && name !== TRANSACTION_TOPIC && !partition.log.isClosed) yield partition
+    if (name !== OFFSETS_TOPIC && name !== TRANSACTION_TOPIC && !partition.log.isClosed) yield partition
   }
 }
 

@@ -3,6 +3,7 @@ import { promisify } from 'node:util'
 import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
+import { batches } from '../../../base/lists.js'
 import { STANDARD_AUTHORIZER } from '../../../config/authorizer.js'
 import { USER_RECORDS_MAX } from '../../../controller/command.js'
 import { metadataAllows } from '../../../metadata/metadata-version.js'
@@ -34,8 +35,7 @@ export function checkAccess({ image, config }: Operation, { users, acls, place }
 
 /** Stores the ACLs and then the users. In this order, no user can log in before their rules apply. */
 export async function applyAccess(operation: Operation, { users, acls }: Seed): Promise<void> {
-  for (let at = 0; at < acls.length; at += USER_RECORDS_MAX) {
-    const some = acls.slice(at, at + USER_RECORDS_MAX)
+  for (const some of batches(acls, USER_RECORDS_MAX)) {
     await operation.retry(async () => {
       // Repeating this is safe, because the controller skips ACLs that exist.
       const { results } = await operation.callController(CreateAcls, { creations: some.map(acl => acl.creation) })

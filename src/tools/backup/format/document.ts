@@ -1,8 +1,7 @@
 /** Manifests and index pages are stored as gzipped JSON. The gzip checksum detects corruption. */
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 
 /** The largest uncompressed size of a manifest, an index page or a receipt. */
 export const DOCUMENT_BYTES_MAX = 256 * 1024 * 1024

@@ -1,8 +1,7 @@
 /** Reads the records of a backup. Each data object is requested once, however many partitions it has. */
 import * as batch from '#protocol/records/batch.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { damaged } from './document.js'
 import { checksumOf, type DataObject, neededPart, readPage, type SavedChunk, walkIndex } from './index-pages.js'
 import type { BackupManifest, SavedPartition, SavedTopic } from './manifest.js'

@@ -1,7 +1,6 @@
 /** Chooses the backup to restore: the newest one, unless that has only some of the topics. */
 import { Failure } from '../../../kafka-client/failure.js'
-import type { ObjectStore } from '../../../object-store/object-store.js'
-import { StoreFailure } from '../../../object-store/object-store.js'
+import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
 import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
 import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'

@@ -3,7 +3,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { groupBy, sum } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
-import { GROUP_TOPIC, internalTopic, SHARE_TOPIC } from '../../../controller/internal-topics.js'
+import { internalTopic, OFFSETS_TOPIC, SHARE_TOPIC } from '../../../controller/internal-topics.js'
 import { offsetRecord } from '../../../coordinator/group/records.js'
 import { shareRecords } from '../../../coordinator/group/share/records.js'
 import type { ShardRecord } from '../../../coordinator/shard-machine.js'
@@ -38,7 +38,7 @@ type Routed = readonly [route: string, record: ShardRecord]
 export function buildGroupTopics(groups: readonly SavedGroup[], place: GroupPlace): UnplacedTopic[] {
   const withOffsets = groups.filter(({ offsets }) => offsets.length > 0)
   const records = {
-    [GROUP_TOPIC]: withOffsets.flatMap(group =>
+    [OFFSETS_TOPIC]: withOffsets.flatMap(group =>
       (group.type === 'share' ? shareGroupRecords : offsetRecords)(group, place).map((one): Routed => [group.id, one]),
     ),
     [SHARE_TOPIC]: withOffsets.flatMap(group => (group.type === 'share' ? shareStateRecords(group, place) : [])),

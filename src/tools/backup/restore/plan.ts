@@ -23,11 +23,11 @@ import {
   topicRecords,
   unusedProducerId,
 } from './metadata.js'
-import type { RestoredTopic } from './plan-types.js'
 import {
   Changes,
   type RestoredBroker,
   type RestoredPartition,
+  type RestoredTopic,
   type RestorePlan,
   type UnplacedTopic,
 } from './plan-types.js'

@@ -1,10 +1,10 @@
 /** Writes the directories of the nodes on this machine. */
 
+import { runToEnd } from '#storage/control-flow.js'
 import { type LogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { Disk } from '#storage/disk.js'
 import { folderName } from '#storage/file-names.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
-import { runToEnd } from '#storage/log/log-loader.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { sortedBy } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { allFinished } from '../../../base/concurrency.js'
 import { batches, entryOf, unique } from '../../../base/lists.js'
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, Failure, isTemporary } from '../../../kafka-client/failure.js'
 import { listFromLeader } from '../../../kafka-client/leader-requests.js'
@@ -11,7 +12,7 @@ import { LogCopy } from '../log-copy.js'
 import type { MarkState } from '../mark.js'
 import { lifetimeOf, mayBeCompacted, readOptions, type SavedOptions, tombstoneMsOf } from './options.js'
 import type { BackupReport } from './report.js'
-import { isSelected, OFFSETS_TOPIC, type TopicSelection } from './selection.js'
+import { isSelected, type TopicSelection } from './selection.js'
 
 const PARTITIONS_PER_REQUEST = 2000
 /**

@@ -4,12 +4,12 @@
  */
 import { buildBatch } from '#protocol/records/build.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
 import {
   callRegistry,
   getList,
   getSchema,
   nullFor,
+  type RegistryAccess,
   segment,
   unexpected,
 } from '../../../serde/registry/registry-calls.js'

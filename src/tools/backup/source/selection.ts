@@ -1,6 +1,5 @@
+import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
-
-export const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Topics that are never saved, because they hold the state of one cluster and would damage another. */
 const STATE_TOPICS = [

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
-import { addressText } from '#src/kafka-client/address.js'
+import { addressText } from '#src/runtime/host-addresses.js'
 
 test('the address comes from the option, then from the command config, then from the default', async context => {
   const folder = mkdtempSync(join('dist', 'settings-'))

@@ -4,8 +4,13 @@ import { HttpError, type Method } from '../../../../base/http.js'
 import { SCHEMA_TYPES } from '../../../../serde/formats/format.js'
 import { check } from '../../../../serde/registry/compatibility.js'
 import { register } from '../../../../serde/registry/register.js'
-import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
-import { callRegistry, NO_REGISTRY, nullFor, segment } from '../../../../serde/registry/registry-calls.js'
+import {
+  callRegistry,
+  NO_REGISTRY,
+  nullFor,
+  type RegistryAccess,
+  segment,
+} from '../../../../serde/registry/registry-calls.js'
 import {
   configPath,
   listSubjects,

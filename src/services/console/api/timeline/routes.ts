@@ -1,6 +1,7 @@
 /** The clients of this node and their requests. Kafka's protocol has no API for that, so these routes use the node. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { HttpError } from '../../../../base/http.js'
+import { entryOf } from '../../../../base/lists.js'
 import type { NodeParts } from '../../../../broker/node-parts.js'
 import { now, startTimer, wallTime } from '../../../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../../../server/connection.js'
@@ -69,8 +70,7 @@ function connectionsById({ server }: NodeParts): Map<string, ServerConnection[]>
   for (const connection of server.connections()) {
     const { clientId, listenerKind, isFollower } = connection
     if (clientId === null || listenerKind !== 'broker' || isFollower || isNode(clientId)) continue
-    if (!byId.has(clientId)) byId.set(clientId, [])
-    byId.get(clientId)!.push(connection)
+    entryOf(byId, clientId, () => []).push(connection)
   }
   return byId
 }

@@ -5,8 +5,7 @@ import { configResource, parseRetentionLimit } from '../../../../kafka-client/ad
 import { parseTiering } from '../../../../kafka-client/admin/tier-options.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { hasCode } from '../../../../kafka-client/failure.js'
-import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
-import { getSchema, segment } from '../../../../serde/registry/registry-calls.js'
+import { getSchema, type RegistryAccess, segment } from '../../../../serde/registry/registry-calls.js'
 import type { TopicRetention, TopicSchema, TopicSchemas } from './types.js'
 
 /** Reads the retention settings. Returns null if the user may not describe the configs of the topic. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { completed, NO_ASSIGNMENT, type TaskMember } from '#src/coordinator/group/assignors/assignor.js'
+import { NO_ASSIGNMENT, type TaskMember } from '#src/coordinator/group/assignors/assignor.js'
 import { assignStickyTasks } from '#src/coordinator/group/assignors/sticky-tasks.js'
+import { runToEnd } from '#storage/control-flow.js'
 import { casesOf, taskHistory } from '../../../../compat/assignors/random-cases.js'
 import { CASES, randomOf } from './support.js'
 
@@ -13,7 +14,7 @@ function member(memberId: string, rest: Partial<TaskMember> = {}): TaskMember {
 }
 
 function assignOneTask(members: readonly TaskMember[]) {
-  return completed(
+  return runToEnd(
     assignStickyTasks({ members, subtopologies: [{ id: '0', taskCount: 1, stateful: true }], standbyReplicas: 0 }),
   )
 }
@@ -21,7 +22,7 @@ function assignOneTask(members: readonly TaskMember[]) {
 test('each task is active once and has as many standbys as fit on other processes', t => {
   const random = randomOf(t)
   for (const { group } of casesOf(CASES, () => taskHistory(random))) {
-    const targets = completed(assignStickyTasks(group))
+    const targets = runToEnd(assignStickyTasks(group))
     const processCount = new Set(group.members.map(({ processId }) => processId)).size
     for (const { id, taskCount, stateful } of group.subtopologies) {
       for (let partition = 0; partition < taskCount; partition++) {
@@ -58,5 +59,5 @@ test('an unchanged target is returned as the same object', () => {
 test('a group without members or without a topology gets no tasks', () => {
   assert.equal(assignOneTask([]).size, 0)
   const members = [member('a', { assigned: { ...NONE, active: TASK } })]
-  assert.deepEqual(completed(assignStickyTasks({ members, subtopologies: [], standbyReplicas: 1 })).get('a'), NONE)
+  assert.deepEqual(runToEnd(assignStickyTasks({ members, subtopologies: [], standbyReplicas: 1 })).get('a'), NONE)
 })
