@@ -2,7 +2,7 @@ import { ProtocolError } from './errors.js'
 import type { Reader } from './reader.js'
 import {
   type Api,
-  type Decoded,
+  type DecodedFields,
   type Encodable,
   type FieldSpec,
   type Fields,
@@ -38,7 +38,10 @@ interface CompiledField extends ValueCodec {
 const cache = new WeakMap<Message, Codec<unknown, unknown>[]>()
 
 /** The codec of a stand-alone message, compiled on first use. The message must have this `version`. */
-export function messageCodec<F extends Fields>(message: Message<F>, version: number): Codec<Decoded<F>, Encodable<F>> {
+export function messageCodec<F extends Fields>(
+  message: Message<F>,
+  version: number,
+): Codec<DecodedFields<F>, Encodable<F>> {
   let versions = cache.get(message as unknown as Message)
   if (versions === undefined) {
     versions = []
@@ -50,14 +53,14 @@ export function messageCodec<F extends Fields>(message: Message<F>, version: num
     codec = compileStruct(message.fields, version, inRange(message.flexible, version), message.name)
     versions[version] = codec
   }
-  return codec as Codec<Decoded<F>, Encodable<F>>
+  return codec as Codec<DecodedFields<F>, Encodable<F>>
 }
 
 /** The codec of the request side of an API. */
 export function requestCodec<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
-): Codec<Decoded<Q>, Encodable<Q>> {
+): Codec<DecodedFields<Q>, Encodable<Q>> {
   return messageCodec(api.request, version)
 }
 
@@ -65,7 +68,7 @@ export function requestCodec<Q extends Fields, R extends Fields>(
 export function responseCodec<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
-): Codec<Decoded<R>, Encodable<R>> {
+): Codec<DecodedFields<R>, Encodable<R>> {
   return messageCodec(api.response, version)
 }
 

@@ -1,7 +1,7 @@
 import { messageCodec, requestCodec, responseCodec } from './codec.js'
 import { RequestHeader, ResponseHeader } from './header.js'
 import { Reader } from './reader.js'
-import { type Api, type Decoded, type Encodable, type Fields, inRange } from './schema.js'
+import { type Api, type DecodedFields, type Encodable, type Fields, inRange } from './schema.js'
 import { Writer } from './writer.js'
 
 /**
@@ -68,7 +68,7 @@ export function decodeResponse<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
   frame: Buffer,
-): { correlationId: number; response: Decoded<R> } {
+): { correlationId: number; response: DecodedFields<R> } {
   const reader = new Reader(frame)
   const header = messageCodec(ResponseHeader, responseHeaderVersion(api as unknown as Api, version)).read(reader)
   const response = responseCodec(api, version).read(reader)

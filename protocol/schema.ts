@@ -83,7 +83,7 @@ export interface UnknownTaggedField {
 }
 
 /** A decoded message with the fields of all versions. Fields absent from its version get their defaults. */
-export type Decoded<F extends Fields> = { -readonly [K in keyof F]: OutOfField<F[K]> } & {
+export type DecodedFields<F extends Fields> = { -readonly [K in keyof F]: OutOfField<F[K]> } & {
   unknownTaggedFields?: UnknownTaggedField[]
 }
 /** A message for encoding. Fields with a default, a tag or a version range are optional. */
@@ -186,7 +186,7 @@ export function array<Out, In>(element: Field<Out, In, boolean>): Field<Out[], r
 }
 
 /** A group of fields. If it is nullable, an int8 precedes it: -1 for null, 1 otherwise. */
-export function struct<const F extends Fields>(fields: F): Field<Decoded<F>, Encodable<F>> {
+export function struct<const F extends Fields>(fields: F): Field<DecodedFields<F>, Encodable<F>> {
   return field(plain('struct', null, fields))
 }
 
@@ -217,15 +217,15 @@ export interface Api<Q extends Fields = Fields, R extends Fields = Fields> {
 }
 
 /** The decoded request of an API. */
-export type RequestOf<A> = A extends Api<infer Q, infer _R> ? Decoded<Q> : never
+export type RequestOf<A> = A extends Api<infer Q, infer _R> ? DecodedFields<Q> : never
 /** The response that a handler returns. */
 export type ResponseOf<A> = A extends Api<infer _Q, infer R> ? Encodable<R> : never
 /** The request that a client passes for encoding. */
 export type RequestInputOf<A> = A extends Api<infer Q, infer _R> ? Encodable<Q> : never
 /** The decoded response that a client receives. */
-export type ResponseOutputOf<A> = A extends Api<infer _Q, infer R> ? Decoded<R> : never
+export type ResponseOutputOf<A> = A extends Api<infer _Q, infer R> ? DecodedFields<R> : never
 /** A decoded stand-alone message. */
-export type ValueOf<M> = M extends Message<infer F> ? Decoded<F> : never
+export type ValueOf<M> = M extends Message<infer F> ? DecodedFields<F> : never
 /** A stand-alone message for encoding. */
 export type InputOf<M> = M extends Message<infer F> ? Encodable<F> : never
 

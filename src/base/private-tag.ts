@@ -1,6 +1,6 @@
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
-import type { Decoded, Encodable, Fields, Message, UnknownTaggedField } from '#protocol/schema.js'
+import type { DecodedFields, Encodable, Fields, Message, UnknownTaggedField } from '#protocol/schema.js'
 
 /** A message, or a struct within one, that can carry tagged fields which its schema does not declare. */
 export interface Tagged {
@@ -38,7 +38,7 @@ export function privateTag<In, Out = In>(
 
 /** A private tag whose value has a schema. `read` ignores an oversized field, and throws for a malformed field. */
 export function privateMessageTag<F extends Fields>(tag: number, schema: Message<F>, bytesMax = Infinity) {
-  return privateTag<Encodable<F>, Decoded<F>>(tag, {
+  return privateTag<Encodable<F>, DecodedFields<F>>(tag, {
     encode: value => encodeMessage(schema, 0, value),
     decode: data => (data.length > bytesMax ? null : messageCodec(schema, 0).read(new Reader(data))),
   })

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { deferred } from '#storage/control-flow.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { Millis } from '../runtime/ports.js'
@@ -28,12 +28,16 @@ export interface Broker {
   /** Simulates a crash: closes connections and files without a clean shutdown. */
   abandon(): void
   /** Sends a request to the active controller with this node's permissions. Call this only after `start`. */
-  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>>
   /**
    * Sends a request to any broker in the latest version, with this node's permissions. Forwardable requests go to the
    * active controller instead. Rejects with PeerError if the broker is unavailable. Call this only after `start`.
    */
-  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  call<Q extends Fields, R extends Fields>(
+    nodeId: number,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>>
   /** Waits up to `request.timeout.ms` for this node to have all committed metadata. Call it only after `start`. */
   catchUp(): Promise<void>
   /** Resolves with the error if the node cannot continue. The node does not stop by itself. */

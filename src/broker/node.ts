@@ -1,5 +1,5 @@
 import { areCompressionsAtHand, loadCompression } from '#protocol/records/compression/compression.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log/log-error.js'
 import type { BrokerConfig } from '../config/broker-config.js'
@@ -167,11 +167,15 @@ export class Node {
     return this.#quorum.leaderPlace.leaderId
   }
 
-  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.#controllerChannel.call(api, request, this.#forwarder.deadline())
   }
 
-  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  call<Q extends Fields, R extends Fields>(
+    nodeId: number,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     if (this.#hasLeft) return Promise.reject(new PeerError('this broker is stopping'))
     // Send forwardable requests straight to the controller, because an Envelope cannot carry this node's session.
     if (FORWARDABLE_KEYS.has(api.key)) return this.callController(api, request)

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
 import { Deadline, Retry } from '../base/retry.js'
 import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
@@ -62,7 +62,7 @@ export class Client implements Transport {
   }
 
   /** Sends an idempotent request to any broker, with retries. Fails at once if no broker has ever responded. */
-  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
       const { bootstrap, security } = this.#settings
       const addresses = [this.#known ?? [], bootstrap, [...this.#brokers.values()]].flat()
@@ -101,7 +101,7 @@ export class Client implements Transport {
     [first]: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     if (first!.leader === null) throw leaderless(first!)
     return this.toBroker(first!.leader, api, request)
   }
@@ -111,8 +111,8 @@ export class Client implements Transport {
     group: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly ApiOutcome[],
-  ): Promise<Decoded<R>> {
+    outcomesOf: (response: DecodedFields<R>) => readonly ApiOutcome[],
+  ): Promise<DecodedFields<R>> {
     const subject = `group '${group}'`
     return this.retrying(async () => {
       const coordinator = checked(await this.toAny(FindCoordinator, { key: group }), subject)
@@ -127,8 +127,8 @@ export class Client implements Transport {
     subject: string,
     api: Api<Q, R>,
     request: Encodable<Q>,
-    outcomesOf: (response: Decoded<R>) => readonly ApiOutcome[],
-  ): Promise<Decoded<R>> {
+    outcomesOf: (response: DecodedFields<R>) => readonly ApiOutcome[],
+  ): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
       const { controllerId } = await this.metadata([])
       const address = this.#brokers.get(controllerId) ?? this.#known!

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
 import { createDialer, type DialSecurity } from '../peers/dialer.js'
 import { Peer, PeerError } from '../peers/peer.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
@@ -66,7 +66,7 @@ export class Connections {
     to: Address,
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const { peer, apiKeys } = await this.open(to, api.name)
     const [from, until] = VERSIONS[api.name] ?? [api.versions.from, api.versions.to]
     const served = apiKeys.find(({ apiKey }) => apiKey === api.key)

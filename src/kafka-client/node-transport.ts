@@ -1,5 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Deadline, Retry } from '../base/retry.js'
 import { watched } from '../base/waits.js'
 import type { Broker } from '../broker/create-broker.js'
@@ -59,7 +59,7 @@ export class NodeTransport implements Transport {
   }
 
   /** Sends a request to the local broker. A controller-only node tries the unfenced brokers in turn. */
-  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     let attempts = 0
     return this.retry().run(() => {
       const parts = this.#senders().parts!
@@ -74,7 +74,7 @@ export class NodeTransport implements Transport {
     partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const first = partitions[0]!
     if (first.leader === null) {
       throw new Failure(`${nameOf(first)} has no leader`, Status.FAILED, ErrorCode.LEADER_NOT_AVAILABLE)
@@ -95,7 +95,7 @@ export class NodeTransport implements Transport {
     id: number,
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     return await this.response(this.#senders(id).call(id, api, request), `broker ${id}`, () => true)
   }
 

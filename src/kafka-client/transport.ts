@@ -1,4 +1,4 @@
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { Retry, RetryPolicy } from '../base/retry.js'
 import { isTemporary } from './failure.js'
 import type { Topic, TopicPartition } from './partitions.js'
@@ -23,13 +23,13 @@ export interface Transport {
   /** Describes the named topics, or all if `names` is null. Unknown names are left out. */
   topics(names: readonly string[] | null): Promise<Topic[]>
   /** Sends an idempotent request to any broker, with retries. */
-  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>>
   /** Sends a request once to the common leader of `partitions`. */
   toLeader<Q extends Fields, R extends Fields>(
     partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>>
+  ): Promise<DecodedFields<R>>
 }
 
 /** The retry policy of `Client` and `NodeTransport`. */

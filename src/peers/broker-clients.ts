@@ -1,5 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { Clock, Millis, Network, Timer } from '../runtime/ports.js'
@@ -21,7 +21,7 @@ export interface BrokerClients {
     api: Api<Q, R>,
     minVersion: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>>
+  ): Promise<DecodedFields<R>>
   close(): void
 }
 
@@ -70,7 +70,7 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     api: Api<Q, R>,
     minVersion: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     if (this.#isClosed) throw new PeerError('this broker is stopping')
     if (nodeId === this.#parts.nodeId) return this.#callLocal(api, request)
     const link = this.#linkTo(nodeId)
@@ -102,7 +102,10 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     for (const link of [...this.#links.values()]) this.#drop(link, new PeerError('this broker is stopping'))
   }
 
-  async #callLocal<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  async #callLocal<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     try {
       return await this.#parts.local.call(api, request)
     } catch (error) {

@@ -1,5 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import type { Clock, Logger, Millis, Network, Timer } from '../runtime/ports.js'
 import { PeerError } from './peer.js'
@@ -19,7 +19,11 @@ export interface ControllerChannel {
    * most requests are idempotent, and a second producer id block only leaves a gap. But a retry can undo a change that
    * someone else made between the two attempts.
    */
-  call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>, deadline: Millis): Promise<Decoded<R>>
+  call<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+    deadline: Millis,
+  ): Promise<DecodedFields<R>>
 }
 
 /** Where the active controller is. */
@@ -30,7 +34,7 @@ export type ControllerPlace =
 
 /** Sends requests to the controller in this process. As over the network, errors are part of the response. */
 export interface LocalRequests {
-  call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>>
 }
 
 export interface QuorumControllerChannelParts {
@@ -82,7 +86,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     api: Api<Q, R>,
     request: Encodable<Q>,
     deadline: Millis,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     if (this.#calls >= this.#parts.callsMax) {
       throw new ApiError(ErrorCode.REQUEST_TIMED_OUT, 'too many requests wait for the controller')
     }
@@ -127,7 +131,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     api: Api<Q, R>,
     request: Encodable<Q>,
     deadline: Millis,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const { find, clock } = this.#parts
     for (let retries = 0; ; retries++) {
       if (this.#closed) throw new ApiError(ErrorCode.BROKER_NOT_AVAILABLE, 'the node is stopping')
@@ -164,7 +168,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     api: Api<Q, R>,
     request: Encodable<Q>,
     deadline: Millis,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     if (place.kind === 'local') return this.#parts.local.call(api, request)
     let link = this.#linkTo(place)
     try {

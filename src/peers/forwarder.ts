@@ -3,7 +3,7 @@ import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Envelope } from '#protocol/messages/envelope.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { METADATA_TOPIC } from '../metadata/metadata-log.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
@@ -64,7 +64,7 @@ export class Forwarder {
     header: ForwardedHeader,
     request: Encodable<Q>,
     deadline: Millis = this.deadline(),
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const { channel } = this.#parts
     const { apiVersion: version, correlationId, clientId, session } = header
     const frame = Buffer.concat(encodeRequest(api, { version, correlationId, clientId }, request))

@@ -1,6 +1,6 @@
 import { ProtocolError } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Network, Timer } from '../runtime/ports.js'
 import { frameBuffer } from './spare-frames.js'
 
@@ -81,7 +81,7 @@ export class Peer {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     if (this.#closed !== null) return Promise.reject(this.#closed)
     const correlationId = this.#correlationId++
     const chunks = encodeRequest(api, { version, correlationId, clientId: this.#options.clientId }, request)

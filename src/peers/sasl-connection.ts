@@ -2,7 +2,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { decodeResponse, encodeRequest, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { FrameCounter } from '../base/frame-counter.js'
 import type { Clock, Connection, ConnectionHandler, Millis } from '../runtime/ports.js'
 import type { ClientMechanism } from '../security/sasl/mechanism.js'
@@ -155,7 +155,7 @@ export class SaslConnection implements Connection {
   }
 
   /** Sends SaslHandshake or SaslAuthenticate in version 1, which every Kafka with KRaft supports. */
-  async #call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  async #call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     if (this.#isClosed) throw new Error(CLOSED)
     const frame = await new Promise<Buffer>(resolve => {
       this.#onLoginResponse = resolve

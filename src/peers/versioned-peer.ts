@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { Clock } from '../runtime/ports.js'
 import { Peer, PeerError, type PeerOptions } from './peer.js'
 import type { PeerNetwork } from './reachability.js'
@@ -76,7 +76,7 @@ export class VersionedPeer {
     api: Api<Q, R>,
     minVersion: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const { network, clock, options } = this.#watch
     const beganAt = clock.now()
     const range = this.#versions.get(api.key)

@@ -4,7 +4,7 @@ import { encodeResponse, FRAME_SIZE_BYTES, requestHeaderVersion } from '#protoco
 import { RequestHeader } from '#protocol/header.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields, ListenerKind } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields, ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import type { InnerRequests } from '../handlers/envelope.js'
@@ -73,12 +73,12 @@ export class HandledRequests<Services extends { readonly controller: ControllerR
     return frame.subarray(FRAME_SIZE_BYTES)
   }
 
-  async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     const served = this.#served[api.key]
     if (served === undefined) throw new ApiError(ErrorCode.UNSUPPORTED_VERSION, `${api.name} is not served here`)
     const { versionMax: version } = served
     const context = ownRequestContext(this.#parts.listenerName, this.#kind, version)
-    if (UNCOPIED_KEYS.has(api.key)) return (await this.#run(served, request, context)) as Decoded<R>
+    if (UNCOPIED_KEYS.has(api.key)) return (await this.#run(served, request, context)) as DecodedFields<R>
     const body = copyMessage(requestCodec(api, version), request)
     const response = await this.#run(served, body, context)
     return copyMessage(responseCodec(api, version), response as Encodable<R>)

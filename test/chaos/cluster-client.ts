@@ -1,6 +1,6 @@
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Peer, PeerError } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
@@ -83,7 +83,7 @@ export class ClusterClient {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const turn = this.#next
     const address = this.addresses[turn % this.addresses.length]!
     try {

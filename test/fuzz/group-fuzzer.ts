@@ -4,7 +4,7 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import type { Peer } from '#src/peers/peer.js'
 import type { SeededRandom } from '../support/random.js'
@@ -27,7 +27,10 @@ export async function fuzzGroups(port: number, random: SeededRandom, rounds: num
   const peer = await connectTo(port)
   const successes = new Map<string, number>()
   let last = ''
-  async function ask<Q extends Fields, R extends Fields>(api: Api<Q, R>, valid: Encodable<Q>): Promise<Decoded<R>> {
+  async function ask<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    valid: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     const version = Math.max(api.versions.from, api.versions.to - random.below(2))
     const changed = random.below(3) === 0 ? (change(random, valid) as Encodable<Q>) : valid
     const request = isWellFormed(api, version, changed) ? changed : valid

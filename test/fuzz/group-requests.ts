@@ -19,7 +19,7 @@ import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { StreamsGroupHeartbeat } from '#protocol/messages/streams-group-heartbeat.js'
 import { WriteShareGroupState } from '#protocol/messages/write-share-group-state.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { SeededRandom } from '../support/random.js'
 
 export interface Scene {
@@ -30,7 +30,7 @@ export interface Scene {
   readonly groupId: string
   readonly memberId: string
   /** Sends a request, perhaps with wrong values. */
-  ask<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>>
+  ask<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>>
 }
 
 /** Valid sequences of requests. Each uses the epochs and offsets from earlier responses. */

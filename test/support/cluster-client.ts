@@ -1,4 +1,4 @@
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
@@ -18,7 +18,7 @@ export async function askAddress<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   request: Encodable<Q>,
   version = api.versions.to,
-): Promise<Decoded<R>> {
+): Promise<DecodedFields<R>> {
   const peer = await connectTo(address)
   try {
     return await peer.send(api, version, request)

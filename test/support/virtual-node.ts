@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test'
 import { decodeResponse } from '#protocol/frame.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
@@ -53,7 +53,7 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> => {
+  ): Promise<DecodedFields<R>> => {
     client.send(api, version, request)
     return decodeResponse(api, version, await until(() => client.receiveFrame())).response
   }

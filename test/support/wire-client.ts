@@ -1,5 +1,5 @@
 import { decodeResponse, encodeRequest } from '#protocol/frame.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { FakeTransport } from './network/fake-network.js'
 
 /** A client on a connection of the test. It sends requests and decodes responses. */
@@ -39,14 +39,14 @@ export class WireClient {
   }
 
   /** Decodes the next response. Throws if there is none. */
-  receive<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number): Decoded<R> {
+  receive<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number): DecodedFields<R> {
     const frame = this.receiveFrame()
     if (frame === null) throw new Error(`no answer to ${api.name}`)
     return decodeResponse(api, version, frame).response
   }
 
   /** Sends a request and returns the immediate response. */
-  ask<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, request: Encodable<Q>): Decoded<R> {
+  ask<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, request: Encodable<Q>): DecodedFields<R> {
     this.send(api, version, request)
     return this.receive(api, version)
   }

@@ -6,7 +6,7 @@ import {
   ControllerRegistration,
   type ControllerRegistrationRequest,
 } from '#protocol/messages/controller-registration.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { Command } from '../../controller/command.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
 import { allocateProducerIds } from '../../controller/nodes/allocate-producer-ids.js'
@@ -34,7 +34,7 @@ export class LocalController implements LocalRequests {
     this.#timeoutMs = timeoutMs
   }
 
-  async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  async call<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     const command = directCommand(api.key, request)
     if (command === null) return this.#others.call(api, request)
     const isRegistration = api.key === BrokerRegistration.key
@@ -45,12 +45,12 @@ export class LocalController implements LocalRequests {
     if (isRegistration) this.#isRegistrationLate = true
     try {
       const response = await this.#controller.run(command, { untilPublished, timeoutMs: this.#timeoutMs })
-      return response as Decoded<R>
+      return response as DecodedFields<R>
     } catch (error) {
       hasTimedOut = error instanceof ApiError && error.code === ErrorCode.REQUEST_TIMED_OUT
       // Convert the controller's refusal into an error response, as a remote controller would send.
       if (error instanceof ApiError && error.code !== ErrorCode.NOT_CONTROLLER) {
-        return { errorCode: error.code, throttleTimeMs: 0 } as unknown as Decoded<R>
+        return { errorCode: error.code, throttleTimeMs: 0 } as unknown as DecodedFields<R>
       }
       throw error
     } finally {

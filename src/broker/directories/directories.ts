@@ -7,7 +7,7 @@ import { LogError } from '#storage/log/log-error.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { format } from '../../metadata/format/bootstrap.js'
-import { FormatError } from '../../metadata/format/format-error.js'
+import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import type { BrokerPorts } from '../ports.js'
 
@@ -23,7 +23,7 @@ export interface NodeDirectories {
 
 /**
  * Opens all log directories, formatting them first on a new node. On failure, unlocks all directories and throws a
- * LogError or FormatError that names the file and the remedy.
+ * LogError or StorageFormatError that names the file and the remedy.
  *
  * As in Kafka, an unreadable or unwritable directory is only marked offline, unless it holds the metadata log or is the
  * broker's last directory. A directory that belongs to another process, node or cluster fails the startup, because then
@@ -141,7 +141,7 @@ function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, c
     logger.info({ directory: path }, 'formatted an empty log directory')
     return null
   } catch (error) {
-    const isDamage = error instanceof LogError || error instanceof FormatError || isDiskError(error)
+    const isDamage = error instanceof LogError || error instanceof StorageFormatError || isDiskError(error)
     if (!isDamage || isRestoring(disk, path)) throw error
     return error as Error
   }

@@ -2,7 +2,7 @@ import { requestCodec } from '#protocol/codec.js'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { decodeResponse, encodeResponse, FRAME_SIZE_BYTES } from '#protocol/frame.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { brokerHandlers } from '../../handlers/broker.js'
 import { type BrokerClients, OWN_CLIENT_ID } from '../../peers/broker-clients.js'
@@ -47,7 +47,11 @@ export class OwnRequests {
     this.#brokers = connectBrokers({ ...parts, ports, ownRequests }, OWN_CLIENT_ID, CALLS_MAX)
   }
 
-  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  call<Q extends Fields, R extends Fields>(
+    nodeId: number,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     return this.#brokers.call(nodeId, api, 0, request)
   }
 
@@ -57,7 +61,10 @@ export class OwnRequests {
     for (const channel of this.#inProgress) channel.refuse('this broker is stopping')
   }
 
-  async #callHere<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  async #callHere<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     const served = this.#served[api.key]
     if (served === undefined) throw new ApiError(ErrorCode.UNSUPPORTED_VERSION, `${api.name} is not served here`)
     const writer = new Writer()

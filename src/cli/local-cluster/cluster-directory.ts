@@ -5,7 +5,7 @@ import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
-import { type MetadataOnDisk, readStoredMetadata } from '../recovery/stored-metadata.js'
+import { readStoredMetadata, type StoredMetadataLog } from '../recovery/stored-metadata.js'
 import { type ClusterShape, controllersOf, NODES_MAX, type NodesLayout, nodeIdOf, VOTERS } from './cluster-layout.js'
 
 /** The content of nodes.json, which describes the cluster in a data directory. */
@@ -114,7 +114,7 @@ function expectFolder(disk: Disk, directory: string, kept: NodesFile, index: num
 }
 
 /** Reads the metadata logs of the possible voters, and returns the most advanced; null if none has metadata. */
-function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): MetadataOnDisk | null {
+function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: number): StoredMetadataLog | null {
   const all = Array.from({ length: Math.min(nodes, VOTERS) }, (_, index) => {
     return readStoredMetadata(disk, folderOf(directory, kept, index))
   })
@@ -122,7 +122,7 @@ function newestMetadata(disk: Disk, directory: string, kept: NodesFile, nodes: n
   return newest.image.features.hasMetadataVersion ? newest : null
 }
 
-function isMember({ image, voters }: MetadataOnDisk, kept: NodesFile, id: number): boolean {
+function isMember({ image, voters }: StoredMetadataLog, kept: NodesFile, id: number): boolean {
   const isVoter = voters?.some(({ key }) => key.id === id) ?? (kept.machine === 0 && id <= controllersOf(kept))
   if (isVoter || image.cluster.brokers.has(id)) return true
   return [...image.topics.all()].some(({ partitions }) => partitions.some(({ replicas }) => replicas.includes(id)))

@@ -5,7 +5,7 @@ import { nodeDisk } from '#storage/system/node-disk.js'
 import { uuidOfHash } from '../../base/hashes.js'
 import type { BrokerConfig, QuorumVoter } from '../../config/broker-config.js'
 import { format } from '../../metadata/format/bootstrap.js'
-import { FormatError } from '../../metadata/format/format-error.js'
+import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
@@ -18,8 +18,8 @@ export interface FirstFormat {
 }
 
 /**
- * Formats the log directories of a new node. Does nothing if one of them is already formatted. Throws FormatError,
- * LogError and file system errors.
+ * Formats the log directories of a new node. Does nothing if one of them is already formatted. Throws
+ * StorageFormatError, LogError and file system errors.
  *
  * With `isProvisional`, it completes the formatting of an earlier start that was interrupted.
  */
@@ -38,7 +38,7 @@ export function formatNewNode(
   }
   expectNeverRan(disk, paths)
   if (node.roles.controller && node.quorumVoters.length === 0) {
-    throw new FormatError(
+    throw new StorageFormatError(
       'This controller has no formatted directory, and controller.quorum.voters is not set. Set it (in a container: ' +
         'KAFKA_CONTROLLER_QUORUM_VOTERS), or run `ottla format` with --standalone, --initial-controllers or ' +
         '--no-initial-controllers.',

@@ -2,7 +2,7 @@ import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { format as formatDirectories, type InitialQuorum } from '../../metadata/format/bootstrap.js'
-import { FormatError } from '../../metadata/format/format-error.js'
+import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
@@ -45,7 +45,7 @@ export async function format(file: string | undefined, options: FormatOptions): 
     for (const line of lines) say(line)
     return 0
   } catch (error) {
-    if (error instanceof FormatError || (error as NodeJS.ErrnoException).code !== undefined) {
+    if (error instanceof StorageFormatError || (error as NodeJS.ErrnoException).code !== undefined) {
       return complain([(error as Error).message])
     }
     throw error
@@ -62,22 +62,22 @@ function clusterIdThere({ node }: BrokerConfig): string | null {
   return null
 }
 
-/** The first voters according to the flags. Throws FormatError if they do not fit the options of the node. */
+/** The first voters according to the flags. Throws StorageFormatError if they do not fit the options of the node. */
 export async function chooseInitialQuorum({ node }: BrokerConfig, options: QuorumFlags): Promise<InitialQuorum> {
   const { standalone = false, initialControllers } = options
   const hasVoters = node.quorumVoters.length > 0
   if (standalone && initialControllers !== undefined) {
-    throw new FormatError('allowed is one of --standalone, --initial-controllers and --no-initial-controllers')
+    throw new StorageFormatError('allowed is one of --standalone, --initial-controllers and --no-initial-controllers')
   }
   if (hasVoters && (standalone || typeof initialControllers === 'string')) {
-    throw new FormatError(
+    throw new StorageFormatError(
       'You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. ' +
         'If you want to use dynamic quorum, please remove controller.quorum.voters and specify ' +
         'controller.quorum.bootstrap.servers instead.',
     )
   }
   if (!hasVoters && node.roles.controller && !standalone && initialControllers === undefined) {
-    throw new FormatError(
+    throw new StorageFormatError(
       'Because controller.quorum.voters is not set on this controller, you must specify one of the following: ' +
         '--standalone, --initial-controllers, or --no-initial-controllers.',
     )
@@ -86,7 +86,7 @@ export async function chooseInitialQuorum({ node }: BrokerConfig, options: Quoru
   if (initialControllers !== undefined) return { kind: 'initialControllers', voters: initialControllers }
   if (!standalone) return { kind: 'static' }
   const own = node.advertisedControllerListeners[0] ?? node.controllerListeners[0]
-  if (own === undefined) throw new FormatError('You can only use --standalone on a controller.')
+  if (own === undefined) throw new StorageFormatError('You can only use --standalone on a controller.')
   const host = own.host ?? (await advertisedHostName(node, line => process.stderr.write(`ottla: ${line}\n`)))
   return { kind: 'standalone', host, port: own.port }
 }

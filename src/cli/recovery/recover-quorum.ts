@@ -22,7 +22,7 @@ import { advertisedHostName } from '../node/host-name.js'
 import { loadConfig } from '../node/load-config.js'
 import { orphanedPartitions, writeNewQuorum } from './new-quorum.js'
 import { findRunningNodes } from './running-nodes.js'
-import { type MetadataOnDisk, readStoredMetadata } from './stored-metadata.js'
+import { readStoredMetadata, type StoredMetadataLog } from './stored-metadata.js'
 
 export interface RecoverOptions {
   readonly override: Readonly<Record<string, string>>
@@ -47,9 +47,9 @@ interface Invocation {
 interface Survivor {
   readonly node: NodeConfig
   readonly key: ReplicaKey
-  readonly own: MetadataOnDisk
+  readonly own: StoredMetadataLog
   /** The metadata to recover from: this node's, or the copy in --from if that is more advanced. */
-  readonly best: MetadataOnDisk
+  readonly best: StoredMetadataLog
 }
 
 /** Runs `ottla recover-quorum`. Resolves with the exit status. */
@@ -134,7 +134,7 @@ function stateLines(survivor: Survivor): string[] {
 }
 
 /** Lists the times of the quorum's creation and recoveries. Offsets are comparable only if nodes agree on these. */
-function historyLines({ history: { spans } }: MetadataOnDisk): string[] {
+function historyLines({ history: { spans } }: StoredMetadataLog): string[] {
   const at = (timeMs: number) => dateOf(timeMs).toISOString()
   return [
     ...(spans[0]?.startOffset === 0 ? [`Founded at ${at(spans[0].timeMs)}`] : []),
@@ -192,7 +192,7 @@ async function recover(invocation: Invocation, lost: number[]): Promise<void> {
   ])
 }
 
-async function expectOthersStopped({ network, node, options }: Invocation, best: MetadataOnDisk, lost: number[]) {
+async function expectOthersStopped({ network, node, options }: Invocation, best: StoredMetadataLog, lost: number[]) {
   const running = options.ignoreReachable ? [] : await findRunningNodes(network, node, best, lost)
   if (running.length === 0) return
   throw new Failure(

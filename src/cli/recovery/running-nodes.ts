@@ -2,7 +2,7 @@
 import type { NodeConfig } from '../../config/broker-config.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import type { Network } from '../../runtime/ports.js'
-import type { MetadataOnDisk } from './stored-metadata.js'
+import type { StoredMetadataLog } from './stored-metadata.js'
 
 const CONNECT_MS_MAX = 3000
 
@@ -13,7 +13,7 @@ const CONNECT_MS_MAX = 3000
 export async function findRunningNodes(
   network: Network,
   node: NodeConfig,
-  { voters, image }: MetadataOnDisk,
+  { voters, image }: StoredMetadataLog,
   lost: readonly number[],
 ): Promise<string[]> {
   const places = new Map<string, Address & { readonly name: string }>()

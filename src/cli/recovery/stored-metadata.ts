@@ -21,7 +21,7 @@ import { HistoryReader } from '../../raft/history/history-reader.js'
 import { decodeQuorumChanges } from '../../raft/network/wire-calls.js'
 
 /** The contents of a node's metadata log on disk, including uncommitted records. */
-export interface MetadataOnDisk {
+export interface StoredMetadataLog {
   readonly folder: string
   readonly image: MetadataImage
   /** The end offset, with the epoch of the last record. */
@@ -37,7 +37,7 @@ export interface MetadataOnDisk {
   readonly history: LogHistory
 }
 
-type Reading = { -readonly [Key in Exclude<keyof MetadataOnDisk, 'history'>]: MetadataOnDisk[Key] } & {
+type Reading = { -readonly [Key in Exclude<keyof StoredMetadataLog, 'history'>]: StoredMetadataLog[Key] } & {
   readonly image: MetadataState
 }
 
@@ -49,7 +49,7 @@ export function metadataFolderOf(logDirectory: string): string {
  * Reads a node's newest metadata snapshot and the log after it. It takes no lock and changes no file, so the node may
  * be running. Throws if the snapshot is damaged or a record is unknown, because the image would be incomplete.
  */
-export function readStoredMetadata(disk: Disk, logDirectory: string): MetadataOnDisk {
+export function readStoredMetadata(disk: Disk, logDirectory: string): StoredMetadataLog {
   const folder = metadataFolderOf(logDirectory)
   const image = new MetadataState()
   const end = { endOffset: 0, epoch: 0 }

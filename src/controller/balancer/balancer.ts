@@ -18,7 +18,7 @@ import { type ReplicaSummary, summarizeReplicas } from './replica-summary.js'
 import { RunningMoves } from './running-moves.js'
 import { type BalanceSettings, readBalanceSettings } from './settings.js'
 import { type MoveReason, REASONS, storedState, storedStateText } from './state.js'
-import { type BalanceTask, planTask } from './tasks.js'
+import { type BalancerTask, planTask } from './tasks.js'
 import { type WrittenMoves, writeMoves } from './write-moves.js'
 
 export type BalancerEvent =
@@ -33,7 +33,7 @@ const POLL_MS: Millis = 1000
 const CANDIDATES_MAX = 100
 
 /** The planned moves that have not started yet. */
-interface Queue extends BalanceTask {
+interface Queue extends BalancerTask {
   moves: readonly Move[]
   readonly plannedAt: Millis
 }
@@ -235,7 +235,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     }
   }
 
-  #findTask(reason: MoveReason, summary: ReplicaSummary, reports: Reports): BalanceTask {
+  #findTask(reason: MoveReason, summary: ReplicaSummary, reports: Reports): BalancerTask {
     if (reason === 'repair') return { reason, nodes: this.#nodes.gone(summary, this.#settings, this.#now) }
     const isFull = ({ directories }: NodeLayout) => directories.some(one => isAbove(one, this.#settings.fullPercent))
     const isNew = ({ id, directories }: NodeLayout) =>
@@ -280,7 +280,7 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
   }
 
   /** Plans the moves of a task and queues them. Returns false if a change in the cluster invalidated the plan. */
-  *#plan(task: BalanceTask, summary: ReplicaSummary, spaces: Reports): Round<boolean> {
+  *#plan(task: BalancerTask, summary: ReplicaSummary, spaces: Reports): Round<boolean> {
     const invalidations = this.#invalidations
     const { reason } = task
     const { reports } = yield* describe([...spaces.keys()], null)

@@ -4,7 +4,7 @@ import { nodesText } from '../../runtime/text.js'
 import type { LogLine, Redirect } from './effects.js'
 import type { Wait } from './node-watch.js'
 import { type MoveReason, type OwnMove, partitionKey } from './state.js'
-import type { BalanceTask } from './tasks.js'
+import type { BalancerTask } from './tasks.js'
 
 const WHY: Readonly<Record<MoveReason, (nodes: string) => string>> = {
   repair: nodes => `to re-create the replicas of ${nodes}`,
@@ -55,7 +55,7 @@ export class Journal {
     this.#logOnce('silence', 'warn', first === undefined ? null : `${message}: ${first}. ${consequence}`)
   }
 
-  planned(task: BalanceTask, { moves, blockers }: Plan): void {
+  planned(task: BalancerTask, { moves, blockers }: Plan): void {
     const { reason, nodes } = task
     const counts = Array.from(
       groupBy(blockers, one => one.reason),
@@ -69,7 +69,7 @@ export class Journal {
     else this.#logOnce(reason, 'warn', `automatic balancing finds no move ${describeTask(task)}`, fields)
   }
 
-  started(move: OwnMove, task: BalanceTask): void {
+  started(move: OwnMove, task: BalancerTask): void {
     const { reason, from, to, directories, bytes } = move
     const fields = { reason, from, to, bytes, ...(directories.some(Boolean) ? { directories } : {}) }
     this.#log('info', fields, `automatic balancing moves ${partitionKey(move)} ${describeTask(task)}`)
@@ -98,6 +98,6 @@ export class Journal {
   }
 }
 
-function describeTask({ reason, nodes }: BalanceTask): string {
+function describeTask({ reason, nodes }: BalancerTask): string {
   return WHY[reason](nodesText(nodes))
 }

@@ -6,13 +6,13 @@ import type { Layout } from '../../planner/layout.js'
 import { planning } from '../../planner/plan.js'
 import type { MoveReason } from './state.js'
 
-export interface BalanceTask {
+export interface BalancerTask {
   readonly reason: MoveReason
   /** The nodes that this task concerns: lost nodes, nodes with a full disk, or new nodes. */
   readonly nodes: readonly number[]
 }
 
-export interface TaskInput {
+export interface BalancerInput {
   readonly layout: Layout
   readonly fullPercent: number
   /** The number of replicas by node. */
@@ -27,7 +27,7 @@ const GOALS: Readonly<Record<MoveReason, (nodes: readonly number[]) => Goal>> = 
   fill: nodes => ({ evens: 'all', onto: nodes }),
 }
 
-export function* planTask({ reason, nodes }: BalanceTask, input: TaskInput): Steps<Plan> {
+export function* planTask({ reason, nodes }: BalancerTask, input: BalancerInput): Steps<Plan> {
   const { layout, fullPercent, silent } = input
   const plan = yield* planning(layout, { ...GOALS[reason](nodes), fullPercent })
   const racks = new Map(layout.nodes.map(({ id, rack }) => [id, rack]))

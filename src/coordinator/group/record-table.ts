@@ -1,7 +1,7 @@
 import { messageCodec } from '#protocol/codec.js'
 import { ProtocolError } from '#protocol/errors.js'
 import type { Reader } from '#protocol/reader.js'
-import type { Decoded, Fields, Message } from '#protocol/schema.js'
+import type { DecodedFields, Fields, Message } from '#protocol/schema.js'
 import { prefixedBytes, readerOf } from '../record-codec.js'
 import type { ModernGroupType } from './group-rules.js'
 import type { GroupRecord } from './records.js'
@@ -19,11 +19,11 @@ export interface TableContent {
 }
 
 /** The type of the decoded records of a `RecordTable`: a union that `kind` discriminates. */
-export type RecordContent<Table extends { readonly schemas: Schemas }> = {
+export type TableRecord<Table extends { readonly schemas: Schemas }> = {
   [Kind in keyof Table['schemas'] & string]: Pick<TableContent, 'type' | 'groupId'> & {
     readonly kind: Kind
-    readonly key: Decoded<Table['schemas'][Kind][0]['fields']>
-    readonly value: Decoded<Table['schemas'][Kind][1]['fields']> | null
+    readonly key: DecodedFields<Table['schemas'][Kind][0]['fields']>
+    readonly value: DecodedFields<Table['schemas'][Kind][1]['fields']> | null
   }
 }[keyof Table['schemas'] & string]
 
@@ -39,8 +39,8 @@ export class RecordTable<const S extends Schemas> {
 
   record<Kind extends keyof S & string>(
     kind: Kind,
-    key: Decoded<S[Kind][0]['fields']> & { readonly groupId: string },
-    value: Decoded<S[Kind][1]['fields']> | null,
+    key: DecodedFields<S[Kind][0]['fields']> & { readonly groupId: string },
+    value: DecodedFields<S[Kind][1]['fields']> | null,
   ): GroupRecord {
     const [keySchema, valueSchema] = this.schemas[kind]!
     return {
@@ -64,7 +64,7 @@ export class RecordTable<const S extends Schemas> {
 }
 
 /** Reads the value of a record. Throws ProtocolError for an unknown version. */
-export function readValue<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> {
+export function readValue<F extends Fields>(message: Message<F>, bytes: Uint8Array): DecodedFields<F> {
   const reader = readerOf(bytes)
   const version = reader.int16()
   const { from, to } = message.versions

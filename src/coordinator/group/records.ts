@@ -13,7 +13,7 @@ import {
   OffsetCommitValue,
 } from '#protocol/internal/group-records.js'
 import type { Reader } from '#protocol/reader.js'
-import { type Decoded, type Encodable, type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
+import { type DecodedFields, type Encodable, type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
 import { keptBytes, prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
 import { consumerRecords } from './consumer/records.js'
@@ -35,7 +35,7 @@ export interface CommittedOffset {
 }
 
 /** The replicated state of a classic group. */
-export type GroupMetadata = Omit<Decoded<typeof GroupMetadataValue.fields>, 'unknownTaggedFields'>
+export type GroupMetadata = Omit<DecodedFields<typeof GroupMetadataValue.fields>, 'unknownTaggedFields'>
 
 /** The content of a record. A null value is a tombstone. */
 export type GroupRecordContent =

@@ -13,7 +13,7 @@ import {
 import { hasPartition, NO_PARTITIONS, partitionSet, withPartitions } from './partition-set.js'
 import type { TransactionMetadata } from './records.js'
 import type {
-  AddCommand,
+  AddPartitionsCommand,
   EndCommand,
   IdentityResponse,
   InitializeCommand,
@@ -72,7 +72,7 @@ function mayBeCurrent(before: TransactionMetadata, { producerId, producerEpoch }
 }
 
 /** Handles AddPartitionsToTxn. */
-export function add(turn: TransactionTurn, command: AddCommand): TransactionResponses['add'] {
+export function add(turn: TransactionTurn, command: AddPartitionsCommand): TransactionResponses['add'] {
   const { transactionalId, topics, transactionVersion } = command
   const before = turn.transactions.get(transactionalId)?.metadata
   // While markers are being written, tell the producer to retry. Do that before checking its producer id, because

@@ -10,7 +10,7 @@ import type {
 
 export type TransactionCommand =
   | InitializeCommand
-  | AddCommand
+  | AddPartitionsCommand
   | VerifyCommand
   | EndCommand
   | CompleteCommand
@@ -28,7 +28,7 @@ export interface InitializeCommand {
   readonly newProducerId: number | null
 }
 
-export interface AddCommand extends TransactionRequest {
+export interface AddPartitionsCommand extends TransactionRequest {
   readonly type: 'add'
   readonly topics: readonly TopicPartitions[]
   readonly transactionVersion: number

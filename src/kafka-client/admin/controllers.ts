@@ -6,7 +6,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { RaftEndpoint } from '../../metadata/voters.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import type { Client } from '../client.js'
@@ -56,7 +56,7 @@ export async function toActiveController<Q extends Fields, R extends Fields>(
   quorum: WatchedQuorum,
   api: Api<Q, R>,
   request: Encodable<Q>,
-): Promise<Decoded<R> | null> {
+): Promise<DecodedFields<R> | null> {
   const address = leaderEndpointOf(quorum)
   return address === undefined ? null : client.toAddress(address, api, request).catch(nullIfFailure)
 }

@@ -2,7 +2,7 @@ import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describ
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
-import type { Api, Decoded, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields, ResponseOutputOf } from '#protocol/schema.js'
 import { readAssignedPartitions, readSubscribedTopics } from '../../coordinator/group/consumer-subscription.js'
 import type { ApiOutcome } from '../failure.js'
 
@@ -27,7 +27,7 @@ export interface GroupView {
 export type AskForGroup = <Q extends Fields, R extends Fields, G extends Required<ApiOutcome>>(
   api: Api<Q, R>,
   request: Encodable<Q>,
-  groupOf: (response: Decoded<R>) => G,
+  groupOf: (response: DecodedFields<R>) => G,
 ) => Promise<G | null>
 
 /** Describes a group of any type by trying each type's API. Returns null if the group does not exist. */

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
 import { startTimer } from '../../runtime/node/real-time.js'
@@ -45,7 +45,7 @@ export class Survey {
     broker: number,
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R> | null> {
+  ): Promise<DecodedFields<R> | null> {
     return this.#visit(broker, api.name, () => this.client.toBroker(broker, api, request))
   }
 

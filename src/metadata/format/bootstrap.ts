@@ -22,7 +22,7 @@ import { replicaKey, type VoterSet, voterSet } from '../voters.js'
 import { scramRecord } from './add-scram.js'
 import { bootstrapFeatureRecords } from './bootstrap-records.js'
 import { parseDynamicVoter } from './dynamic-voter.js'
-import { FormatError, unusableDirectory } from './format-error.js'
+import { StorageFormatError, unusableDirectory } from './format-error.js'
 
 /** The first voters of the quorum. */
 export type InitialQuorum =
@@ -83,14 +83,14 @@ interface Plan {
   readonly records: readonly MetadataRecord[]
 }
 
-/** Throws FormatError if `format` would refuse the options. */
+/** Throws StorageFormatError if `format` would refuse the options. */
 export function checkFormat(options: StorageFormatOptions, ports: FormatPorts): void {
   planFormat(options, ports)
 }
 
 /**
- * Formats the directories that are not formatted yet. Throws FormatError for invalid options or a disk failure. The
- * options are checked before anything is written.
+ * Formats the directories that are not formatted yet. Throws StorageFormatError for invalid options or a disk failure.
+ * The options are checked before anything is written.
  */
 export function format(options: StorageFormatOptions, ports: FormatPorts): FormatResult {
   const { disk } = ports
@@ -99,7 +99,7 @@ export function format(options: StorageFormatOptions, ports: FormatPorts): Forma
   for (const directory of options.directories) found.set(directory, verified(disk, directory, options))
   const already = options.directories.find(directory => found.get(directory) !== null)
   if (already !== undefined && !options.ignoreFormatted) {
-    throw new FormatError(
+    throw new StorageFormatError(
       `Log directory ${already} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
     )
   }
@@ -138,17 +138,17 @@ function planFormat(options: StorageFormatOptions, ports: FormatPorts): Plan {
   const { quorum, isController, clusterId } = options
   if (!/^[\w.-]+$/.test(clusterId)) {
     const allowed = 'Allowed are letters, digits, dots, dashes and underscores; `ottla random-uuid` prints one.'
-    throw new FormatError(`'${clusterId}' cannot be a cluster id. ${allowed}`)
+    throw new StorageFormatError(`'${clusterId}' cannot be a cluster id. ${allowed}`)
   }
   if (!isController && quorum.kind === 'standalone') {
-    throw new FormatError('You can only use --standalone on a controller.')
+    throw new StorageFormatError('You can only use --standalone on a controller.')
   }
   const metadataVersion = releaseLevel(options)
   const levels = featureLevels(options, metadataVersion)
   const records: MetadataRecord[] = bootstrapFeatureRecords(levels)
   if (options.addScram.length > 0) {
     if (!metadataAllows(metadataVersion, 'scram')) {
-      throw new FormatError(`SCRAM is only supported in ${METADATA_VERSION} 3.5-IV2 or later.`)
+      throw new StorageFormatError(`SCRAM is only supported in ${METADATA_VERSION} 3.5-IV2 or later.`)
     }
     // These salts are as long and as random as those that Kafka creates.
     const freshSalt = (): Buffer => Buffer.from(ports.uuid(), 'latin1')
@@ -168,10 +168,10 @@ function releaseLevel({ releaseVersion, features }: StorageFormatOptions): numbe
   const asFeature = features.get(METADATA_VERSION)
   if (asFeature !== undefined) {
     if (releaseVersion !== null) {
-      throw new FormatError('Use --release-version instead of --feature metadata.version=X to avoid ambiguity.')
+      throw new StorageFormatError('Use --release-version instead of --feature metadata.version=X to avoid ambiguity.')
     }
     if (metadataVersionName(asFeature) === undefined)
-      throw new FormatError(
+      throw new StorageFormatError(
         `No MetadataVersion with feature level ${asFeature}. Valid feature levels are from ${METADATA_VERSION_MIN} to ${METADATA_VERSION_MAX}.`,
       )
     return asFeature
@@ -186,7 +186,7 @@ function releaseLevel({ releaseVersion, features }: StorageFormatOptions): numbe
     if (match !== null && (match[2] === undefined ? name.startsWith(`${match[1]}-`) : name === match[1]! + match[2]))
       return level
   }
-  throw new FormatError(
+  throw new StorageFormatError(
     `Unknown metadata.version '${releaseVersion}'. Supported metadata.version are: ${all.join(', ')}`,
   )
 }
@@ -198,7 +198,7 @@ function featureLevels(options: StorageFormatOptions, metadataVersion: number): 
   for (const name of [...options.features.keys()].sort()) {
     if (name !== METADATA_VERSION && featureSupport(name) === undefined) {
       const known = others.map(feature => feature.name).join(', ')
-      throw new FormatError(`Unsupported feature: ${name}. Supported features are: ${known}`)
+      throw new StorageFormatError(`Unsupported feature: ${name}. Supported features are: ${known}`)
     }
   }
   for (const feature of others) {
@@ -208,7 +208,7 @@ function featureLevels(options: StorageFormatOptions, metadataVersion: number): 
     } else if (asked === undefined) {
       levels.set(feature.name, defaultLevel(feature, metadataVersion))
     } else if (asked < feature.min || asked > feature.max) {
-      throw new FormatError(`No feature:${feature.name} with feature level ${asked}`)
+      throw new StorageFormatError(`No feature:${feature.name} with feature level ${asked}`)
     } else {
       levels.set(feature.name, asked)
     }
@@ -217,7 +217,7 @@ function featureLevels(options: StorageFormatOptions, metadataVersion: number): 
     for (const need of feature.needs) {
       const level = levels.get(feature.name)!
       if (level >= need.level && levels.get(need.feature)! < need.minLevel) {
-        throw new FormatError(
+        throw new StorageFormatError(
           `${feature.name} could not be set to ${level} because it depends on ${need.feature} level ${need.minLevel}`,
         )
       }
@@ -230,19 +230,20 @@ function kraftLevel(quorum: InitialQuorum, asked: number | undefined): number {
   const isDynamic = quorum.kind !== 'static'
   const flags = 'one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used'
   if (asked === 0 && isDynamic) {
-    throw new FormatError(
+    throw new StorageFormatError(
       `Cannot set kraft.version to 0 if controller.quorum.voters is empty and ${flags}. For dynamic controllers ` +
         'support, try removing the --feature flag for kraft.version.',
     )
   }
   if (asked !== undefined && asked > 0 && !isDynamic) {
-    throw new FormatError(
+    throw new StorageFormatError(
       `Cannot set kraft.version to ${asked} unless controller.quorum.voters is empty and ${flags}. For dynamic ` +
         'controllers support, try using one of --standalone, --initial-controllers, or --no-initial-controllers and ' +
         'removing controller.quorum.voters.',
     )
   }
-  if (asked !== undefined && asked > 1) throw new FormatError(`No feature:kraft.version with feature level ${asked}`)
+  if (asked !== undefined && asked > 1)
+    throw new StorageFormatError(`No feature:kraft.version with feature level ${asked}`)
   return isDynamic ? 1 : 0
 }
 
@@ -258,27 +259,27 @@ function initialVoters(options: StorageFormatOptions, ports: FormatPorts): Voter
     const { id, host, port, directoryId } = parseDynamicVoter(text)
     return { key: replicaKey(id, directoryId), endpoints: [{ name, host, port }], ...range }
   })
-  if (voters.length === 0) throw new FormatError('No voters given.')
+  if (voters.length === 0) throw new StorageFormatError('No voters given.')
   const twice = voters.find((voter, index) => voters.findIndex(other => other.key.id === voter.key.id) < index)
-  if (twice !== undefined) throw new FormatError(`Node id ${twice.key.id} was specified more than once.`)
+  if (twice !== undefined) throw new StorageFormatError(`Node id ${twice.key.id} was specified more than once.`)
   return voterSet(voters)
 }
 
 /**
- * The `meta.properties` of a directory; null if it is not formatted. Throws FormatError if it belongs to another node
- * or cluster.
+ * The `meta.properties` of a directory; null if it is not formatted. Throws StorageFormatError if it belongs to another
+ * node or cluster.
  */
 function verified(disk: Disk, directory: string, options: StorageFormatOptions): MetaProperties | null {
   const properties = disk.exists(directory) ? readMetaProperties(disk, directory) : null
   if (properties === null) return null
   const path = `${directory}/meta.properties`
   if (properties.clusterId !== options.clusterId) {
-    throw new FormatError(
+    throw new StorageFormatError(
       `Invalid cluster.id in: ${path}. Expected ${options.clusterId}, but read ${properties.clusterId}`,
     )
   }
   if (properties.nodeId !== options.nodeId) {
-    throw new FormatError(
+    throw new StorageFormatError(
       `Stored node id ${properties.nodeId} doesn't match previous node id ${options.nodeId} in ${path}. If you moved ` +
         'your data, make sure your configured node id matches. If you intend to create a new node, you should remove all data in your data directories.',
     )

@@ -2,7 +2,7 @@ import type { Disk } from '#storage/disk.js'
 import { logSuffix, parseFolderName } from '#storage/file-names.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { InitialQuorum, StorageFormatOptions } from './bootstrap.js'
-import { FormatError, unusableDirectory } from './format-error.js'
+import { StorageFormatError, unusableDirectory } from './format-error.js'
 
 /** The formatting settings that the user chooses. All others come from the node's configuration. */
 export interface FormatChoices {
@@ -35,14 +35,15 @@ export function buildFormatOptions(config: BrokerConfig, choices: FormatChoices)
 }
 
 /**
- * Throws FormatError if one of these directories contains logs but no meta.properties, because automatic formatting
- * would put those logs into a new cluster. A partly formatted directory passes this check, since it has no logs.
+ * Throws StorageFormatError if one of these directories contains logs but no meta.properties, because automatic
+ * formatting would put those logs into a new cluster. A partly formatted directory passes this check, since it has no
+ * logs.
  */
 export function expectNeverRan(disk: Disk, directories: readonly string[]): void {
   for (const directory of directories) {
     const log = disk.exists(directory) ? logIn(disk, directory) : undefined
     if (log === undefined) continue
-    throw new FormatError(
+    throw new StorageFormatError(
       `${directory} contains logs (${log}) but no meta.properties. Restore that file. If you do not need the data, ` +
         'empty the directory or change log.dirs.',
     )

@@ -4,7 +4,7 @@
  */
 
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { array, type Decoded, int32, int64, message, struct, uuid } from '#protocol/schema.js'
+import { array, type DecodedFields, int32, int64, message, struct, uuid } from '#protocol/schema.js'
 import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
 
 const LogEndsMessage = message({
@@ -31,7 +31,7 @@ const LogEndsMessage = message({
   },
 })
 
-export type LogEnds = Decoded<typeof LogEndsMessage.fields>
+export type LogEnds = DecodedFields<typeof LogEndsMessage.fields>
 export type LogEnd = LogEnds['ends'][number]
 
 const LOG_ENDS_TAG = privateMessageTag(30_000, LogEndsMessage)

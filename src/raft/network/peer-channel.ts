@@ -1,4 +1,4 @@
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { PeerError } from '../../peers/peer.js'
 import { isConnectionRefused, UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import type { Address } from '../../runtime/host-addresses.js'
@@ -51,7 +51,7 @@ export class PeerChannel implements RaftChannel {
     api: Api<Q, R>,
     minVersion: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const name = `${host}:${port}/${kind}`
     let connection = this.#connect(name, host, port)
     try {

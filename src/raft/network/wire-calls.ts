@@ -13,7 +13,7 @@ import { UpdateRaftVoter } from '#protocol/messages/update-raft-voter.js'
 import { Vote } from '#protocol/messages/vote.js'
 import { Reader } from '#protocol/reader.js'
 import * as batch from '#protocol/records/batch.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
 import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 import { type QuorumChange, type RaftEndpoint, votersFromRecord } from '../../metadata/voters.js'
@@ -38,7 +38,7 @@ export interface RequestSender {
     api: Api<Q, R>,
     minVersion: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>>
+  ): Promise<DecodedFields<R>>
 }
 
 export interface FetchedRecords {

@@ -17,7 +17,7 @@ export interface DirectoryAssignment {
   readonly directoryId: string
 }
 
-export interface DirectoryReport {
+export interface AssignmentReport {
   readonly item: DirectoryAssignment
   readonly request: Pick<AssignReplicasToDirsRequest, 'directories'>
   readonly response: AssignReplicasToDirsResponse
@@ -32,7 +32,7 @@ const FINAL_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
 ])
 
-export const DIRECTORY_REPORT: ReportRules<DirectoryReport> = {
+export const DIRECTORY_REPORT: ReportRules<AssignmentReport> = {
   apiName: AssignReplicasToDirs.name,
   itemsMax: 2250,
   backOff: doubling(100, 10_000),
@@ -61,16 +61,16 @@ export const DIRECTORY_REPORT: ReportRules<DirectoryReport> = {
 
 /** Tells the controller which log directory each replica is in (KIP-858). Only the latest directory is sent. */
 export class DirectoryReporter {
-  readonly #outbox: OutboxDriver<DirectoryReport>
+  readonly #outbox: OutboxDriver<AssignmentReport>
   readonly #callbacks = new Map<DirectoryAssignment, (isKnown: boolean) => void>()
 
   constructor({ nodeId, brokerEpoch, controller, clock, logger }: ReporterParts) {
-    const send = ({ directories }: DirectoryReport['request']) => {
+    const send = ({ directories }: AssignmentReport['request']) => {
       const request = { directories, brokerId: nodeId, brokerEpoch: brokerEpoch() }
       // The controller refuses requests of unregistered brokers, so try later.
       return request.brokerEpoch < 0 ? null : controller.call(AssignReplicasToDirs, request, Infinity)
     }
-    const onOutcome = (outcome: ReportOutcome<DirectoryReport>) => this.#onOutcome(outcome, logger)
+    const onOutcome = (outcome: ReportOutcome<AssignmentReport>) => this.#onOutcome(outcome, logger)
     this.#outbox = new OutboxDriver({ rules: DIRECTORY_REPORT, clock, logger, send, onOutcome })
   }
 
@@ -88,7 +88,7 @@ export class DirectoryReporter {
     this.#callbacks.clear()
   }
 
-  #onOutcome(outcome: ReportOutcome<DirectoryReport>, logger: Logger): void {
+  #onOutcome(outcome: ReportOutcome<AssignmentReport>, logger: Logger): void {
     if (outcome.type === 'refused') {
       logger.error({ code: errorName(outcome.errorCode as ErrorCode) }, 'the controller refuses AssignReplicasToDirs')
     } else if (outcome.type === 'failed') {

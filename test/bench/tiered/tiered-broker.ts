@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { poll } from '#src/base/retry.js'
 import { EARLIEST_LOCAL, LATEST } from '#src/kafka-client/leader-requests.js'
 import { Peer } from '#src/peers/peer.js'
@@ -81,7 +81,7 @@ async function ask<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
   request: Encodable<Q>,
-): Promise<Decoded<R>> {
+): Promise<DecodedFields<R>> {
   const target = { host: '127.0.0.1', port, clientId: 'bench', connectTimeoutMs: 10_000, requestTimeoutMs: 60_000 }
   const peer = await Peer.connect(createNodeNetwork(), createNodeClock(), target)
   try {

@@ -6,7 +6,7 @@ import { Fetch, type FetchRequest, type FetchResponse } from '#protocol/messages
 import { Produce } from '#protocol/messages/produce.js'
 import { Vote, type VoteRequest } from '#protocol/messages/vote.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Fields, ResponseOf } from '#protocol/schema.js'
+import type { Api, DecodedFields, Fields, ResponseOf } from '#protocol/schema.js'
 import type { SimConnection } from '../connection.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
@@ -146,7 +146,7 @@ export class PromiseChecker {
   }
 }
 
-function bodyOf<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, frame: Buffer): Decoded<Q> {
+function bodyOf<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, frame: Buffer): DecodedFields<Q> {
   const reader = new Reader(frame)
   messageCodec(RequestHeader, requestHeaderVersion(api as unknown as Api, version)).read(reader)
   return requestCodec(api, version).read(reader)

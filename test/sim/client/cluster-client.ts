@@ -1,5 +1,5 @@
 import { Metadata } from '#protocol/messages/metadata.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Peer, PeerError } from '#src/peers/peer.js'
 import type { Clock, Millis, Network } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../../support/random.js'
@@ -66,7 +66,7 @@ export class ClusterClient {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const address = this.#brokers.get(brokerId) ?? this.random.pick(this.#bootstrap)
     return this.askAt(address, api, version, request)
   }
@@ -76,7 +76,7 @@ export class ClusterClient {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const peer = await this.#peer(address)
     return peer.send(api, version, request)
   }

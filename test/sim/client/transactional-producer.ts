@@ -7,7 +7,7 @@ import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
 import { buildBatch } from '#protocol/records/build.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { PeerError } from '#src/peers/peer.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { FencingChecker } from '../checkers/fencing.js'
@@ -107,7 +107,7 @@ export class TransactionalProducer {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const client = this.#client
     const isLast = client.random.below(this.#options.crashOneIn) === 0
     if (isLast && client.random.below(2) === 0) throw new Crash(`before ${api.name}`)
@@ -265,9 +265,9 @@ export class TransactionalProducer {
   }
 
   /**
-   * Aborts, while a batch arrives shortly before or after the marker, as after a delivery timeout. Without verification,
-   * a late batch begins a transaction that no coordinator ends (KIP-890). Then the client ends: with the old protocol,
-   * Kafka too would take a late batch as a part of its next transaction.
+   * Aborts, while a batch arrives shortly before or after the marker, as after a delivery timeout. Without
+   * verification, a late batch begins a transaction that no coordinator ends (KIP-890). Then the client ends: with the
+   * old protocol, Kafka too would take a late batch as a part of its next transaction.
    */
   async #abortDuring(transaction: string, produce: () => Promise<unknown>): Promise<never> {
     const { clock, random } = this.#client

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { encodeMessage, requestCodec, responseCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { createGroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { TopicLookup } from '#src/handlers/support/committed-partitions.js'
@@ -62,7 +62,7 @@ export class GroupWorld {
     version: number,
     request: Encodable<Q>,
     services: object = {},
-  ): { answer: Decoded<R> | null; error: unknown; readonly isAnswered: boolean } {
+  ): { answer: DecodedFields<R> | null; error: unknown; readonly isAnswered: boolean } {
     const decoded = requestCodec(api, version).read(new Reader(encodeMessage(api.request, version, request)))
     const context: RequestContext = {
       apiVersion: version,
@@ -77,7 +77,7 @@ export class GroupWorld {
       onClose: () => () => {},
     }
     const sent = {
-      answer: null as Decoded<R> | null,
+      answer: null as DecodedFields<R> | null,
       /** The error that the handler threw. */
       error: null as unknown,
       get isAnswered() {
@@ -102,7 +102,7 @@ export class GroupWorld {
     version: number,
     request: Encodable<Q>,
     services: object = {},
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const sent = this.send(api, handler, version, request, services)
     await this.clock.settle()
     if (sent.error !== null) throw sent.error

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
-import type { Decoded, Fields } from '#protocol/schema.js'
+import type { DecodedFields, Fields } from '#protocol/schema.js'
 import { ConnectedBrokers } from '#src/peers/broker-clients.js'
 import { PeerError } from '#src/peers/peer.js'
 import { UnsupportedVersionError } from '#src/peers/versioned-peer.js'
@@ -30,7 +30,7 @@ function begin() {
       call: async <R extends Fields>() => {
         local.calls++
         if (local.error !== null) throw local.error
-        return { markers: [] } as unknown as Decoded<R>
+        return { markers: [] } as unknown as DecodedFields<R>
       },
     },
     image: () => metadata.image,

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
-import type { Decoded, Fields } from '#protocol/schema.js'
+import type { DecodedFields, Fields } from '#protocol/schema.js'
 import { type ControllerPlace, QuorumControllerChannel } from '#src/peers/controller-channel.js'
 import { pauseUntil } from '#src/runtime/pause.js'
 import type { ConnectOptions } from '#src/runtime/ports.js'
@@ -39,7 +39,7 @@ function begin(callsMax = 10) {
       call: async <R extends Fields>() => {
         world.localCalls++
         if (world.localError !== null) throw world.localError
-        return { throttleTimeMs: 0, errorCode: 0, producerIdStart: 5, producerIdLen: 1 } as unknown as Decoded<R>
+        return { throttleTimeMs: 0, errorCode: 0, producerIdStart: 5, producerIdLen: 1 } as unknown as DecodedFields<R>
       },
     },
     network: { listen: network.listen, connect, addressOf: network.addressOf },

@@ -8,7 +8,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Envelope, type EnvelopeRequest } from '#protocol/messages/envelope.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Forwarder } from '#src/peers/forwarder.js'
 import { anonymousSession } from '#src/security/session.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
@@ -35,11 +35,11 @@ function begin(errorCode = 0) {
       call: async <Q extends Fields, R extends Fields>(api: Api<Q, R>, sent: Encodable<Q>) => {
         if (api.key === Envelope.key) {
           world.seen.push(sent as unknown as EnvelopeRequest)
-          return { errorCode, responseData } as unknown as Decoded<R>
+          return { errorCode, responseData } as unknown as DecodedFields<R>
         }
         assert.equal(api.key, DescribeQuorum.key)
         const partition = { partitionIndex: 0, errorCode: 0, highWatermark: world.highWatermark }
-        return { topics: [{ topicName: '__cluster_metadata', partitions: [partition] }] } as unknown as Decoded<R>
+        return { topics: [{ topicName: '__cluster_metadata', partitions: [partition] }] } as unknown as DecodedFields<R>
       },
     },
     isLocal: () => false,

@@ -12,7 +12,7 @@ import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { format, type InitialQuorum } from '../../../metadata/format/bootstrap.js'
-import { FormatError } from '../../../metadata/format/format-error.js'
+import { StorageFormatError } from '../../../metadata/format/format-error.js'
 import { buildFormatOptions, expectNeverRan } from '../../../metadata/format/node-format.js'
 import { createNodeRandom } from '../../../runtime/node/random.js'
 import { idsBelow } from './settings.js'
@@ -35,7 +35,7 @@ export function inspectVolumes({ node }: BrokerConfig, disk: Disk): Volumes {
     expectNeverRan(disk, node.logDirs)
     return 'empty'
   } catch (error) {
-    if (error instanceof FormatError) return 'partial'
+    if (error instanceof StorageFormatError) return 'partial'
     throw error
   }
 }

@@ -2,13 +2,13 @@
 import { messageCodec } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { ProtocolError } from '#protocol/errors.js'
-import type { Decoded, Fields, Message } from '#protocol/schema.js'
+import type { DecodedFields, Fields, Message } from '#protocol/schema.js'
 import { keptBytes, prefixedBytes, readerOf } from '../../record-codec.js'
 import { type AnyPartitions, type PartitionList, withTopicNames } from '../heartbeats.js'
 import type { TopicView } from '../topic-view.js'
 
 /** Decodes a subscription or assignment, or returns null if it is malformed. Fields of newer versions are ignored. */
-export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): Decoded<F> | null {
+export function readEmbedded<F extends Fields>(message: Message<F>, bytes: Uint8Array): DecodedFields<F> | null {
   try {
     const reader = readerOf(bytes)
     const version = reader.int16()

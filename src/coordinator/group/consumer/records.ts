@@ -1,7 +1,7 @@
 /** The records of consumer groups. */
 import * as schemas from '#protocol/internal/consumer-group-records.js'
 import type { Millis } from '../../../runtime/ports.js'
-import { type RecordContent, RecordTable } from '../record-table.js'
+import { RecordTable, type TableRecord } from '../record-table.js'
 import type { GroupRecord } from '../records.js'
 import type { ConsumerGroup, ResolvedRegex } from './group.js'
 import type { CurrentAssignment, MemberMetadata, PartitionEpochs } from './member.js'
@@ -16,7 +16,7 @@ export const consumerRecords = new RecordTable('consumer', {
   regex: [schemas.ConsumerGroupRegularExpressionKey, schemas.ConsumerGroupRegularExpressionValue],
 })
 
-export type ConsumerContent = RecordContent<typeof consumerRecords>
+export type ConsumerContent = TableRecord<typeof consumerRecords>
 
 export function epochRecord(groupId: string, epoch: number, metadataHash: bigint): GroupRecord {
   return consumerRecords.record('epoch', { groupId }, { epoch, metadataHash })

@@ -1,5 +1,5 @@
 import * as schemas from '#protocol/internal/share-group-records.js'
-import { type RecordContent, RecordTable } from '../record-table.js'
+import { RecordTable, type TableRecord } from '../record-table.js'
 
 /** The records of share groups in `__consumer_offsets`. */
 export const shareRecords = new RecordTable('share', {
@@ -11,4 +11,4 @@ export const shareRecords = new RecordTable('share', {
   partitions: [schemas.ShareGroupStatePartitionMetadataKey, schemas.ShareGroupStatePartitionMetadataValue],
 })
 
-export type ShareContent = RecordContent<typeof shareRecords>
+export type ShareContent = TableRecord<typeof shareRecords>

@@ -3,7 +3,7 @@ import type { ValueOf } from '#protocol/schema.js'
 import { entryOf } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { TaskSet } from '../assignors/assignor.js'
-import { type RecordContent, RecordTable } from '../record-table.js'
+import { RecordTable, type TableRecord } from '../record-table.js'
 import type { GroupRecord } from '../records.js'
 import type { StreamsMetadata, ThreadMetadata } from './group.js'
 import type { CurrentTasks } from './reconcile.js'
@@ -19,7 +19,7 @@ export const streamsRecords = new RecordTable('streams', {
   current: [schemas.StreamsGroupCurrentMemberAssignmentKey, schemas.StreamsGroupCurrentMemberAssignmentValue],
 })
 
-export type StreamsContent = RecordContent<typeof streamsRecords>
+export type StreamsContent = TableRecord<typeof streamsRecords>
 
 type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> }
 /** Casts away `readonly`, as the types of record values require. That is safe, because records are never modified. */

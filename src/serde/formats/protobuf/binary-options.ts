@@ -18,7 +18,7 @@ import {
   type Literal,
   listOf,
   type OptionNode,
-  type OptionValue,
+  type ProtoOptionValue,
   SCALARS,
   wholeValue,
 } from './syntax-tree.js'
@@ -127,7 +127,7 @@ export class BinaryOptions {
     return result
   }
 
-  #readValues(member: Member, parts: readonly WireField[], depth: number): OptionValue[] {
+  #readValues(member: Member, parts: readonly WireField[], depth: number): ProtoOptionValue[] {
     const { type } = member
     const chunks = parts.map(({ data }) => data)
     if (type?.message !== undefined) {
@@ -158,7 +158,7 @@ export class BinaryOptions {
   #writeMessage(
     writer: BinaryWriter,
     type: ProtoType,
-    entries: Iterable<readonly [string, OptionValue]>,
+    entries: Iterable<readonly [string, ProtoOptionValue]>,
     scope: NameScope,
   ): void {
     const members = this.#membersOf(type)
@@ -212,7 +212,7 @@ function isRepeated({ field }: Member): boolean {
 }
 
 /** Puts `value` before `key` in a decimal's precision and scale parameters, to match Confluent's stored text. */
-function inStoredOrder(parameter: OptionValue): OptionValue {
+function inStoredOrder(parameter: ProtoOptionValue): ProtoOptionValue {
   if (!(parameter instanceof Map)) return parameter
   const key = parameter.get('key')
   const isOfDecimal = key !== undefined && isLiteral(key) && ['precision', 'scale'].includes(key.text)

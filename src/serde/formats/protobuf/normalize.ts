@@ -17,8 +17,8 @@ import {
   listOf,
   type MessageNode,
   type OptionNode,
-  type OptionValue,
   type ProtoFile,
+  type ProtoOptionValue,
   type RangeNode,
   type Reserved,
   type RpcNode,
@@ -155,14 +155,14 @@ class Normalizer {
     return sortedBy(merged, option => option.name)
   }
 
-  #value(value: OptionValue, scope: NameScope): OptionValue {
+  #value(value: ProtoOptionValue, scope: NameScope): ProtoOptionValue {
     this.#spend(isLiteral(value) ? 1 + value.text.length / 64 : 1)
     if (isLiteral(value)) return value.quoted ? value : { text: decimal(value.text), quoted: false }
     if (Array.isArray(value)) {
       const items = value.map(item => this.#value(item, scope))
       return items.length === 1 ? items[0]! : items
     }
-    const entries = [...value].map(([key, item]): [string, OptionValue] => {
+    const entries = [...value].map(([key, item]): [string, ProtoOptionValue] => {
       const extension = key.startsWith('[') ? this.#symbols.findExtension(key.slice(1, -1), scope) : undefined
       return [extension === undefined ? key : `[${extension.name}]`, this.#value(item, scope)]
     })
@@ -171,7 +171,7 @@ class Normalizer {
 }
 
 /** Merges option values. Aggregates are joined, with a list for each repeated key. Otherwise the last value wins. */
-export function mergeValues(values: readonly OptionValue[]): OptionValue {
+export function mergeValues(values: readonly ProtoOptionValue[]): ProtoOptionValue {
   if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
   const merged: Aggregate = new Map()
   const entries = values.flatMap(value => [...value])

@@ -1,7 +1,7 @@
 /** Parses options and their values. */
 import { checkNesting } from './limits.js'
 import type { Scanner } from './scanner.js'
-import { type Aggregate, listOf, type OptionNode, type OptionValue } from './syntax-tree.js'
+import { type Aggregate, listOf, type OptionNode, type ProtoOptionValue } from './syntax-tree.js'
 
 /** Parses an `option` statement if one comes next. */
 export function acceptOption(scanner: Scanner, options: OptionNode[]): boolean {
@@ -43,13 +43,13 @@ function wordBefore(scanner: Scanner, close: string): string {
   return word
 }
 
-function value(scanner: Scanner, depth: number): OptionValue {
+function value(scanner: Scanner, depth: number): ProtoOptionValue {
   checkNesting(depth)
   if (scanner.atString) return { text: scanner.string(), quoted: true }
   if (scanner.accept('{')) return aggregate(scanner, '}', depth + 1)
   if (scanner.accept('<')) return aggregate(scanner, '>', depth + 1)
   if (!scanner.accept('[')) return { text: scanner.word(), quoted: false }
-  const items: OptionValue[] = []
+  const items: ProtoOptionValue[] = []
   while (!scanner.accept(']')) {
     items.push(value(scanner, depth + 1))
     if (scanner.token !== ']') scanner.expect(',')

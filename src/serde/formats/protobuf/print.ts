@@ -11,8 +11,8 @@ import {
   isLiteral,
   type MessageNode,
   type OptionNode,
-  type OptionValue,
   type ProtoFile,
+  type ProtoOptionValue,
   type Reserved,
   type RpcNode,
 } from './syntax-tree.js'
@@ -38,7 +38,7 @@ export function printProto(file: ProtoFile): string {
   ])
 }
 
-export function printValue(item: OptionValue): string {
+export function printValue(item: ProtoOptionValue): string {
   return render(value('', item, ''))
 }
 
@@ -163,7 +163,7 @@ function option(before: string, entry: OptionNode, after: string): Line[] {
   return Array.isArray(entry.value) ? brackets(head, entry.value, after, value) : value(head, entry.value, after)
 }
 
-function value(before: string, item: OptionValue, after: string): Line[] {
+function value(before: string, item: ProtoOptionValue, after: string): Line[] {
   if (isLiteral(item)) return [`${before}${item.quoted ? `"${escapeText(item.text)}"` : item.text}${after}`]
   if (Array.isArray(item)) return [`${before}[`, withCommas(item, value), `]${after}`]
   return [`${before}{`, withCommas([...item], (_, [key, inner], comma) => value(`${key}: `, inner, comma)), `}${after}`]

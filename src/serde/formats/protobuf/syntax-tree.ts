@@ -91,12 +91,12 @@ export interface OptionNode {
   name: string
   custom: boolean
   path: readonly string[]
-  value: OptionValue
+  value: ProtoOptionValue
 }
 
-export type OptionValue = Literal | OptionValue[] | Aggregate
+export type ProtoOptionValue = Literal | ProtoOptionValue[] | Aggregate
 /** An option value in braces, by field name. The name of an extension is in square brackets. */
-export type Aggregate = Map<string, OptionValue>
+export type Aggregate = Map<string, ProtoOptionValue>
 
 /** A string, or else a number or an identifier as it was written. */
 export interface Literal {
@@ -124,11 +124,11 @@ export function allFields(message: MessageNode): FieldNode[] {
   return [...message.fields, ...message.oneofs.flatMap(oneof => oneof.fields)]
 }
 
-export function isLiteral(value: OptionValue): value is Literal {
+export function isLiteral(value: ProtoOptionValue): value is Literal {
   return 'text' in value
 }
 
-export function listOf(value: OptionValue | undefined): OptionValue[] {
+export function listOf(value: ProtoOptionValue | undefined): ProtoOptionValue[] {
   if (value === undefined) return []
   return Array.isArray(value) ? value : [value]
 }
@@ -143,8 +143,8 @@ export function optionText(options: readonly OptionNode[], name: string): string
 }
 
 /** Turns `(a).b.c = 1` into the value of `(a) = { b: { c: 1 } }`. */
-export function wholeValue(option: OptionNode): OptionValue {
-  return option.path.reduceRight<OptionValue>(
+export function wholeValue(option: OptionNode): ProtoOptionValue {
+  return option.path.reduceRight<ProtoOptionValue>(
     (value, part) => new Map([[part.startsWith('(') ? `[${part.slice(1, -1)}]` : part, value]]),
     option.value,
   )

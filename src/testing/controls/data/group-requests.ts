@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { listed } from '../../../base/place.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
@@ -114,7 +114,7 @@ async function callCoordinator<Q extends Fields, R extends Fields>(
   groupId: string,
   api: Api<Q, R>,
   request: Encodable<Q>,
-): Promise<Decoded<R> | null> {
+): Promise<DecodedFields<R> | null> {
   const topic = operation.image.topics.byName(OFFSETS_TOPIC)
   if (topic === undefined) return null
   return await operation.toLeader([operation.led(topic, partitionOf(groupId, topic.partitions.length))], api, request)

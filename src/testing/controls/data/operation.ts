@@ -1,5 +1,5 @@
 import { ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { yieldToOthers } from '../../../base/concurrency.js'
 import { OperationError, TimeoutError } from '../../../base/errors.js'
 import { Deadline, poll, Retry } from '../../../base/retry.js'
@@ -141,12 +141,16 @@ export class Operation {
     partitions: readonly PartitionWithLeader[],
     api: Api<Q, R>,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     return this.#transport.toLeader(partitions, api, request).catch(this.#rethrow)
   }
 
   /** Sends a request to a broker. Throws NotYet if the broker does not respond. */
-  call<Q extends Fields, R extends Fields>(nodeId: number, api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  call<Q extends Fields, R extends Fields>(
+    nodeId: number,
+    api: Api<Q, R>,
+    request: Encodable<Q>,
+  ): Promise<DecodedFields<R>> {
     return this.#transport.toBroker(nodeId, api, request).catch(this.#rethrow)
   }
 
@@ -156,7 +160,7 @@ export class Operation {
   }
 
   /** Sends a request to the active controller. Throws NotYet if no controller responds. */
-  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<Decoded<R>> {
+  callController<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.#askController(node => node.callController(api, request))
   }
 

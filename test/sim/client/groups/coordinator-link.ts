@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { PeerError } from '#src/peers/peer.js'
 import type { World } from '../../world.js'
 import type { Address, ClusterClient } from '../cluster-client.js'
@@ -33,7 +33,7 @@ export class CoordinatorLink {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     try {
       this.#coordinator ??= await this.#find()
       const { nodeId } = this.#coordinator
@@ -71,7 +71,9 @@ export class CoordinatorLink {
     throw isPassing(code) ? this.#forget() : unexpected(`${what} of ${this.client.clientId}`, code)
   }
 
-  /** Whether the next request goes to the real coordinator. A replaced one may still answer reads from its old state. */
+  /**
+   * Whether the next request goes to the real coordinator. A replaced one may still answer reads from its old state.
+   */
   get isCurrent(): boolean {
     const partitions = this.world.truth.image.topics.byName('__consumer_offsets')?.partitions ?? []
     const hash = [...this.groupId].reduce((sum, letter) => (Math.imul(sum, 31) + letter.charCodeAt(0)) | 0, 0)

@@ -2,7 +2,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch, type ShareFetchResponse } from '#protocol/messages/share-fetch.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { PeerError } from '#src/peers/peer.js'
 import type { DeliveryChecker } from '../../checkers/deliveries.js'
 import { Violation } from '../../checkers/history.js'
@@ -211,7 +211,7 @@ export class ShareSession {
     api: Api<Q, R>,
     version: number,
     request: Encodable<Q>,
-  ): Promise<Decoded<R> | null> {
+  ): Promise<DecodedFields<R> | null> {
     const { world, client } = this.#parts
     try {
       world.debug(client.clientId, `${api.name} to n${this.#nodeId}`, request)

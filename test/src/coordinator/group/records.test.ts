@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ProtocolError } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
-import type { RecordContent } from '#src/coordinator/group/record-table.js'
+import type { TableRecord } from '#src/coordinator/group/record-table.js'
 import {
   decodeGroupRecord,
   type GroupMetadata,
@@ -245,7 +245,7 @@ test('decoded records do not keep the read buffer in memory', () => {
 
 test('a member of a consumer group has the bytes that Kafka 4.4 writes', () => {
   const bytes = '0000 00 00 0461736b 0b2f3132372e302e302e31 01 01 0000ea60 00 01000100'
-  const content = decode('0005 000167 000161', bytes) as RecordContent<typeof consumerRecords>
+  const content = decode('0005 000167 000161', bytes) as TableRecord<typeof consumerRecords>
   assert(content.kind === 'member')
   assert.equal(content.value!.classicMemberMetadata, null)
   assert.deepEqual(consumerRecords.record('member', content.key, content.value).value, hex(bytes))

@@ -6,7 +6,7 @@ import * as batch from '#protocol/records/batch.js'
 import { type FormatResult, format, type StorageFormatOptions } from '#src/metadata/format/bootstrap.js'
 import { activationRecords, readBootstrapRecords } from '#src/metadata/format/bootstrap-records.js'
 import { parseDynamicVoter } from '#src/metadata/format/dynamic-voter.js'
-import { FormatError } from '#src/metadata/format/format-error.js'
+import { StorageFormatError } from '#src/metadata/format/format-error.js'
 import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metadata/supported-features.js'
 import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -138,7 +138,7 @@ test('a directory is formatted only once', () => {
   const other =
     'Invalid cluster.id in: /a/meta.properties. Expected AkU3OEVBNTcwNTJENDM2Qk, but read MkU3OEVBNTcwNTJENDM2Qk'
   refused(() => run({ ...both, clusterId: 'AkU3OEVBNTcwNTJENDM2Qk', ignoreFormatted: true }, disk), other)
-  assert.throws(() => run({ ...both, nodeId: 2, ignoreFormatted: true }, disk), FormatError)
+  assert.throws(() => run({ ...both, nodeId: 2, ignoreFormatted: true }, disk), StorageFormatError)
 })
 
 const versions =
@@ -319,7 +319,7 @@ test('formatting finalizes the levels of Kafka, and higher ones are refused', ()
 
 function refused(work: () => unknown, message: string): void {
   assert.throws(work, (error: unknown) => {
-    assert(error instanceof FormatError, String(error))
+    assert(error instanceof StorageFormatError, String(error))
     assert.equal(error.message, message)
     return true
   })

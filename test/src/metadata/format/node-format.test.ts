@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FormatError } from '#src/metadata/format/format-error.js'
+import { StorageFormatError } from '#src/metadata/format/format-error.js'
 import { expectNeverRan } from '#src/metadata/format/node-format.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
@@ -18,7 +18,7 @@ test('a directory with logs but without meta.properties is not formatted automat
   assert.throws(
     () => expectNeverRan(disk, paths),
     (error: unknown) => {
-      assert.ok(error instanceof FormatError)
+      assert.ok(error instanceof StorageFormatError)
       assert.match(
         error.message,
         /^\/used contains logs \(letters-0\) but no meta\.properties\. Restore that file.*log\.dirs/,

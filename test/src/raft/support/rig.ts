@@ -1,6 +1,6 @@
 import { requestCodec, responseCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { format, type StorageFormatOptions } from '#src/metadata/format/bootstrap.js'
 import {
@@ -276,7 +276,7 @@ export class MemoryNetwork {
           api: Api<Q, R>,
           minVersion: number,
           request: Encodable<Q>,
-        ): Promise<Decoded<R>> => {
+        ): Promise<DecodedFields<R>> => {
           const to = address.port - 9000
           const isGone = (): boolean => this.#cut.has(`${from}-${to}`) || this.#lives.get(from) !== life
           if (isGone()) throw new CallFailedError('disconnected', 'cut')

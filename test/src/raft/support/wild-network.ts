@@ -1,5 +1,5 @@
 import { requestCodec, responseCodec } from '#protocol/codec.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { CallFailedError, type RaftChannel } from '#src/raft/network/channel.js'
 import type { SeededRandom } from '../../../support/random.js'
 import type { VirtualClock } from '../../../support/virtual-clock.js'
@@ -62,7 +62,7 @@ export class WildNetwork {
           api: Api<Q, R>,
           _minVersion: number,
           request: Encodable<Q>,
-        ): Promise<Decoded<R>> => {
+        ): Promise<DecodedFields<R>> => {
           const version = api.versions.to
           const bytes = roundTrip(requestCodec(api, version), request)
           this.asked.set(api.name, (this.asked.get(api.name) ?? 0) + 1)

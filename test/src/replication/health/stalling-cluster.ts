@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test'
 import { decodeResponse } from '#protocol/frame.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Produce } from '#protocol/messages/produce.js'
-import type { Api, Decoded, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import type { BrokerConfig } from '#src/config/broker-config.js'
 import { brokerConfigFrom } from '#src/config/start.js'
@@ -150,7 +150,7 @@ export class StallingCluster {
     [api, version]: readonly [Api<Q, R>, number],
     request: Encodable<Q>,
     msMax?: number,
-  ): Promise<Decoded<R>> {
+  ): Promise<DecodedFields<R>> {
     const client = this.nodes[nodeId - 1]!.connect()
     client.send(api, version, request)
     let frame: Buffer | null = null

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ControllerOutbox, type OutboxEffect } from '#src/replication/reports/controller-outbox.js'
 import {
+  type AssignmentReport,
   DIRECTORY_REPORT,
   type DirectoryAssignment,
-  type DirectoryReport,
 } from '#src/replication/reports/directory-reporter.js'
 
 const assignment = (partition: number, directoryId: string): DirectoryAssignment => ({
@@ -14,7 +14,7 @@ const assignment = (partition: number, directoryId: string): DirectoryAssignment
   directoryId,
 })
 
-function shortOf(effect: OutboxEffect<DirectoryReport>): string {
+function shortOf(effect: OutboxEffect<AssignmentReport>): string {
   switch (effect.type) {
     case 'send': {
       const lists = effect.request.directories.map(({ id, topics }) => {

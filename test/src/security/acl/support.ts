@@ -7,7 +7,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteAcls } from '#protocol/messages/delete-acls.js'
 import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
-import { type Api, type Decoded, type Fields, inRange } from '#protocol/schema.js'
+import { type Api, type DecodedFields, type Fields, inRange } from '#protocol/schema.js'
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
@@ -21,7 +21,7 @@ export type Ask = <Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   version: number,
   request: object,
-) => Promise<Decoded<R>>
+) => Promise<DecodedFields<R>>
 
 export async function startSecured(t: TestContext, options: Readonly<Record<string, string>> = {}) {
   const logger = keepingLogger()
