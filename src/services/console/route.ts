@@ -18,6 +18,15 @@ export interface ConsoleRoute {
   handle(request: HttpRequest, context: ConsoleContext): Promise<unknown>
 }
 
+export function route(method: Method, path: string, handle: ConsoleRoute['handle']): ConsoleRoute {
+  return { method, path, handle }
+}
+
+/** Declares a route that a read-only console serves although its method is not GET. */
+export function readingRoute(method: Method, path: string, handle: ConsoleRoute['handle']): ConsoleRoute {
+  return { method, path, handle, isReading: true }
+}
+
 /** A route for a download link. A link cannot send the session key, so the route checks a one-time ticket instead. */
 export interface TicketRoute extends Route {
   readonly takesTicket: true

@@ -1,17 +1,17 @@
-import type { ConsoleRoute } from '../../route.js'
+import { type ConsoleRoute, route } from '../../route.js'
 import { deleteAcl, listAcls, saveAcls } from './acls.js'
 import { listQuotas, saveQuota } from './quotas.js'
 import { deleteUser, listUsers, saveUser } from './users.js'
 
 export function accessRoutes(): ConsoleRoute[] {
   return [
-    { method: 'GET', path: '/api/access/users', handle: listUsers },
-    { method: 'POST', path: '/api/access/users', handle: saveUser },
-    { method: 'POST', path: '/api/access/users/delete', handle: deleteUser },
-    { method: 'GET', path: '/api/access/acls', handle: listAcls },
-    { method: 'POST', path: '/api/access/acls', handle: saveAcls },
-    { method: 'POST', path: '/api/access/acls/delete', handle: deleteAcl },
-    { method: 'GET', path: '/api/access/quotas', handle: listQuotas },
-    { method: 'POST', path: '/api/access/quotas', handle: saveQuota },
+    route('GET', '/api/access/users', listUsers),
+    route('POST', '/api/access/users', saveUser),
+    route('POST', '/api/access/users/delete', deleteUser),
+    route('GET', '/api/access/acls', listAcls),
+    route('POST', '/api/access/acls', saveAcls),
+    route('POST', '/api/access/acls/delete', deleteAcl),
+    route('GET', '/api/access/quotas', listQuotas),
+    route('POST', '/api/access/quotas', saveQuota),
   ]
 }

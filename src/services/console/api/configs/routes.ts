@@ -12,7 +12,7 @@ import { Survey } from '../../../../kafka-client/admin/survey.js'
 import { Failure } from '../../../../kafka-client/failure.js'
 import { topicNames } from '../../../../kafka-client/partitions.js'
 import type { HttpRequest } from '../../../http/route.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { flag, nonEmpty, nullable, oneOf, optional, parseBody, parseQuery, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import { readOptions } from './options.js'
@@ -24,16 +24,12 @@ const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDelete
 
 export function configRoutes(): ConsoleRoute[] {
   return [
-    {
-      method: 'GET',
-      path: '/api/configs',
-      handle: async (request, { client }) => {
-        const { type, name = '' } = parseQuery(request, RESOURCE)
-        return readOptions(client, type, name)
-      },
-    },
-    { method: 'GET', path: '/api/configs/names', handle: resourceNames },
-    { method: 'POST', path: '/api/configs', handle: change },
+    route('GET', '/api/configs', async (request, { client }) => {
+      const { type, name = '' } = parseQuery(request, RESOURCE)
+      return readOptions(client, type, name)
+    }),
+    route('GET', '/api/configs/names', resourceNames),
+    route('POST', '/api/configs', change),
   ]
 }
 

@@ -1,5 +1,5 @@
 import { deleteGroup, expectNoMembers } from '../../../../kafka-client/admin/groups.js'
-import type { ConsoleRoute } from '../../route.js'
+import { type ConsoleRoute, readingRoute, route } from '../../route.js'
 import {
   index,
   integer,
@@ -35,41 +35,25 @@ const PLAN = {
 /** The routes for groups. Names go in the query or body, because browsers would remove a name '..' from a path. */
 export function groupRoutes(): ConsoleRoute[] {
   return [
-    {
-      method: 'GET',
-      path: '/api/groups',
-      handle: async (request, { client }) =>
-        groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
-    },
-    {
-      method: 'GET',
-      path: '/api/groups/detail',
-      handle: async (request, { client }) => groupDetail(client, parseQuery(request, { group: text }).group),
-    },
-    {
-      method: 'GET',
-      path: '/api/groups/next-message',
-      handle: async (request, { client }) => nextMessage(client, parseQuery(request, POSITION)),
-    },
-    {
-      method: 'POST',
-      path: '/api/groups/preview-reset',
-      isReading: true,
-      handle: async (request, { client }) => previewReset(client, await parseBody(request, QUESTION)),
-    },
-    {
-      method: 'POST',
-      path: '/api/groups/reset',
-      handle: async (request, { client }) => applyReset(client, await parseBody(request, PLAN)),
-    },
-    {
-      method: 'POST',
-      path: '/api/groups/delete',
-      handle: async (request, { client }) => {
-        const { group } = await parseBody(request, { group: text })
-        expectNoMembers(await getGroup(client, group))
-        await deleteGroup(client, group)
-      },
-    },
+    route('GET', '/api/groups', async (request, { client }) =>
+      groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
+    ),
+    route('GET', '/api/groups/detail', async (request, { client }) =>
+      groupDetail(client, parseQuery(request, { group: text }).group),
+    ),
+    route('GET', '/api/groups/next-message', async (request, { client }) =>
+      nextMessage(client, parseQuery(request, POSITION)),
+    ),
+    readingRoute('POST', '/api/groups/preview-reset', async (request, { client }) =>
+      previewReset(client, await parseBody(request, QUESTION)),
+    ),
+    route('POST', '/api/groups/reset', async (request, { client }) =>
+      applyReset(client, await parseBody(request, PLAN)),
+    ),
+    route('POST', '/api/groups/delete', async (request, { client }) => {
+      const { group } = await parseBody(request, { group: text })
+      expectNoMembers(await getGroup(client, group))
+      await deleteGroup(client, group)
+    }),
   ]
 }

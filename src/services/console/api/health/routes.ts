@@ -3,7 +3,7 @@ import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
 import { now, wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
 import { examine } from '../../../../tools/doctor/examine.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { SharedReading } from '../shared-reading.js'
 import { knownTotal } from '../topics/activity.js'
 import { watchesOf } from '../topics/watches.js'
@@ -21,8 +21,8 @@ export function healthRoutes(): ConsoleRoute[] {
     return reports.get(context)!.get()
   }
   return [
-    { method: 'GET', path: '/api/health', handle: report },
-    { method: 'GET', path: '/api/overview', handle: (_request, context) => readOverview(context) },
+    route('GET', '/api/health', report),
+    route('GET', '/api/overview', (_request, context) => readOverview(context)),
   ]
 }
 

@@ -1,6 +1,6 @@
 import { PLAIN_FORMATS } from '../../../../serde/types.js'
 import type { HttpRequest } from '../../../http/route.js'
-import type { ConsoleContext, ConsoleRoute, TicketRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, readingRoute, route, type TicketRoute } from '../../route.js'
 import {
   type Check,
   flag,
@@ -110,35 +110,20 @@ export function messageRoutes(closed: AbortSignal): (ConsoleRoute | TicketRoute)
   const read: typeof run = (name, input, request, context) =>
     limited(() => run(name, input, request, forViews(context)))
   const routes: ConsoleRoute[] = [
-    {
-      method: 'POST',
-      path: '/api/messages/scan',
-      isReading: true,
-      handle: async (request, context) =>
-        read('scan', { ...topicOf(request), ...(await parseBody(request, SCAN)) }, request, context),
-    },
-    {
-      method: 'GET',
-      path: '/api/message',
-      handle: (request, context) =>
-        read('details', parseQuery(request, { ...MESSAGE, ...DECODINGS }), request, context),
-    },
-    {
-      method: 'GET',
-      path: '/api/message/bytes',
-      handle: (request, context) => {
-        const query = parseQuery(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
-        return read('bytes', query, request, context)
-      },
-    },
-    {
-      method: 'POST',
-      path: '/api/messages',
-      handle: async (request, context) => {
-        const input = { ...topicOf(request), ...(await parseBody(request, PRODUCE)) }
-        return limitedWrite(() => run('produce', input, request, context))
-      },
-    },
+    readingRoute('POST', '/api/messages/scan', async (request, context) =>
+      read('scan', { ...topicOf(request), ...(await parseBody(request, SCAN)) }, request, context),
+    ),
+    route('GET', '/api/message', (request, context) =>
+      read('details', parseQuery(request, { ...MESSAGE, ...DECODINGS }), request, context),
+    ),
+    route('GET', '/api/message/bytes', (request, context) => {
+      const query = parseQuery(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
+      return read('bytes', query, request, context)
+    }),
+    route('POST', '/api/messages', async (request, context) => {
+      const input = { ...topicOf(request), ...(await parseBody(request, PRODUCE)) }
+      return limitedWrite(() => run('produce', input, request, context))
+    }),
   ]
   return [...routes, ...formatRoutes(read), ...exportRoutes(new Exports(thread, closed), read)]
 }
@@ -148,17 +133,11 @@ function formatRoutes(read: typeof run): ConsoleRoute[] {
   const template = (request: HttpRequest, context: ConsoleContext) =>
     read('template', parseQuery(request, TEMPLATE), request, context)
   return [
-    {
-      method: 'GET',
-      path: '/api/messages/formats',
-      handle: (request, context) => read('topicFormats', topicOf(request).topic, request, context),
-    },
-    { method: 'GET', path: '/api/messages/template', handle: template },
-    {
-      method: 'GET',
-      path: '/api/messages/types',
-      handle: async (request, context) => (await template(request, context)).messages,
-    },
+    route('GET', '/api/messages/formats', (request, context) =>
+      read('topicFormats', topicOf(request).topic, request, context),
+    ),
+    route('GET', '/api/messages/template', template),
+    route('GET', '/api/messages/types', async (request, context) => (await template(request, context)).messages),
   ]
 }
 
@@ -174,14 +153,9 @@ function exportRoutes(exports: Exports, read: typeof run): (ConsoleRoute | Ticke
     return { ticket: exports.open(plan, context) }
   }
   const routes: ConsoleRoute[] = [
-    { method: 'POST', path, isReading: true, handle: start },
-    { method: 'GET', path, handle: async (request, context) => exports.progress(ticketOf(request), context) },
-    {
-      method: 'DELETE',
-      path,
-      isReading: true,
-      handle: async (request, context) => exports.cancel(ticketOf(request), context),
-    },
+    readingRoute('POST', path, start),
+    route('GET', path, async (request, context) => exports.progress(ticketOf(request), context)),
+    readingRoute('DELETE', path, async (request, context) => exports.cancel(ticketOf(request), context)),
   ]
   const handle: TicketRoute['handle'] = request => exports.download(ticketOf(request), request.signal)
   return [...routes, { method: 'GET', path: '/api/messages/download', takesTicket: true, handle }]

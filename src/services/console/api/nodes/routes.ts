@@ -3,7 +3,7 @@ import { describeQuorum } from '../../../../kafka-client/admin/quorum.js'
 import { reassign } from '../../../../kafka-client/admin/reassignments.js'
 import { type ApiOutcome, checked } from '../../../../kafka-client/failure.js'
 import type { HttpRequest } from '../../../http/route.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, readingRoute, route } from '../../route.js'
 import { index, integer, nonEmpty, optional, parseBody, partitionsWith, setOf } from '../fields.js'
 import { awaitBriefly, untilVisible } from '../waiting.js'
 import { brokerListing, isElectable, readPartitions } from './brokers.js'
@@ -22,22 +22,19 @@ const PLAN = { partitions: partitionsWith({ previous: brokerIds, replicas: broke
 
 export function nodeRoutes(): ConsoleRoute[] {
   return [
-    { method: 'GET', path: '/api/nodes/brokers', handle: (_request, { client }) => brokerListing(client) },
-    {
-      method: 'GET',
-      path: '/api/nodes/quorum',
-      handle: (_request, { client }): Promise<Quorum> => awaitBriefly(client, describeQuorum(client), NO_CONTROLLER),
-    },
-    { method: 'POST', path: '/api/nodes/elect-leaders', handle: electLeaders },
-    { method: 'GET', path: '/api/nodes/reassignments', handle: (_request, { client }) => moveListing(client) },
-    {
-      method: 'POST',
-      path: '/api/nodes/reassignments/preview',
-      isReading: true,
-      handle: async (request, { client, signal }) => previewMoves(client, await parseBody(request, QUESTION), signal),
-    },
-    { method: 'POST', path: '/api/nodes/reassignments', handle: startMoves },
-    { method: 'POST', path: '/api/nodes/reassignments/cancel', handle: cancelMoves },
+    route('GET', '/api/nodes/brokers', (_request, { client }) => brokerListing(client)),
+    route(
+      'GET',
+      '/api/nodes/quorum',
+      (_request, { client }): Promise<Quorum> => awaitBriefly(client, describeQuorum(client), NO_CONTROLLER),
+    ),
+    route('POST', '/api/nodes/elect-leaders', electLeaders),
+    route('GET', '/api/nodes/reassignments', (_request, { client }) => moveListing(client)),
+    readingRoute('POST', '/api/nodes/reassignments/preview', async (request, { client, signal }) =>
+      previewMoves(client, await parseBody(request, QUESTION), signal),
+    ),
+    route('POST', '/api/nodes/reassignments', startMoves),
+    route('POST', '/api/nodes/reassignments/cancel', cancelMoves),
   ]
 }
 

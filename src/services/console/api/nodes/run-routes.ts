@@ -4,7 +4,7 @@ import { knownPlaces, uncordon } from '../../../../tools/balance/cordon.js'
 import { readLayout } from '../../../../tools/balance/read-layout.js'
 import { THROTTLE_BYTES_MIN } from '../../../../tools/balance/settings.js'
 import type { HttpRequest } from '../../../http/route.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import {
   type Check,
   index,
@@ -47,23 +47,13 @@ const RUN = {
 export function runRoutes(closed: AbortSignal): ConsoleRoute[] {
   const runs = new Runs(closed)
   return [
-    { method: 'GET', path: '/api/nodes/run', handle: (_request, context) => runs.status(context) },
-    {
-      method: 'GET',
-      path: '/api/nodes/run/preview',
-      handle: async (request, context) => runs.preview(context, parseQuery(request, { task: taskAsText }).task),
-    },
-    {
-      method: 'POST',
-      path: '/api/nodes/run',
-      handle: async (request, context) => runs.start(context, await parseBody(request, RUN)),
-    },
-    { method: 'POST', path: '/api/nodes/run/cancel', handle: (_request, context) => runs.cancel(context) },
-    {
-      method: 'POST',
-      path: '/api/nodes/uncordon',
-      handle: (request, context) => uncordonPlace(request, context, runs),
-    },
+    route('GET', '/api/nodes/run', (_request, context) => runs.status(context)),
+    route('GET', '/api/nodes/run/preview', async (request, context) =>
+      runs.preview(context, parseQuery(request, { task: taskAsText }).task),
+    ),
+    route('POST', '/api/nodes/run', async (request, context) => runs.start(context, await parseBody(request, RUN))),
+    route('POST', '/api/nodes/run/cancel', (_request, context) => runs.cancel(context)),
+    route('POST', '/api/nodes/uncordon', (request, context) => uncordonPlace(request, context, runs)),
   ]
 }
 

@@ -9,7 +9,7 @@ import { isFromNode } from '../../../trace/client-apis.js'
 import type { TimelineClock } from '../../../trace/client-timeline.js'
 import { Timelines, WATCHED_CLIENTS_MAX } from '../../../trace/timelines.js'
 import { shortened } from '../../../trace/trace-text.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { expectOnCluster } from '../permissions.js'
 import type { ClientList, ConnectedClient, Timeline } from './types.js'
 
@@ -28,28 +28,20 @@ export function timelineRoutes(): ConsoleRoute[] {
     return byServer.get(server)!
   }
   return [
-    {
-      method: 'GET',
-      path: '/api/clients',
-      async handle(_request, context): Promise<ClientList> {
-        const { parts, nodeId } = await permittedNode(context)
-        return { nodeId, clients: [...connectionsById(parts)].map(([clientId, all]) => describe(clientId, all)) }
-      },
-    },
-    {
-      method: 'GET',
-      path: '/api/timeline',
-      async handle({ query }, context): Promise<Timeline> {
-        const { parts, nodeId } = await permittedNode(context)
-        const clientId = query.get('client')
-        if (clientId === null) throw new HttpError(400, 'The parameter "client" is missing.')
-        const snapshot = timelinesOf(parts, nodeId).watch(clientId)
-        if (snapshot === null) {
-          throw new HttpError(429, `This node already records ${WATCHED_CLIENTS_MAX} clients. Close another timeline.`)
-        }
-        return { ...snapshot, nodeId, client: describe(clientId, connectionsById(parts).get(clientId) ?? []) }
-      },
-    },
+    route('GET', '/api/clients', async (_request, context): Promise<ClientList> => {
+      const { parts, nodeId } = await permittedNode(context)
+      return { nodeId, clients: [...connectionsById(parts)].map(([clientId, all]) => describe(clientId, all)) }
+    }),
+    route('GET', '/api/timeline', async ({ query }, context): Promise<Timeline> => {
+      const { parts, nodeId } = await permittedNode(context)
+      const clientId = query.get('client')
+      if (clientId === null) throw new HttpError(400, 'The parameter "client" is missing.')
+      const snapshot = timelinesOf(parts, nodeId).watch(clientId)
+      if (snapshot === null) {
+        throw new HttpError(429, `This node already records ${WATCHED_CLIENTS_MAX} clients. Close another timeline.`)
+      }
+      return { ...snapshot, nodeId, client: describe(clientId, connectionsById(parts).get(clientId) ?? []) }
+    }),
   ]
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../../kafka-client/admin/topics.js'
 import { findTopics, type Topic, topicNames } from '../../../../kafka-client/partitions.js'
 import type { HttpRequest } from '../../../http/route.js'
-import type { ConsoleContext, ConsoleRoute } from '../../route.js'
+import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { index, integer, nonEmpty, object, optional, parseBody, parseQuery, setOf, text } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import { readRetention, readTopicSchemas } from './settings.js'
@@ -25,25 +25,17 @@ const partitionCount = integer(1, 2 ** 31 - 1)
 
 export function topicRoutes(): ConsoleRoute[] {
   return [
-    { method: 'GET', path: '/api/topic-names', handle: (_request, { client }) => topicNames(client) },
-    { method: 'GET', path: '/api/topics', handle: list },
-    { method: 'POST', path: '/api/topics', handle: create },
-    { method: 'GET', path: '/api/topic', handle: describe },
-    { method: 'PATCH', path: '/api/topic', handle: addPartitions },
-    { method: 'DELETE', path: '/api/topic', handle: remove },
-    { method: 'POST', path: '/api/topic/tiering', handle: tier },
-    { method: 'GET', path: '/api/topic/empty', handle: previewEmptying },
-    { method: 'POST', path: '/api/topic/empty', handle: empty },
-    {
-      method: 'GET',
-      path: '/api/topic/retention',
-      handle: (request, { client }) => readRetention(client, topicOf(request)),
-    },
-    {
-      method: 'GET',
-      path: '/api/topic/schemas',
-      handle: (request, { registry }) => readTopicSchemas(registry, topicOf(request)),
-    },
+    route('GET', '/api/topic-names', (_request, { client }) => topicNames(client)),
+    route('GET', '/api/topics', list),
+    route('POST', '/api/topics', create),
+    route('GET', '/api/topic', describe),
+    route('PATCH', '/api/topic', addPartitions),
+    route('DELETE', '/api/topic', remove),
+    route('POST', '/api/topic/tiering', tier),
+    route('GET', '/api/topic/empty', previewEmptying),
+    route('POST', '/api/topic/empty', empty),
+    route('GET', '/api/topic/retention', (request, { client }) => readRetention(client, topicOf(request))),
+    route('GET', '/api/topic/schemas', (request, { registry }) => readTopicSchemas(registry, topicOf(request))),
   ]
 }
 
