@@ -17,7 +17,6 @@ export class HttpError extends Error {
 
 export type Credentials = { readonly username: string; readonly password: string } | { readonly token: string }
 
-/** Returns the value of the Authorization header. */
 export function authorizationHeader(credentials: Credentials): string {
   if ('token' in credentials) return `Bearer ${credentials.token}`
   return `Basic ${Buffer.from(`${credentials.username}:${credentials.password}`).toString('base64')}`

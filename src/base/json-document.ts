@@ -21,7 +21,10 @@ export function parseJsonDocument(text: string, isVerbatim: IsVerbatim, onValue?
   }
 }
 
-/** Validates JSON syntax. It also finds the offset of the `wanted` path, and turns verbatim values into strings. */
+/**
+ * Validates JSON syntax in one pass. Along the way, it finds the offset of the value at the path `wanted`. It also
+ * quotes the values that `isVerbatim` selects, so that JSON.parse returns their original text as a string.
+ */
 class DocumentChecker {
   readonly #scanner: JsonScanner
   readonly #wanted: Path
@@ -41,7 +44,7 @@ class DocumentChecker {
     this.#onValue = onValue
   }
 
-  /** The input with each verbatim value turned into a JSON string. Valid only after `scan`. */
+  /** The input, in which each value selected by `isVerbatim` is quoted as a string. Valid only after `scan`. */
   get quotedText(): string {
     return this.#quoted + this.#scanner.text.slice(this.#quotedUntil)
   }

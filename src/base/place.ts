@@ -12,7 +12,7 @@ export class Place {
   readonly #path: Path
   readonly #locate: ((path: Path) => string) | null
 
-  /** `locate` returns 'file:line:column'. */
+  /** `locate` maps a path to its position in the source file, as 'file:line:column'. */
   constructor(path: Path, locate: ((path: Path) => string) | null = null) {
     this.#path = path
     this.#locate = locate

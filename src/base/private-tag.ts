@@ -36,7 +36,7 @@ export function privateTag<In, Out = In>(
   }
 }
 
-/** A private tag whose value has a schema. `read` ignores an oversized field, and throws for a malformed field. */
+/** Defines a tagged field that holds a message. `read` ignores one above `bytesMax`, and throws if it is malformed. */
 export function privateMessageTag<F extends Fields>(tag: number, schema: Message<F>, bytesMax = Infinity) {
   return privateTag<Encodable<F>, DecodedFields<F>>(tag, {
     encode: value => encodeMessage(schema, 0, value),

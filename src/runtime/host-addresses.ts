@@ -63,8 +63,9 @@ export class HostAddresses {
   }
 
   /**
-   * Aborts a connection attempt if the lookup shows that the attempt's addresses are outdated, so that it does not hang
-   * until its timeout. `isInUse` tells whether the attempt was given the old addresses.
+   * While DNS is slow or failing, a connection attempt uses the cached addresses in `used`. If the lookup later shows
+   * that they are outdated, this aborts the attempt, which might otherwise hang until its timeout. `isInUse` tells
+   * whether the attempt did fall back to the cached addresses.
    */
   #confirm(host: string, result: Lookup['result'], used: readonly string[], attempt: Attempt, isInUse = () => true) {
     const onFound = (found: readonly string[]): void => {

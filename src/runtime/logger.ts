@@ -11,7 +11,6 @@ export interface Logger {
 
 const ignore = (): void => {}
 
-/** Discards all lines. */
 export const silentLogger: Logger = {
   trace: ignore,
   debug: ignore,

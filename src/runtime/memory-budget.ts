@@ -1,5 +1,5 @@
 export interface MemoryWaiter {
-  /** Tells the waiter to retry, because memory may be free. Never called from inside the waiter's call to us. */
+  /** Tells the waiter to retry, because memory may be free. Called synchronously from `give` and `pass`. */
   onMemory(): void
 }
 
@@ -11,8 +11,8 @@ const SPARE_SHARE = 1 / 4
  * wait for memory. `take` may exceed the limit, and is for small amounts that cannot wait. No new request starts while
  * usage is above the limit.
  *
- *   responses to consumers, while `leftForConsumers` > 0 | spare: requests and all other responses
- *   0                                          3/4 bytesMax                              bytesMax
+ * Fetch responses to consumers get memory only while total usage is below 3/4 of the limit. The last quarter is
+ * reserved for requests and all other responses.
  */
 export class MemoryBudget {
   readonly bytesMax: number
@@ -43,14 +43,13 @@ export class MemoryBudget {
     return Math.max(0, this.#consumersMax - this.#used)
   }
 
-  /** Whether the first waiter needs more memory than is available. */
+  /** Whether a waiter is blocked for lack of memory: either the first in the queue, or any consumer. */
   get isShort(): boolean {
     const [first] = this.#waiting.values()
     if (first !== undefined && this.#used + first > this.bytesMax) return true
     return this.#consumers.size > 0 && this.leftForConsumers === 0
   }
 
-  /** Takes the bytes if they are available. */
   tryTake(bytes: number): boolean {
     if (this.#used + bytes > this.bytesMax) return false
     this.#used += bytes
@@ -68,7 +67,7 @@ export class MemoryBudget {
     this.pass()
   }
 
-  /** Waits until `bytes` are available. A waiter that is already waiting keeps its place. */
+  /** Queues a waiter, to be notified when `bytes` bytes are free. An already queued waiter keeps its place. */
   wait(waiter: MemoryWaiter, bytes: number): void {
     if (bytes > this.bytesMax)
       throw new RangeError(`${bytes} bytes will never be available: the limit is ${this.bytesMax}`)

@@ -76,7 +76,7 @@ export class ParkingPlace {
     this.#timer = null
     this.#timerAt = Infinity
     const now = this.#clock.now()
-    // The loop is bounded, because `onDeadline` may park the request again with a deadline that has passed.
+    // Limit the iterations, or the loop would never end if `onDeadline` parks a request again with a past deadline.
     for (let left = this.#heap.length; left > 0 && this.#heap.length > 0; left--) {
       const first = this.#heap[0]!
       if (first.deadline > now) break

@@ -1,6 +1,6 @@
 import type { Clock, Millis, Timer } from './ports.js'
 
-/** If a timer fires more than this late, the whole process must have been blocked. */
+/** A timer that is late by more than this shows that the whole process was blocked. */
 const LATE_MS: Millis = 100
 /** How many turns of the event loop a late timer waits, so that pending input is handled first. */
 const TURNS = 2

@@ -33,7 +33,7 @@ export interface Random {
   uuid(): string
 }
 
-/** Receives a connection's events. Events are never delivered from inside the handler's call to the connection. */
+/** Receives a connection's events. A Connection method such as `write` never calls the handler synchronously. */
 export interface ConnectionHandler {
   /**
    * The TLS handshake of an accepted connection succeeded. Called before the first `onData`. `peerCertificate` is the
@@ -50,7 +50,7 @@ export interface ConnectionHandler {
    * frame, or null for the shared buffer. `onData` then gets this buffer with `start` 0.
    */
   nextBuffer?(): Buffer | null
-  /** Called when the operating system has accepted all written bytes, but only after `write` returned false. */
+  /** Called after `write` has returned false, once the operating system has accepted all queued bytes. */
   onDrain(): void
   /** Called exactly once, when the connection has closed. `error` is null if the peer closed it normally. */
   onClose(error: Error | null): void
@@ -59,7 +59,7 @@ export interface ConnectionHandler {
 /** A file range that a connection can send with zero copy. Each method fails if the bytes no longer exist. */
 export interface FileRange {
   readonly length: number
-  /** Sends as much as possible to a socket without blocking, starting at byte `from`. Returns the byte count. */
+  /** Sends the range from offset `from` until the socket would block. Returns the number of bytes sent. */
   send(socket: number, from: number): number
   /** Returns a copy of the requested bytes, or null if the read would block. */
   readCached(from: number, length: number): Buffer | null
@@ -83,7 +83,10 @@ export interface Connection {
   takesFiles?(): boolean
   /** Like `write`, but the parts may include file ranges. If reading a range fails, the connection is destroyed. */
   writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
-  /** Hints that a request will closely follow the next response. Returns whether the peer has been that quick. */
+  /**
+   * Hints that the peer will send another request right after our next response, so that busy polling may pay off.
+   * Returns whether the peer's recent requests did arrive that quickly.
+   */
   expectRequest?(): boolean
   /** The number of written bytes that the operating system has not accepted yet. */
   readonly bytesWaiting: number
@@ -98,9 +101,9 @@ export interface Connection {
 }
 
 export interface ListenOptions {
-  /** '' or '0.0.0.0' or '::' for all interfaces. */
+  /** The address to bind. '', '0.0.0.0' and '::' mean all interfaces. */
   readonly host: string
-  /** 0 for any free port. */
+  /** The port to bind, or 0 for any free port. */
   readonly port: number
   readonly backlog: number
   /** Called when accepting a connection fails, for example for lack of file descriptors. The listener continues. */

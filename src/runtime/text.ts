@@ -1,5 +1,3 @@
-/** Helpers that format text for messages and logs. */
-
 /** Control characters, line separators, and the characters that change the direction of text. */
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
 const SHORT_FORMS: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }

@@ -2,7 +2,7 @@ import type { Clock, Millis } from './ports.js'
 
 /** The CPU time for new requests per event loop round. Deferred requests have a separate budget of the same size. */
 const BUDGET_MS: Millis = 8
-/** Work shorter than this is not charged to its connection, and does not by itself schedule a new round. */
+/** Work shorter than this is negligible: it neither lowers its connection's priority nor schedules a budget reset. */
 const NOTED_MS: Millis = 1
 
 interface Waiter {
@@ -14,7 +14,7 @@ interface Waiter {
 /**
  * Limits the CPU time that requests take in one round of the event loop, however many connections send them. A request
  * calls `admit` before each costly step, and `end` after its last one. If a step is not admitted, the request continues
- * with `later`. So a round takes at most twice the budget, plus two steps:
+ * with `later`. A round has these phases, of which the first two may each overrun their budget by one step:
  *
  *   | new requests, until the budget is spent | waiting requests, with a budget of their own | timers, input | ...
  *
@@ -57,8 +57,8 @@ export class WorkBudget {
   }
 
   /**
-   * Defers `work` to a later round, where its first step is guaranteed to run. Requests are ordered by virtual time,
-   * and ties go to the request with fewer `bytes`.
+   * Queues `work` for a later round of the event loop, in which its first `admit` call will succeed. The connection
+   * with the lowest virtual time runs first. On a tie, the smaller request (`bytes`) does.
    */
   later<T>(connection: object, bytes: number, work: () => T): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -1,7 +1,10 @@
 /**
  * Confluent's serializers identify the schema with these bytes, placed before the payload or in a record header:
  *
- *   0, id (4 bytes)   or   1, GUID (16 bytes);   in Protobuf, the indexes of the message follow
+ *   magic byte 0, then a 4-byte schema id, or
+ *   magic byte 1, then a 16-byte schema GUID
+ *
+ * For Protobuf, message indexes follow. They select one of the schema's message types.
  */
 import { formatUuid } from './formats/values.js'
 import { bufferOf } from './plain.js'

@@ -125,8 +125,8 @@ export class RecordCodec {
   }
 
   /**
-   * Decodes the key or value to a typed value. Call `load` first. If `fields` is given, other top-level fields may be
-   * omitted. Pass the same unchanged set for each record.
+   * Decodes the key or value to a typed value. Call `load` first. `fields` names the top-level fields that the caller
+   * needs, so that the decoder may skip the others. Pass the same unchanged set for each record.
    */
   value(record: RecordBytes, part: Part, fields?: ReadonlySet<string>): Value | Undecodable {
     const bytes = record[part]
@@ -243,7 +243,7 @@ export class RecordCodec {
     if (typeof found === 'string') this.#unknownIds[part]++
   }
 
-  /** Whether the bytes could be a plain long or double. The long 25200129 looks like a payload of schema 1. */
+  /** Whether the bytes could be a plain long or double that only happens to start like a schema id prefix. */
   #mayBeNumber(record: RecordBytes, part: Part): boolean {
     return record[part]!.length === NUMBER_BYTES && this.decodingOf(part) === 'auto' && !headerOf(record, part)
   }
@@ -258,7 +258,7 @@ export class RecordCodec {
     return decoding === 'auto' && id === 0 ? null : id
   }
 
-  /** Calls `use` with the record's schema. Returns its result, an error message, or undefined without a schema. */
+  /** Calls `use` with the record's schema. Returns its result, an error message, or undefined if there is no schema. */
   #withSchema<T extends object>(record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string | undefined {
     const decoding = this.decodingOf(part)
     if (decoding !== 'auto' && decoding !== 'schema') return undefined

@@ -29,7 +29,7 @@ export class NodeServers {
     return { httpUrl, registryUrl: this.#registryUrl, consoleUrl: this.#console?.url ?? null }
   }
 
-  /** The registry with all permissions, for seeds and test controls. Null if the node has none. */
+  /** Returns registry access that bypasses ACLs, for seeds and test controls. Null if the node runs no registry. */
   readonly registry = (): RegistryAccess | null => {
     const server = this.#registry
     const caller = { principal: ANONYMOUS, permissions: ALL_PERMISSIONS }

@@ -2,7 +2,10 @@ import type net from 'node:net'
 import type { LinuxCalls } from '#storage/system/node-linux-calls.js'
 import type { FileRange } from '../ports.js'
 
-/** When the socket is full, this many bytes are written through Node.js, to get a callback once there is room. */
+/**
+ * sendfile cannot notify us when a full socket has room again. So we pass this many bytes to `socket.write`, and
+ * continue in its callback.
+ */
 const WAKING_BYTES = 16 * 1024
 /** Bytes that have left the page cache are read off the event loop in pieces of this size. */
 const COLD_BYTES = 128 * 1024
@@ -110,7 +113,7 @@ export class FileSender {
 
   #sendBytes(bytes: Uint8Array, isFollowed: boolean): void {
     const sent = isFollowed ? this.#calls.sendMore(descriptorOf(this.#socket), bytes) : 0
-    // If nothing was sent, write through Node.js, which also reports any error of the socket.
+    // Fall back to `socket.write` if no bytes were sent directly. It also reports any socket error.
     if (sent > 0) this.#advance(sent)
     else this.#hand(bytes)
   }
@@ -140,7 +143,7 @@ export class FileSender {
     )
   }
 
-  /** Lets Node.js send the next bytes. */
+  /** Sends bytes with an ordinary `socket.write` instead of sendfile. */
   #hand(bytes: Uint8Array): void {
     this.#advance(bytes.length)
     this.#unreported++

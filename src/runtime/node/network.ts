@@ -32,7 +32,7 @@ const TURN_BYTES_MAX = 2 * 1024 * 1024
 /** If only one connection is reading, it may read this multiple of TURN_BYTES_MAX before it yields. */
 const WINDOWS_ALONE_MAX = 4
 
-/** The queue of write callbacks is compacted when this many of its entries have been called. */
+/** Write callbacks that have already run are removed from their queue in batches of this size. */
 const DONES_COMPACTED = 256
 
 /** From this size on, a response's first WAKING_BYTES are sent separately, to wake the peer early. */
@@ -51,7 +51,7 @@ export interface NodeNetworkOptions {
   readonly now?: () => Millis
 }
 
-/** Shared by all connections of one network. */
+/** The state that all connections of one network share. */
 interface Shared {
   readonly buffer: Buffer
   /** The connection that was read most recently. */
@@ -222,7 +222,7 @@ function wrap(accepted: net.Socket, shared: Shared): NodeConnection | null {
     callback: length => connection!.received(length),
   }
   const socket = new net.Socket({ handle, onread, pauseOnCreate: true } as unknown as net.SocketConstructorOpts)
-  // The server still counts the accepted socket, so destroy it together with the new one.
+  // Destroy the original socket too, or the server would keep counting it as an open connection.
   socket.on('close', () => accepted.destroy())
   connection = new NodeConnection(socket, shared, false)
   return connection

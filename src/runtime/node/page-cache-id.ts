@@ -3,12 +3,18 @@ import { readFileSync, statSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { wallTime } from './real-time.js'
 
-/** Outside Linux, the boot id is the boot time rounded to this step. At worst, jitter is mistaken for a reboot. */
+/**
+ * Outside Linux, a boot is identified by its time, rounded to this step. If clock jitter changes the rounded time, we
+ * wrongly assume a reboot, which is safe.
+ */
 const BOOT_TIME_STEP_MS = 20_000
 
 let bootId: string | undefined
 
-/** Returns an id that changes when the machine reboots or a file is replaced by a copy; null after an error. */
+/**
+ * Returns an id that changes when the machine reboots or one of the files is replaced by a copy. If the id is unchanged
+ * after a crash, unsynced writes have survived in the page cache. Returns null after an error.
+ */
 export function pageCacheId(files: readonly string[]): string | null {
   try {
     bootId ??=

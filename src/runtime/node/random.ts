@@ -8,7 +8,7 @@ const TWO_26 = 2 ** 26
 export function createNodeRandom(): Random {
   const pool = Buffer.alloc(2048)
   let used = pool.length
-  /** 53 uniform bits. */
+  /** Returns a random 53-bit integer. */
   const bits53 = (): number => {
     if (used + 8 > pool.length) {
       randomFillSync(pool)

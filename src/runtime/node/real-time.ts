@@ -87,7 +87,7 @@ function bunClocks(): Clocks {
     return fine() + offset
   }
   return {
-    // The two clocks differ by up to a millisecond, and time must not go back when a test switches between them.
+    // Never go back in time: fake timers make `read` switch between two clocks that differ by up to a millisecond.
     now: () => (latest = Math.max(latest, read())),
     wallTime: () => new File([], '').lastModified,
   }

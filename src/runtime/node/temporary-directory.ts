@@ -14,7 +14,7 @@ const PREFIX = 'ottla-'
 const OWNER_FILE = 'owner.json'
 
 export interface TemporaryDirectory {
-  /** An empty directory. */
+  /** The path of the directory, which is initially empty. */
   readonly path: string
   /** Deletes the directory and its content. Never rejects. */
   remove(): Promise<void>

@@ -11,7 +11,7 @@ import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
  */
 const SLICE_BYTES = 256 * 1024
 
-/** `write` returns false when at least this many bytes are waiting. A write counts until its callback has run. */
+/** `write` returns false when at least this many bytes are queued or still being written to the socket. */
 const HIGH_WATER_BYTES = 64 * 1024
 
 /** Starts TLS on a socket. Calls `onSecure` if the peer is accepted; otherwise destroys the TLS socket. */
@@ -32,7 +32,7 @@ export class TlsConnection implements Connection {
   readonly #buffers: TlsReadBuffers
   readonly #handshake: Handshake
   #socket: TLSSocket | null = null
-  /** Created only after the peer is verified, so that no unverified data reaches the handler. */
+  /** Delivers decrypted data to the handler. Null until the peer is verified, so no unverified data gets through. */
   #reader: TlsReader | null = null
   #handler: ConnectionHandler | null = null
   #onHandshake: ((error: Error | null) => void) | null = null

@@ -25,7 +25,10 @@ export class TlsReadBuffers {
     this.record = sharedBuffer ? Buffer.allocUnsafeSlow(RECORD_BYTES) : null
   }
 
-  /** Flushes the staging buffer if another reader owns it or `bytes` do not fit. Returns whether it is now empty. */
+  /**
+   * Prepares the shared staging buffer for more data from `reader`. Flushes the buffer if it holds another reader's
+   * data or is too full. Returns whether the buffer is now empty.
+   */
   makeRoom(reader: TlsReader, bytes: number): boolean {
     if (this.#owner !== reader || this.#stagedBytes + bytes > STAGE_BYTES) this.flush()
     return this.#owner === null
@@ -142,7 +145,7 @@ export class TlsReader {
   }
 }
 
-/** Makes a TLS socket read into `buffer`, which the option `onread` cannot do. Returns false if unsupported. */
+/** Emulates the option `onread` for a TLS socket, through Node.js internals. Returns false if they are missing. */
 function readInto(socket: TLSSocket, buffer: Buffer, onRead: (length: number) => void): boolean {
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferKey = symbols.find(({ description }) => description === 'kBuffer')

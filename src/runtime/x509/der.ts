@@ -80,7 +80,7 @@ export function isTrue(element: DerElement | undefined): boolean {
   return element?.tag === TAG.boolean && element.content.some(byte => byte !== 0)
 }
 
-/** An object identifier as '2.5.4.3'. */
+/** Decodes an object identifier to dotted form, such as '2.5.4.3'. */
 export function oidOf(element: DerElement | undefined): string {
   if (element?.tag !== TAG.oid || element.content.length > 256) damaged()
   const numbers: bigint[] = []

@@ -44,7 +44,7 @@ export function canonicalName(name: DerElement): string {
   return canonicalParts(name).join()
 }
 
-/** The parts of `canonicalName`, the most general one first. */
+/** Normalizes each component (RDN) of a distinguished name for comparison. The most general one comes first. */
 export function canonicalParts(name: DerElement): string[] {
   return childrenOf(name).map(part => JSON.stringify(childrenOf(part).map(canonicalAttribute).sort()))
 }

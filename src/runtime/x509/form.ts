@@ -86,7 +86,7 @@ const FORMS: Readonly<Record<string, Form>> = {
   [EXTENSION.inhibitAnyPolicy]: count(TAG.integer),
 }
 
-/** The extensions that we accept even if malformed, unless they are critical. Java allows that for any extension. */
+/** These extensions may be malformed if they are not critical. Java is laxer: it tolerates any non-critical one. */
 const TOLERATED: readonly string[] = [EXTENSION.subjectKeyId, EXTENSION.authorityKeyId, EXTENSION.alternativeNames]
 
 export function isMalformed({ extensions }: Certificate, id: string): boolean {
@@ -100,7 +100,6 @@ export function isMalformed({ extensions }: Certificate, id: string): boolean {
   }
 }
 
-/** Throws a CertificateRefusal for a malformed certificate. */
 export function checkForm(certificate: Certificate): void {
   const { version, issuer, subject, extensions } = certificate
   const refuse = (problem: string): never => {

@@ -13,7 +13,7 @@ const BMP_STRING = 0x1e
 /** One label of a host name. Unlike Java, this allows underscores, which container names often have. */
 const LABEL = /^(?!-)[\w*-]{1,63}(?<!-)$/
 
-/** The 4 or 16 bytes of an IP address; null for other text. */
+/** Parses an IP address to its 4 or 16 bytes. Returns null if the text is not an IP address. */
 export function addressBytes(host: string): Buffer | null {
   if (/^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){4}$/.test(`${host}.`)) return Buffer.from(host.split('.').map(Number))
   if (!/^[\da-f:.]+$/i.test(host) || !URL.canParse(`tcp://[${host}]`)) return null
@@ -29,7 +29,7 @@ export function addressBytes(host: string): Buffer | null {
 export function coversHost(certificate: Certificate, host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '')
   const address = addressBytes(name)
-  // Java ignores all alternative names if one of them is malformed, so then the common name must match too.
+  // If one SAN is malformed, Java ignores them all and checks the common name. To be as strict, require that match too.
   if (
     isMalformed(certificate, EXTENSION.alternativeNames) &&
     (address !== null || !matches(name, commonNameOf(certificate)))

@@ -15,7 +15,10 @@ const HOST_NAME = /^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/i
 /** The maximum number of name-to-constraint comparisons, so that a huge certificate cannot stall the node. */
 const COMPARISONS_MAX = 20_000
 
-/** Throws a CertificateRefusal if a name in `below` violates the CA's constraints. `below[0]` is the peer. */
+/**
+ * Checks a CA's name constraints, and throws a CertificateRefusal for a violation. `below` lists the certificates under
+ * the CA in the chain, starting with the peer's.
+ */
 export function checkNameConstraints(authority: Certificate, below: readonly Certificate[]): void {
   const [permitted, excluded] = [readSubtrees(authority, 0), readSubtrees(authority, 1)]
   const isAllowed = (name: Name): boolean => {

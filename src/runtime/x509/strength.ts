@@ -37,7 +37,7 @@ const RARE_SIGNATURES = [
   '2.16.840.1.101.3.4.3.2',
 ]
 const EC_KEY = '1.2.840.10045.2.1'
-/** P-256, P-384 and P-521. */
+/** The OIDs of the elliptic curves P-256, P-384 and P-521. */
 const CURVES = ['1.2.840.10045.3.1.7', '1.3.132.0.34', '1.3.132.0.35']
 const WEAK_BELOW_BITS = { modulus: 1024, curve: 224 }
 const STRONG_MODULUS_BITS = 2048

@@ -28,7 +28,7 @@ export class TrustStore {
   /** The trusted certificates, keyed by the canonical name of their subject. */
   readonly #trusted = new Map<string, Certificate[]>()
 
-  /** Each PEM text may contain several certificates. */
+  /** Builds the store from PEM texts, each of which may contain several certificates. */
   constructor(pemTexts: readonly string[]) {
     for (const text of pemTexts) {
       for (const [, body] of text.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END/g)) {
@@ -60,8 +60,8 @@ export class TrustStore {
 
   /**
    * Verifies that `chain[0]` has a valid path to a trusted certificate, using the rest of `chain` as intermediates.
-   * Throws a CertificateRefusal if not. Returns false if every valid path also needs OpenSSL's approval (see
-   * `checkPath`).
+   * Throws a CertificateRefusal if not. Returns true if our checks are conclusive. Returns false if the caller must
+   * also require OpenSSL's approval, for example because of name constraints.
    */
   verify(chain: readonly Certificate[], now: Millis): boolean {
     const peer = chain[0]!
@@ -93,7 +93,10 @@ export class TrustStore {
     return new Set(others.filter(one => linked.has(one)))
   }
 
-  /** Yields the paths from `start` to a trusted certificate. Each of `unused` is tried only once, to bound the work. */
+  /**
+   * Yields the ways to extend the partial chain `start` to a trusted certificate. `unused` holds the available
+   * intermediate certificates. Each is tried only once, to bound the work.
+   */
   *#pathsFrom(start: readonly Certificate[], unused: Set<Certificate>): Iterable<Certificate[]> {
     const last = start.at(-1)!
     for (const issuer of this.#issuersOf(last)) yield [...start, issuer]

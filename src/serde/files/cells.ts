@@ -11,7 +11,7 @@ import { printable } from '../../runtime/text.js'
 import { FormatError } from '../formats/format.js'
 import { isJson } from './json-parts.js'
 
-/** Longer text is written as a JSON string, so that an import notices if Excel cuts it at 32,767 characters. */
+/** Longer text is quoted. If Excel cuts the cell at 32,767 characters, an import notices the missing end quote. */
 const UNQUOTED_LENGTH_MAX = 32_000
 /** Matches a semicolon before a formula. Some spreadsheets split the cell there, and would run the formula. */
 const INNER_FORMULA = /;(?=[\s"\\]*[=+\-@＝＋－＠])/g

@@ -1,4 +1,4 @@
-/** Reads CSV input with a header row: either one of our exports or an arbitrary table. */
+/** Reads CSV input with a header row: either an Ottla export or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
 import { type ColumnOptions, rowReader } from './csv-columns.js'

@@ -70,7 +70,10 @@ function headerIndex(rows: readonly SampleRow[]): number {
   )
 }
 
-/** Scores a delimiter: the number of rows with the most common cell count, plus 0.5 if the header is one of them. */
+/**
+ * Scores how well a delimiter splits the sample. The score is the largest number of rows with an equal cell count, plus
+ * 0.5 if the header is one of those rows.
+ */
 function rateLayout({ header, rows }: CsvLayout): number {
   if (header === undefined || header.cells.length < 2) return 0
   const widths = [header, ...rows].map(({ cells }) => cells.length).filter(width => width > 1)

@@ -44,7 +44,7 @@ export async function* asUtf8(input: Chunks, encoding: string | undefined, isTex
     if (convert !== undefined) yield convert(chunk)
     else {
       head = Buffer.concat([head, chunk])
-      // Start early if no byte-order mark is possible, so that a short line from a terminal is not delayed.
+      // Stop buffering once a byte-order mark is ruled out, so that a short line from a terminal is not delayed.
       if (head.length >= HEAD_BYTES || (!isText && !MARKS.some(([, mark]) => mark.startsWith(head.toString('hex')))))
         yield start()
     }

@@ -1,4 +1,3 @@
-/** Types and helpers for the readers of all input formats. */
 import { FormatError } from '../formats/format.js'
 import type { RecordInput } from './record-input.js'
 

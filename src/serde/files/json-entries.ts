@@ -46,7 +46,7 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
   }
 }
 
-/** Whether a value is an exported record. Returns undefined for invalid JSON, so that the next value decides. */
+/** Detects an export from the input's first value. Returns undefined for invalid JSON; then the next one is tried. */
 function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefined {
   const text = bytes.toString()
   if (!isJson(text)) return undefined

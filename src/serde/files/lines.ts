@@ -10,7 +10,7 @@ import type { PartInput, RecordInput } from './record-input.js'
 
 const LF = 0x0a
 const CR = 0x0d
-/** A lone CR counts as a line ending only if this many leading bytes of the input contain a CR but no LF. */
+/** The size of the sample for detecting CR-only line endings. The sample must contain a CR but no LF. */
 const CR_ONLY_BYTES = 1024 * 1024
 const CSV_HEADER = /^"?\p{L}[\p{L}\d_.-]*"?(?:([,;\t])"?\p{L}[\p{L}\d_. -]*"?)+$/u
 const HEADER_LENGTH_MAX = 4096

@@ -63,7 +63,7 @@ export class RecordEncoder {
     return this.#defaults[part] === null && (chosenFormat(this.#codec, part) ?? 'text') === 'text'
   }
 
-  /** Encodes a record, synchronously if its bytes stay unchanged. Rejects with FormatError for invalid input. */
+  /** Encodes a record. Returns no promise if nothing needs encoding. Rejects with FormatError for invalid input. */
   encode(input: RecordInput): RecordBytes | Promise<RecordBytes> {
     const { key, value, headers } = input
     const isKeyDone = key === null || (key instanceof Uint8Array && this.isVerbatim('key'))
@@ -100,7 +100,7 @@ export class RecordEncoder {
     if (BINARY_FORMATS.includes(format)) return this.#unchanged(plainBytes(text, format as PlainFormat), part)
     const namesSchema = format === 'schema' || (input.schemaId ?? input.subject ?? input.message) !== undefined
     const chosen = chosenFormat(this.#codec, part)
-    // Detect an already encoded payload. kcat prints it as a string, and so can `consume --json` without a codec.
+    // A string with a schema id (a leading zero byte, or a header) is already encoded, as in kcat's output.
     const isPayload = kind === 'string' && !namesSchema && !format && (text[0] === '\0' || header !== undefined)
     if (isPayload && chosen === undefined) return this.#unchanged(plainBytes(text, 'text'), part)
     if (this.#isForced(part)) return this.#withDefault(input, part)
@@ -138,7 +138,7 @@ export class RecordEncoder {
     const { kind, text } = input
     const isString = kind === 'string' && (input.schemaId !== undefined || input.format === 'schema')
     const isContainer = !isString && CONTAINER_START.test(text) && (kind === 'text' || isJson(text))
-    // For the schema "string", text that begins with a bracket is still text.
+    // Treat input that starts with `{` or `[` as JSON, unless the schema expects a plain string.
     if (kind === 'json' || (isContainer && this.#defaults[part]?.fieldType([], message)?.kind !== 'text')) {
       return encode(text)
     }

@@ -10,12 +10,12 @@ export interface Marks {
   readonly schemaId?: number | undefined
   readonly schemaHash?: string | undefined
   readonly message?: string | undefined
-  /** The exported bytes. They are written again unless the text was edited. */
+  /** The key's or value's bytes at the time of export. An import reuses them unless the user has edited the text. */
   readonly original?: Uint8Array | undefined
 }
 
 export interface TextInput extends Marks {
-  /** 'string' is the content of a JSON string. 'text' is a line or a cell, which may be JSON or not. */
+  /** What `text` holds. 'json': JSON. 'string': an unquoted JSON string. 'text': a raw line or cell, possibly JSON. */
   readonly kind: 'json' | 'string' | 'text'
   readonly text: string
 }

@@ -56,7 +56,7 @@ export function decodesTo(stored: StoredSchema, bytes: Uint8Array, json: string)
   return isSameJson(decoded.json, json)
 }
 
-/** Returns the Protobuf message indexes for a payload that is stored without its id prefix and indexes. */
+/** Returns the Protobuf message indexes that an unprefixed payload lacks, from the header or else the schema. */
 function omittedIndexes({ schema, message, header }: StoredSchema): Uint8Array {
   return header?.subarray(prefixBytesOf(readSchemaId(header)!)) ?? schema.indexesOf?.(message) ?? NOTHING
 }

@@ -173,7 +173,7 @@ export class Compiler {
     throw this.#syntax.mistake(node, `unknown name '${name}'`, hint)
   }
 
-  /** Compiles `a` in `a.b`. It notes which fields of the value are used, so that only those are decoded. */
+  /** Compiles `a` in `a.b`. If `a` is the record's value, marks field `b` as used, so unused fields are not decoded. */
   #owner(node: ASTNode, getKey: Evaluate | undefined): Evaluate {
     const scope = this.#scope
     const fields = scope.valueFields
@@ -332,7 +332,10 @@ export class Compiler {
   }
 }
 
-/** Builds `||` if `decisive` is true, and otherwise `&&`. As in CEL, the order of the operands does not matter. */
+/**
+ * Builds `||` or `&&`. `decisive` is the operand value that settles the result: true for `||`, false for `&&`. As in
+ * CEL, that value wins on either side, even if the other operand is Unknown.
+ */
 function logical(leftOf: Test, rightOf: Test, decisive: boolean): Evaluate {
   return () => {
     const left = leftOf()

@@ -12,7 +12,10 @@ export const MACROS: ReadonlyMap<string, Macro> = new Map<string, Macro>([
   ['map', collect],
 ])
 
-/** Evaluates `exists` (`decisive` is true) or `all` (false). One decisive item outweighs any unknown items. */
+/**
+ * Evaluates `exists` or `all`. It stops at the first item whose condition equals `decisive` (true for `exists`, false
+ * for `all`). Unknown results matter only if there is no such item.
+ */
 function search(items: Iterable<Operand>, condition: Condition, decisive: boolean): Result {
   let unknown: Unknown | undefined
   for (const item of items) {
@@ -28,7 +31,10 @@ function existsOne(items: Iterable<Operand>, condition: Condition): Result {
   return found instanceof Unknown ? found : found.length === 1
 }
 
-/** Evaluates `filter` or `map`. An Unknown caused by null counts as false in a condition, and as null in a result. */
+/**
+ * Evaluates `filter` or `map`. An expression that fails only because of a null is not an error: as a condition it skips
+ * the item, and as a transformation it yields null.
+ */
 function collect(items: Iterable<Operand>, condition: Condition, transform: (item: Operand) => Result) {
   const results: Operand[] = []
   for (const item of items) {

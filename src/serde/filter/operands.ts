@@ -30,7 +30,7 @@ export class Unknown {
 
 export type Result = Operand | Unknown
 
-/** The result of `a.b` if `a` is null. It equals null, and any other operation on it is unknown. */
+/** The result of `a.b` if `a` is null. `a.b == null` is true, but any other operation on it gives an Unknown. */
 export const ABSENT = new Unknown(null)
 
 /** Chooses which of two unknown results to report: the first one, unless it has no error message. */
@@ -38,7 +38,7 @@ export function worse(first: Unknown | undefined, second: Unknown): Unknown {
   return first === undefined || first.reason === null ? second : first
 }
 
-/** The result for operands of the wrong type. */
+/** Returns the result of an operation on the wrong types: an error, or just ABSENT if an operand is null. */
 export function typeError(problem: string, ...operands: readonly Operand[]): Unknown {
   return operands.includes(null) ? ABSENT : new Unknown(problem)
 }

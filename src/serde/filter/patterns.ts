@@ -6,7 +6,7 @@ import type { Scope } from './scope.js'
 /** Limits for all patterns of a filter together, which bound the time to compile them. */
 const LENGTH_MAX = 1000
 const PROGRAM_SIZE_MAX = 5000
-/** Matches a character range that may be large. re2js takes milliseconds to make one case-insensitive. */
+/** Finds potentially huge character ranges in a pattern. They are slow to compile if case is ignored. */
 const WIDE_RANGE = /-(?:[^\0-\u07ff]|\\x\{)/gu
 const WIDE_RANGES_MAX = 6
 const OPERATIONS_PER_STEP = 8
@@ -20,7 +20,7 @@ export class FilterPatterns {
   #size = 0
   #wideRanges = 0
 
-  /** A filter without patterns needs no `engine`. */
+  /** `engine` is the regular expression library. It may be undefined if the filter has no regular expressions. */
   constructor(engine: typeof RE2JS | undefined) {
     this.#engine = engine
   }

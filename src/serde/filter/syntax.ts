@@ -118,7 +118,7 @@ export class Syntax {
 function spellingOf(token: string, at: number): string {
   // Refuse a date without quotes, because CEL would read 2025-01-31 as a subtraction.
   if (/^\d{4}-/.test(token)) throw mistakeAt(at, 'a day or time needs quotes', `Write "${token}"`)
-  // Reject `not` instead of translating it: in CEL, `!a == b` means `(!a) == b`.
+  // Do not translate `not` to `!`, which binds more tightly: `not a == b` would become `(!a) == b`.
   if (/^not$/i.test(token)) throw mistakeAt(at, `unexpected '${token}'`, 'Write !(condition), or use !=')
   if (token.includes('~') && /^[!<>=~]/.test(token)) throw mistakeAt(at, `unexpected '${token}'`, REGEX_HINT)
   // Text that is copied from a web page may have no-break spaces.

@@ -14,7 +14,7 @@ const UNITS: Units = new Map([
 ])
 /** Longer text is not parsed as a duration. This bounds the work for strings from records. */
 const DURATION_LENGTH_MAX = 256
-/** Plausible times: the years 1973 to 5138. Seconds or microseconds misread as milliseconds fall outside. */
+/** The plausible range of times, 1973 to 5138. A number outside it is probably in seconds or microseconds, not ms. */
 const PLAUSIBLE_NANOS = { min: 10n ** 17n, max: 10n ** 20n }
 
 /** Whether the text is a date without a time of day. The text must be valid for `parseTime`. */

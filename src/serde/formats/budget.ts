@@ -32,7 +32,7 @@ export function leaveBriefWork(): void {
 }
 
 function spendBriefly(steps: number): void {
-  // Outside of `briefly`, skip the subtraction, which would allocate a number for each step.
+  // There is no limit outside of `briefly`. Return early, because subtracting from Infinity allocates a heap number.
   if (briefStepsLeft === Infinity) return
   briefStepsLeft -= steps
   if (briefStepsLeft < 0) throw new Error('the work is not brief')
@@ -43,7 +43,7 @@ export class Budget {
   #steps = 0
   #depth = 0
 
-  /** `subject` starts the error messages, for example "The schema". */
+  /** `subject` names the input at the start of error messages, for example "The schema". */
   constructor(subject: string) {
     this.#subject = subject
   }

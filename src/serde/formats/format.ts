@@ -27,7 +27,7 @@ export interface ParseOptions {
 export interface DecodedPayload {
   /** The payload as compact JSON. It may contain large integers that `JSON.parse` would round. */
   readonly json: string
-  /** Protobuf: the full name of the message that the payload's indexes select. */
+  /** Protobuf: the full name of the payload's message type. */
   readonly message?: string
 }
 
@@ -66,7 +66,7 @@ export interface ParsedSchema {
   normalized(): string
   /** Avro: returns a canonical text that ignores property order and whether references are inlined. */
   identity?(): string
-  /** Prints the schema as `resolved`, `serialized` or `ignore_extensions`. For other formats, returns `text`. */
+  /** Implements the REST parameter `format`, such as `resolved`. Returns `text` if the value is not supported. */
   formatted(format: string): string
   /** Lists the schema's inline tags, each as a TagChange that adds them. */
   inlineTags(): TagChange[]
@@ -76,7 +76,7 @@ export interface ParsedSchema {
   incompatibilities(writer: ParsedSchema, roles: SchemaRoles): string[]
   /** Decodes the payload (the bytes after the schema id) to JSON. Protobuf payloads start with message indexes. */
   decode(payload: Uint8Array): DecodedPayload
-  /** Decodes a payload to a typed value. If all top-level `fields` exist, the other fields may be omitted. */
+  /** Decodes a payload to a typed value. If the payload has all the top-level `fields`, the rest may be skipped. */
   read(payload: Uint8Array, fields?: ReadonlySet<string>): Value
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
   encode(json: string, message?: string): Uint8Array

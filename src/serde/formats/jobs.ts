@@ -44,7 +44,7 @@ export interface SchemaJob {
   readonly operation: JobName
   readonly schema: JobSchema
   readonly argument: unknown
-  /** The second schema of a comparison. It has the same type. */
+  /** For a compatibility check: the writer's schema. It has the same format as `schema`. */
   readonly writer: JobSchema | undefined
 }
 
@@ -68,7 +68,7 @@ export class SchemaJobs {
 
   #parser(format: Format): Parse {
     return ({ key, text, options, length }) => {
-      // A schema that has passed stricter checks also passes the others.
+      // Rank the strictness, so that a schema cached after stricter checks can be reused for a more lenient job.
       const checks = options.strict === true ? 2 : options.lenient === true ? 0 : 1
       return this.#parsed.get(key, checks) ?? this.#parsed.set(key, checks, length, format.parse(text, options))
     }

@@ -124,7 +124,7 @@ export function inFile<T>({ path }: SchemaSource, work: () => T): T {
   }
 }
 
-/** Returns the root of a package: `src` for `com.acme` in `src/com/acme`. Empty if the folders do not match. */
+/** Strips a package's path from a folder: `src/com/acme` and `com.acme` give `['src']`. A mismatch gives `[]`. */
 export function packageRoot(folder: string, name: string): string[] {
   let root = folder
   for (const part of name.split('.').reverse()) {

@@ -57,7 +57,10 @@ export class OwnSchemaIds {
     if (this.failure !== undefined || this.ids.size === known) this.#currentUntil = now() + CURRENT_MS
   }
 
-  /** Lists the topic's subjects, including TOPIC-RECORDNAME. TOPIC-a-b is skipped, as it belongs to topic TOPIC-a. */
+  /**
+   * Lists the topic's subjects, including those of TopicRecordNameStrategy, such as `orders-com.acme.Order`. A name
+   * with a further hyphen, such as `orders-eu-value`, is skipped because it belongs to another topic.
+   */
   async #subjects(): Promise<string[]> {
     const prefix = `${this.#topic}-`
     const listed = await this.#lookup.subjectsWith(prefix)

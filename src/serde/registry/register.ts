@@ -68,7 +68,10 @@ export async function registeredId(
   return found.at(-1)!.id
 }
 
-/** Calls `visit` for each reference, then for the schema. Each step references the versions returned earlier. */
+/**
+ * Calls `visit` for each referenced schema, and last for the main schema. `visit` returns the schema's version in the
+ * registry, which later steps need in order to reference that schema.
+ */
 export async function walk<T extends { readonly version: number | null }>(
   subject: string,
   texts: SchemaTexts,

@@ -46,7 +46,7 @@ export function unexpected(): HttpError {
   return new HttpError(502, 'the response is not that of a schema registry: check its URL')
 }
 
-/** For `catch`: turns the errors with these statuses into null. */
+/** Creates a `catch` handler that turns an HttpError with one of these statuses into null. */
 export function nullFor(...statuses: readonly number[]): (error: unknown) => null {
   return error => {
     if (error instanceof HttpError && statuses.includes(error.status)) return null
@@ -67,7 +67,10 @@ export function inContextOf(parent: string, subject: string): string {
 
 /** A client for a local or remote registry's Confluent REST API. It acts with one user's permissions. */
 export interface RegistryAccess {
-  /** Sends a request. `path` is URL-encoded and may have a query. Rejects with HttpError only without a JSON reply. */
+  /**
+   * Sends a request. `path` is URL-encoded and may have a query. Any JSON response is returned, even with an error
+   * status. Rejects with HttpError if no JSON response arrives.
+   */
   request(method: Method, path: string, body?: unknown): Promise<RegistryResponse>
 }
 

@@ -90,7 +90,7 @@ export function parseRecordsBody(bytes: Buffer, isVerbatim: IsVerbatim): unknown
   }
 }
 
-/** Whether a list or object value can follow this character. Counting these bounds the number of values. */
+/** Whether the character can precede an item of a list or object. Counting these estimates the number of values. */
 function precedesValue(character: string): boolean {
   return character === ',' || character === '[' || character === '{'
 }

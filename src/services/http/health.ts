@@ -24,10 +24,9 @@ const DISK_STALLED: HealthReason = {
   message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
 }
 
-/** Decides whether a node is alive and ready. */
 export class HealthCheck {
   readonly #broker: () => Broker | null
-  /** The milestones reached by each Broker instance. A restart creates a new instance. */
+  /** Health history per run of the node. A restart creates a new Broker, and so starts with an empty history. */
   readonly #runs = new WeakMap<Broker, { hasServed: boolean; hasFailed: boolean; wasInSync: boolean }>()
   /** The node has started and has applied its seed. */
   hasStarted = false

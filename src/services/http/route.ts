@@ -1,4 +1,3 @@
-/** The interface between the HTTP server and its routes. */
 import type { Method } from '../../base/http.js'
 import { printable } from '../../runtime/text.js'
 
@@ -36,7 +35,7 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number
   readonly headers?: Readonly<Record<string, string>>
-  /** Text, or pieces of bytes. */
+  /** The response body, as text or as a list of byte chunks. */
   readonly body?: string | readonly Uint8Array[]
   /** Streams a body of unknown size. Must resolve with true when complete, or the connection is aborted. */
   stream?(write: WriteBody): Promise<boolean>

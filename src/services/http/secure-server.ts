@@ -57,7 +57,8 @@ export function createSecureServer(
     applied = { settings, verifier: new PeerVerifier({ ...settings, clientAuth }) }
   }
   server.prependListener('connection', applySettings)
-  // On Bun, poll for the certificate, because Bun starts the handshake before our 'connection' listener runs.
+  // Bun starts the handshake before the listener above can set the certificate. So poll until the key stores are open,
+  // and set the certificate in advance.
   const awaitSettings = (): void => {
     applySettings()
     if (applied === null && server.listening) startTimer(STORES_POLL_MS, awaitSettings)

@@ -6,12 +6,12 @@ import { type HttpAddress, isLoopback, parseAddress } from './address.js'
 
 /** The default monitoring port in the container image. It matches the JMX exporter's usual port. */
 const IMAGE_PORT = 9404
-/** The header in which health responses identify their node: see `nodeTagOf`. */
+/** The response header that tells a health check which node has answered. Its value comes from `nodeTagOf`. */
 export const NODE_HEADER = 'ottla-node'
 
 export interface HttpSettings extends HttpAddress {
   readonly token: string | null
-  /** True if the server is enabled by default, not by the user. It is then skipped if its port is in use. */
+  /** Whether the server may be skipped if its port is in use. True unless the user enabled it explicitly. */
   readonly isOptional: boolean
   /** Whether /metrics names topics and groups. */
   readonly showsNames: boolean

@@ -6,13 +6,13 @@ import { printable } from '../../runtime/text.js'
  * for Kafka, or kafka_exporter in the case of group metrics.
  */
 export const METRICS = {
-  // The node
+  // Node metrics
   ottla_ready: metric('1 if /readyz answers 200.', 'node_id', 'cluster_id'),
   kafka_server_kafkaserver_brokerstate: metric(
     '1 starting, 2 recovering or fenced, 3 running, 6 in controlled shutdown, 7 stopping.',
   ),
 
-  // The cluster
+  // Cluster metrics
   kafka_controller_kafkacontroller_activecontrollercount: metric('1 on the active controller.'),
   kafka_controller_kafkacontroller_activebrokercount: metric('Brokers that are not fenced.'),
   kafka_controller_kafkacontroller_fencedbrokercount: metric('Registered brokers that are fenced.'),
@@ -38,7 +38,7 @@ export const METRICS = {
   ottla_auto_balance_waiting: metric('1 while it has work that waits for a restart, outage or administrator.', 'cause'),
   ottla_auto_balance_silent_nodes: metric('Running nodes whose log directories it cannot read.'),
 
-  // Replicas
+  // Replica metrics
   kafka_server_replicamanager_partitioncount: metric('Replicas on this broker.'),
   kafka_server_replicamanager_leadercount: metric('Partitions that this broker leads.'),
   kafka_server_replicamanager_underreplicatedpartitions: metric('Led partitions with a replica that is not in sync.'),
@@ -59,7 +59,7 @@ export const METRICS = {
   kafka_cluster_partition_insyncreplicascount: metric('Size of the ISR. From the leader.', 'topic', 'partition'),
   kafka_cluster_partition_replicascount: metric('Assigned replicas. From the leader.', 'topic', 'partition'),
 
-  // Disks
+  // Disk metrics
   kafka_log_log_size: metric('Local bytes of a replica.', 'topic', 'partition'),
   kafka_log_log_logstartoffset: metric('First offset of a replica.', 'topic', 'partition'),
   kafka_log_log_logendoffset: metric('Next offset of a replica.', 'topic', 'partition'),
@@ -83,7 +83,7 @@ export const METRICS = {
   ottla_log_directory_io_seconds_sum: metric('Sum of these durations.', 'directory', 'kind'),
   ottla_log_directory_io_seconds_count: metric('Number of these operations.', 'directory', 'kind'),
 
-  // Traffic
+  // Traffic metrics
   kafka_server_brokertopicmetrics_messagesin_total: metric('Records appended as leader.', 'topic'),
   kafka_server_brokertopicmetrics_bytesin_total: metric('Bytes appended as leader.', 'topic'),
   kafka_server_brokertopicmetrics_bytesout_total: metric('Bytes of records sent to consumers.', 'topic'),
@@ -101,7 +101,7 @@ export const METRICS = {
   kafka_server_brokertopicmetrics_replicationbytesin_total: metric('Bytes copied from leaders.'),
   kafka_server_brokertopicmetrics_replicationbytesout_total: metric('Bytes of records sent to followers.'),
 
-  // Tiered storage
+  // Tiered storage metrics
   kafka_server_brokertopicmetrics_remotecopybytes_total: metric('Bytes uploaded to the object store.', 'topic'),
   kafka_server_brokertopicmetrics_remotecopyrequests_total: metric('Uploads of a segment.', 'topic'),
   kafka_server_brokertopicmetrics_remotecopyerrors_total: metric('Uploads that failed.', 'topic'),
@@ -162,7 +162,7 @@ export const METRICS = {
     'directory',
   ),
 
-  // Backups
+  // Backup metrics
   ottla_backup_completed_timestamp_seconds: metric('End of the last completed run, since 1970.', 'backup'),
   ottla_backup_overdue_timestamp_seconds: metric('When that run is too old, since 1970.', 'backup'),
   ottla_backup_problems: metric('Things that this run has reported as missing or not proven.', 'backup'),
@@ -171,7 +171,7 @@ export const METRICS = {
     'backup',
   ),
 
-  // Requests
+  // Request metrics
   kafka_network_requestmetrics_requests_total: metric(
     'Requests of an API. FetchConsumer and FetchFollower are parts of Fetch.',
     'request',
@@ -185,7 +185,7 @@ export const METRICS = {
   ottla_connections_accepted_total: metric('New connections.'),
   ottla_connections_dropped_total: metric('Connections that the node closed.', 'reason'),
 
-  // Groups
+  // Group metrics
   kafka_coordinator_group_groupmetadatamanager_numgroups: metric('Groups that this broker coordinates.'),
   kafka_coordinator_group_groupmetadatamanager_numgroupsstable: metric('Stable groups.'),
   kafka_coordinator_group_groupmetadatamanager_numgroupsempty: metric('Groups without members.'),
@@ -208,10 +208,10 @@ export const METRICS = {
     'result',
   ),
 
-  // Clients
+  // Client metrics
   ottla_client_metrics_dropped_total: metric('Values from clients that were left out because of a limit.'),
 
-  // The process
+  // Process metrics
   ottla_event_loop_delay_seconds: metric('Recent delay of a timer that is due every 100 ms.', 'quantile'),
   ottla_event_loop_blocked_seconds_total: metric('Sum of these delays.'),
   ottla_memory_bytes: metric('Memory in use.', 'component'),

@@ -15,7 +15,7 @@ import { reportReplicas, reportTraffic } from './replica-metrics.js'
 import { RequestMetrics } from './request-metrics.js'
 import { SharePositions } from './share-positions.js'
 
-/** The maximum number of series per metric, counting those with a topic or group label. */
+/** The maximum number of per-topic or per-group series that one metric may have. */
 export const SERIES_MAX = 50_000
 /** The labels that contain user-chosen names. */
 const NAMES = ['topic', 'consumergroup', 'backup']

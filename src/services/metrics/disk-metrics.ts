@@ -5,7 +5,7 @@ import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/directory-watch.js'
 import { type ReportSeries, toLabel } from './catalog.js'
 
-/** Reports the space, queue and state of each log directory. With inline I/O, the queue and state stay at 0. */
+/** Reports each log directory's space, I/O queue and state. The last two stay 0 if I/O runs on the event loop. */
 export function reportDisks(parts: NodeParts, report: ReportSeries): void {
   const { directories, watches, broker } = parts
   const online = directories.all.filter(({ offline }) => offline === null)
@@ -30,7 +30,8 @@ export function reportDisks(parts: NodeParts, report: ReportSeries): void {
 function reportSpace({ ports }: NodeParts, directory: LogDirectory, label: string, report: ReportSeries): void {
   const { path, io } = directory
   try {
-    // With inline I/O, ask the disk directly: an error in `directory.space` would take the directory offline.
+    // If disk I/O runs on the event loop ('inline'), an error in `directory.space` takes the directory offline. A
+    // scrape must not cause that, so ask the disk directly.
     const { totalBytes, usableBytes } = io.mode === 'inline' ? ports.disk.space(path) : directory.space()
     if (totalBytes < 0) return
     report('ottla_log_directory_capacity_bytes', totalBytes, label)

@@ -52,7 +52,7 @@ export function* reportGroups(shards: readonly GroupMachine[], report: ReportSer
   report('kafka_coordinator_group_groupmetadatamanager_numoffsets', offsetCount)
 }
 
-/** Registers the consumed partitions with `ends`, so that it fetches their high watermarks. */
+/** Tells `ends` which partitions the groups consume, so that it fetches their high watermarks. */
 export function* wantHighWatermarks(topics: Iterable<ConsumedTopic>, ends: HighWatermarks): Scrape {
   for (const { topic, partitions } of topics) {
     for (const [partition] of partitions) {
@@ -83,7 +83,7 @@ export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks
         unknown++
         continue
       }
-      // The commit may be newer than the high watermark.
+      // Clamp the lag at 0, because the group may have committed a higher offset since we read the high watermark.
       const lag = Math.max(0, end - offset - finished)
       report('kafka_consumergroup_lag', lag, group, topic, partition)
       sum = (sum ?? 0) + lag

@@ -14,7 +14,7 @@ const PARTITIONS_PER_REQUEST = 1000
 /** A scrape waits this long for other brokers. */
 export const WAIT_MS_MAX: Millis = 2000
 
-/** Finds the high watermarks of partitions for one scrape: first `want`, then `askLeaders`, then `of`. */
+/** Finds high watermarks for one scrape. Add partitions with `want`, call `askLeaders`, then read them with `of`. */
 export class HighWatermarks {
   readonly #broker: Broker
   /** The high watermarks from other brokers, by topic and partition. An entry is null until its response arrives. */
@@ -33,7 +33,10 @@ export class HighWatermarks {
     entryOf(this.#byLeader, leader, () => []).push({ topic, partition })
   }
 
-  /** Fetches the high watermarks requested with `want`. Skips `late` brokers, which still owe an earlier response. */
+  /**
+   * Asks the leaders for the high watermarks requested with `want`. A broker that misses the deadline is added to
+   * `late`, and later scrapes skip that broker until its request has finished.
+   */
   async askLeaders(clock: Clock, late: Set<number>): Promise<void> {
     const deadline = clock.now() + WAIT_MS_MAX
     const waiting = new Set([...this.#byLeader.keys()].filter(leader => !late.has(leader)))

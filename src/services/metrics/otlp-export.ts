@@ -30,7 +30,7 @@ export class OtlpExport {
   readonly #resource: Resource
   readonly #failures: OnceLog
   readonly #startTime: HrTime
-  /** Aborts the current request. It is not reused, because a signal retains every socket that has used it. */
+  /** Aborts the current request. Each request gets a new one, because a shared signal would leak old sockets. */
   #sending: AbortController | null = null
   #isClosed = false
   #timer: Timer
@@ -92,7 +92,8 @@ export class OtlpExport {
 }
 
 function createExporter(url: URL, signal: AbortSignal): OTLPMetricExporter {
-  // The exporter calls this before each attempt. Throw after an abort, because a new socket's error would be uncaught.
+  // The exporter calls `headers` before each attempt, so throwing here stops it from retrying after an abort. A retry
+  // would open a socket with the aborted signal, and nothing would catch that socket's error.
   const headers = async () => {
     signal.throwIfAborted()
     return {}

@@ -15,7 +15,7 @@ class Counts {
   lagMax = 0
 }
 
-/** Reports a broker's replicas. Each replica is read without yielding, because it could move during a pause. */
+/** Reports a broker's replica metrics. It yields only between replicas, because one may move away during a pause. */
 export function* reportReplicas(replicas: ReplicaManager, image: () => MetadataImage, report: ReportSeries): Scrape {
   const counts = new Counts()
   const { cluster } = replicas

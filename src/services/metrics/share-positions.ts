@@ -5,7 +5,7 @@ import type { TopicsImage } from '../../metadata/image.js'
 import { type Scrape, toLabel } from './catalog.js'
 import type { ConsumedTopic, GroupPosition } from './group-metrics.js'
 
-/** The maximum number of pending reads. Most of the share state client's capacity stays free for acknowledgements. */
+/** Limits our pending reads, so that scrapes leave most of the ShareStateClient's capacity to acknowledgements. */
 const PENDING_MAX = 50_000
 
 /** Reads the start offsets of this broker's share groups from the share coordinators, for one scrape. */
@@ -16,7 +16,7 @@ export class SharePositions {
   readonly #client: Pick<ShareStateClient, 'readSummary'>
   readonly #pending: Set<string>
 
-  /** `pending` holds the share partitions with a read in flight from any scrape. Those partitions are skipped. */
+  /** All scrapes share `pending`, the set of partitions being read, so that none is read twice at the same time. */
   constructor(client: Pick<ShareStateClient, 'readSummary'>, pending: Set<string>) {
     this.#client = client
     this.#pending = pending

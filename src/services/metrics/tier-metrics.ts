@@ -53,7 +53,7 @@ export function* reportTier(replicas: ReplicaManager, tier: Tier, report: Report
     for (const partition of hosted) {
       if (partition === undefined || partition.isRemoved || partition.isOffline || !partition.log.isTiered) continue
       const { log, directory } = partition
-      // Followers count too, because they also keep a segment until the leader has uploaded it.
+      // Count the bytes awaiting upload on followers too: they must keep a segment until the leader has uploaded it.
       if (!log.config.tiering!.isCopyDisabled) waiting.set(directory, waiting.get(directory)! + log.uncopiedBytes)
       const status = tier.statusOf(partition)
       if (status !== null) {

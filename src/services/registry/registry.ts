@@ -11,14 +11,14 @@ import { TopicLog } from './store/topic-log.js'
 import { SchemaIdCheck } from './validation/schema-id-check.js'
 
 export interface RegistryOptions {
-  /** A node that has started. */
+  /** The node that hosts the registry. It must have started. */
   readonly broker: Broker
   readonly identify: Identify
 }
 
 /** The schema registry of a node, from the node's start until it stops. */
 export interface Registry {
-  /** The routes can be used at once: they wait until the schemas are loaded. */
+  /** The REST routes. They may be called before `ready` resolves; requests then wait until the schemas are loaded. */
   readonly routes: readonly Route[]
   /** Resolves when the schemas topic is loaded or the registry is closed. Never rejects. */
   readonly ready: Promise<void>

@@ -31,8 +31,7 @@ export class RegistryServer {
         tls: listener.tls,
         // Collapse repeated slashes, which a client sends if its base URL ends with a slash.
         routes: { find: (method, path) => this.#router().find(method, path.replace(/\/{2,}/g, '/')) },
-        // Check the origin even with authentication, because a browser sends its cached password for any page's
-        // request.
+        // Authentication does not replace the origin check: browsers add cached passwords to cross-site requests too.
         guard: request =>
           checkOrigin(request, listener.hasSasl || listener.tls ? '' : address.host, 'change registry.listener'),
         errorOf,

@@ -70,9 +70,9 @@ export function visitItems(
   for (const element of list) visitItems(element, deeper, within(item, step![1], element, nameOf), nameOf, visit)
 }
 
-/** Lists a request's innermost items, such as its partitions. A request that names nothing gives one empty item. */
+/** Lists the partitions, topics or groups that a request addresses. Returns `[{}]` if it addresses none. */
 export function listItems(request: ApiBody, { request: path }: ApiLayout, nameOf: TopicNames): ApiItem[] {
-  // A FindCoordinator request with a nonzero key type names no groups.
+  // The keys of a FindCoordinator request are group ids only if the key type is 0.
   if (request.keyType) return [{}]
   const items: ApiItem[] = []
   visitItems(request, path, rootOf(request), nameOf, (item, _element, isInnermost) => {
@@ -133,7 +133,10 @@ export function addFailures(
   return response
 }
 
-/** Builds a list element for an item. It sets every API's field names, because codecs ignore unknown fields. */
+/**
+ * Builds the response element for a group, topic or partition. APIs name the same field differently, so this sets all
+ * the names. The encoder ignores those that its API does not have.
+ */
 function elementOf(item: ApiItem): ApiBody {
   const { group, topic, partition } = item
   const ofPartition = { index: partition, partitionIndex: partition, partitionId: partition }

@@ -12,9 +12,12 @@ export interface ApiLayout {
   readonly request: ListPath
   /** The response lists whose elements have error codes. Empty if the request can only fail as a whole. */
   readonly response: ListPath
-  /** Field values for a response element that has an error, where Kafka's values differ from the defaults. */
+  /** Extra fields to set on a failed response element, where Kafka sends something other than the field's default. */
   readonly failed?: object
-  /** An outer level with its own error code. It gets the error when the filter selects a whole group or topic. */
+  /**
+   * Set if each group or topic in the response has an error code of its own, besides those of its partitions. Fault
+   * injection uses that code to fail a whole group or topic.
+   */
   readonly outerErrors?: 'group' | 'topic'
   /** Whether clients expect this error per topic or partition, instead of in the top-level error code. */
   readonly isInnerError?: (code: number) => boolean
@@ -128,7 +131,7 @@ export function hasLevel(path: ListPath, wanted: ListLevel): boolean {
   return path.some(([, level]) => level === wanted)
 }
 
-/** Whether a filter of this kind can match requests of the API. */
+/** Whether this API's requests can be filtered by group, by topic or by partition. */
 export function canFilter(api: Api, filter: 'group' | 'topic' | 'partition'): boolean {
   const { request, response } = layoutOf(api, api.versions.to)
   if (hasLevel(request, filter) || hasLevel(response, filter)) return true

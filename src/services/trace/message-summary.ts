@@ -78,7 +78,7 @@ function plainValue(value: unknown, spec: FieldSpec, walk: Walk): unknown {
     case 'records':
       return { bytes: (value as Uint8Array).length, count: recordCount(value as Uint8Array) }
     default:
-      // JSON has no Infinity.
+      // Replace Infinity, which JSON cannot represent.
       return value === Infinity ? Number.MAX_SAFE_INTEGER : value
   }
 }

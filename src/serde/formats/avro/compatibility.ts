@@ -69,7 +69,7 @@ class Resolution {
   reasons(reader: AvroType, writer: AvroType, path: string): readonly Reason[] {
     this.#budget.spend()
     if (writer.kind === 'union') {
-      // If only the writer has a union here, the path is reset, as in Confluent's messages.
+      // The reader must read every branch. If the reader is not a union, Confluent's error paths restart from here.
       return this.#gather(writer.branches, (branch, index) =>
         this.reasons(reader, branch, reader.kind === 'union' ? `${path}/${index}` : ''),
       )
@@ -138,7 +138,7 @@ class Resolution {
     if (second !== undefined) return [{ type: 'AMBIGUOUS_FIELD', path, detail: field.name }]
     if (written !== undefined) return this.reasons(field.type, written.type, `${path}/type`)
     if (field.default !== undefined) return []
-    // An enum's default symbol is not a field default. Like Java, report this case as a type mismatch.
+    // The writer lacks this field, and the enum's default symbol cannot stand in. Java reports that as a type mismatch.
     if (field.type.kind === 'enum' && field.type.default !== undefined)
       return this.reasons(field.type, writer, `${path}/type`)
     return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, detail: field.name }]

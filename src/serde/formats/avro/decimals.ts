@@ -20,7 +20,7 @@ export function readBigDecimal(bytes: Buffer): ExactDecimal | undefined {
   }
 }
 
-/** The unscaled value of a number, if the type holds it without rounding. */
+/** Returns `number * 10 ** scale`, or undefined if the decimal type cannot hold the number exactly. */
 export function unscaledOf(number: JsonNumber, { scale, precision, limit }: DecimalType): bigint | undefined {
   const { text } = number
   const point = text.length - scale - 1

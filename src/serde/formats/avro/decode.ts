@@ -21,7 +21,10 @@ export interface FieldSubset {
   readonly isSelected: readonly boolean[]
 }
 
-/** Selects the fields to decode. If a name is unknown, returns undefined, so the error can list every field. */
+/**
+ * Selects the top-level fields to decode. Returns undefined if the whole value must be decoded. That includes the case
+ * of an unknown name, so that the filter's error message can list the fields that do exist.
+ */
 export function selectFields(
   { kind, logical, members }: AvroLayout,
   names: ReadonlySet<string>,
@@ -118,7 +121,7 @@ class AvroDecoder<T> {
     return members[this.#wire.int()] ?? this.#wire.fail('the union has no such branch')
   }
 
-  /** The number of items in the next block of a collection. The last block is empty. */
+  /** Reads the item count of an array's or map's next block. A count of 0 marks the end. */
   #blockCount(): number {
     const count = this.#wire.int()
     // A negative count is followed by the block's size in bytes. Skip it.

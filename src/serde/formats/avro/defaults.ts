@@ -18,7 +18,10 @@ export function checkDefaults(types: Iterable<NamedType>): void {
   }
 }
 
-/** Whether a default fits its type. As in Java, any string fits enum and fixed; a union checks its first branch. */
+/**
+ * Whether a default is valid for its type, by Java's rules. Any string is valid for an enum or a fixed type. For a
+ * union, the default must fit the first branch.
+ */
 function suits(value: Json | undefined, type: AvroType, budget: Budget): boolean {
   budget.spend()
   switch (type.kind) {

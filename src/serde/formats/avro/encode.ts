@@ -19,7 +19,10 @@ import { WireWriter } from './wire.js'
 interface Mismatch {
   readonly path: string
   readonly problem: string
-  /** Whether the value has the right kind but invalid content. A union then reports `problem`, not its branch list. */
+  /**
+   * Whether the value has the right JSON type but invalid content, such as an unknown enum symbol. A union then reports
+   * this specific problem instead of just listing its branches.
+   */
   readonly isUnfit?: boolean
 }
 
@@ -34,7 +37,7 @@ interface Attempt {
 const SYMBOLS_SHOWN_MAX = 20
 const PROBLEM_LENGTH_MAX = 300
 const NOT_NULL = expected('null')
-/** Encoding is synchronous, so all payloads can share one buffer. */
+/** The output buffer. All payloads can share it, because encoding is synchronous. */
 const wire = new WireWriter()
 
 export function encodeAvro(layout: AvroLayout, json: string): Uint8Array {
@@ -160,7 +163,7 @@ class AvroEncoder {
       const found = this.#value(members[index]!.layout, content)
       this.#isStrict = wasStrict
       if (found === undefined) return undefined
-      // Ignore the error of a strict attempt. The lenient attempt for the same branch gives a better one.
+      // Branches are tried strictly first, then leniently. Keep only the lenient attempt's error, which is clearer.
       if (isStrict !== wasStrict) continue
       best = betterMismatch(best, wrapper === undefined ? found : inside(wrapper, found))
     }
@@ -190,7 +193,7 @@ class AvroEncoder {
     const number = this.#isStrict && typeof value === 'string' ? undefined : numberOf(value)
     if (number === undefined) return expected('a number')
     this.#budget.spend(number.text.length / 32)
-    // A default may be rounded, because all readers round it in the same way.
+    // Skip the precision check for a field's default value, because all Avro readers round it in the same way.
     const problem = this.#isInDefault ? undefined : floatProblem(number, kind)
     return problem === undefined ? wire[kind](number.value) : unfit(problem)
   }
@@ -275,8 +278,9 @@ function numberLengthOf(value: Json): number {
 }
 
 /**
- * Lists the union branches to try for a value, with and without a wrapper. The form that decode.ts prints comes first,
- * so that a round trip keeps the branch. Schema defaults never have a wrapper.
+ * Lists the union branches to try for a value, in order. An object such as `{"string": "a"}` is ambiguous: its key may
+ * name a branch (a wrapper), or be ordinary data. The reading that matches our decoder's output comes first, so that a
+ * round trip keeps the branch. Schema defaults never have a wrapper.
  */
 function listAttempts(
   { members, isOptional }: AvroLayout,
@@ -312,7 +316,7 @@ function wrappedAttempt(members: readonly AvroMember[], value: Json, isStrict: b
   return index < 0 ? undefined : { index, content, isStrict, wrapper }
 }
 
-/** Chooses the more helpful mismatch, which is the deeper one. Equally plausible mismatches are combined. */
+/** Picks which of two union branch errors to report, preferring the deeper path. Equally likely errors are joined. */
 function betterMismatch(best: Mismatch | undefined, next: Mismatch): Mismatch | undefined {
   if (next.path.length > (best?.path.length ?? 0)) return next
   if (!next.isUnfit) return best

@@ -20,7 +20,7 @@ export class AvroLayout {
   readonly logical: LogicalType | undefined
   /** The size of a fixed type. */
   readonly size: number | undefined
-  /** Whether this is a union with at most one branch other than null. Its values need no wrapper. */
+  /** Whether this is a union with at most one non-null branch. JSON then shows `"a"`, not `{"string": "a"}`. */
   readonly isOptional: boolean
   /** Cache of the schema's layouts, so that each named type has exactly one. */
   readonly #known: Map<AvroType, AvroLayout>

@@ -60,7 +60,7 @@ class Printer {
   #definition(type: NamedType, outer: string): Json {
     this.#known.add(type.fullName)
     const normalizes = this.#style === 'normalized'
-    // Confluent's normalization moves a type without a namespace into the enclosing one.
+    // Like Confluent, let a type without a namespace inherit the enclosing namespace when normalizing.
     const namespace = normalizes && type.namespace === '' ? outer : type.namespace
     const attributes = {
       type: type.kind === 'record' && type.isError && !normalizes ? 'error' : type.kind,

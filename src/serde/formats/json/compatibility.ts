@@ -32,8 +32,10 @@ class Comparison implements Comparer {
   }
 
   /**
-   * Lists why `declaredReader` cannot read `declaredWriter`. Recursive references to a pair under comparison assume
-   * that it is compatible. If that proves wrong, the pairs accepted in the meantime are removed from the cache.
+   * Lists why the reader schema cannot read the writer schema's data. Results are cached per pair of schemas.
+   *
+   * A recursive schema leads back to a pair that is still being compared. That pair is assumed to be compatible. If it
+   * turns out not to be, the cached successes that may have relied on the assumption are removed.
    */
   reasons(declaredReader: SchemaShape, declaredWriter: SchemaShape): Reasons {
     const reader = declaredReader.resolved()
@@ -73,7 +75,7 @@ class Comparison implements Comparer {
     return reasons.concat(stricterValues(reader, writer)).slice(0, REASONS_MAX)
   }
 
-  /** Whether a single member of an allOf, anyOf or oneOf makes it compatible with the other, plain schema. */
+  /** Compares an allOf, anyOf or oneOf with a plain schema. True if one subschema alone proves compatibility. */
   #oneMemberSuffices(reader: SchemaShape, writer: SchemaShape): boolean {
     if (reader.isCombined && (reader.kind !== 'allOf' || isSingle(reader))) {
       return reader.alternatives().some(member => this.#reads(member, writer))

@@ -75,7 +75,10 @@ function contentOf(container: SchemaShape, keyword: string): Content {
   return container.shapes.of(schema)
 }
 
-/** Returns an undeclared property's content model. As in Confluent, `patternProperties` turns 'open' into 'closed'. */
+/**
+ * Returns what an object allows for a property that is not in its `properties`. As in Confluent, an otherwise open
+ * object with `patternProperties` counts as closed for names that match no pattern.
+ */
 function contentFor(name: string, object: SchemaShape, patterns: Patterns): Content {
   const byPattern = object.entries('patternProperties')
   for (const [pattern, schema] of byPattern) if (patterns.test(pattern, name)) return object.shapes.of(schema)

@@ -68,7 +68,7 @@ export class SchemaDocument {
     return [...schema].flatMap(([name, value]) => {
       const keyword = KEYWORDS[draft].get(name)
       if (keyword === undefined || (onlyRefers && keyword.group !== 'meta')) return []
-      // Like Confluent, ignore a schema id that was mistakenly placed inside `properties`.
+      // Like Confluent, ignore an `$id` string (`id` in draft 4) that was mistakenly placed inside `properties`.
       if (name === 'properties' && draft <= 7 && value instanceof Map && textOf(value, id) !== undefined) {
         value = new Map([...value].filter(([key]) => key !== id))
       }
@@ -140,7 +140,7 @@ export class SchemaDocument {
   #resolve(reference: string, { base, draft, resource, file }: Scope): Json | undefined {
     const { name, url, fragment } = this.#locate(reference, base)
     if (name === '') {
-      // Up to draft 7, Confluent resolves a fragment from the root of the file. Some generated schemas rely on that.
+      // Up to draft 7, also try the fragment from the file's root, as Confluent does. Some generated schemas need that.
       return this.#within(resource, fragment) ?? (draft <= 7 ? this.#within(file, fragment) : undefined)
     }
     const found = this.#resources.get(url) ?? this.#resources.get(name)

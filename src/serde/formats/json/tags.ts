@@ -38,7 +38,7 @@ export function changeJsonTags(document: SchemaDocument, changes: readonly TagCh
   const steps = new Map<SchemaShape, ReadonlyMap<string, SchemaShape>>()
   const find = (shape: SchemaShape, path: string, isRecord: boolean): Json | undefined => {
     if (path === 'object' && isRecord) return shape.source
-    // A path may skip an implicit allOf or anyOf, so include the steps from the shape's parts too.
+    // A tag path may omit an allOf or anyOf that is only implied, as by a list of types. So search its parts too.
     if (!steps.has(shape)) {
       const all = withParts(shape).flatMap(stepsFrom)
       steps.set(shape, new Map(all.map(step => [step.path, step.shape])))
@@ -87,7 +87,7 @@ function stepsFrom(shape: SchemaShape): Step[] {
   ]
 }
 
-/** Sorts the members of a combination as Confluent does. The indexes in tag paths refer to this order. */
+/** Sorts the subschemas of an allOf, anyOf or oneOf as Confluent does. Indexes in tag paths refer to this order. */
 function inPathOrder(members: readonly SchemaShape[]): SchemaShape[] {
   const keyed = members.map(shape => ({ shape, key: sortKey(shape) }))
   return sortedBy(keyed, ({ key }) => key).map(({ shape }) => shape)

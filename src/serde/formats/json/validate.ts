@@ -106,7 +106,7 @@ function causeIn(errors: readonly ErrorObject[]): ErrorObject {
     keyword === 'anyOf' || (keyword === 'oneOf' && !params.passingSchemas)
   if (!isNoBranch(last)) return last
   const depthOf = ({ instancePath }: ErrorObject) => instancePath.split('/').length
-  // Ignore mismatches of a nested `const`. They usually mean that another branch was intended.
+  // Ignore `const` errors in nested fields. Such a field usually selects the branch, so this was the wrong branch.
   const inner = errors.filter(
     error => !isNoBranch(error) && (error.keyword !== 'const' || depthOf(error) === depthOf(last)),
   )

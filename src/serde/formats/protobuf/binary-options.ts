@@ -26,7 +26,7 @@ import { type WireField, wireFields, wireTypeOf } from './wire.js'
 
 /** A field or an extension of an options message, such as `google.protobuf.FieldOptions`. */
 interface Member {
-  /** The name in an option value. The name of an extension is in square brackets. */
+  /** The member's key inside an option's braces: `name` for a field, or `[pkg.name]` for an extension. */
   readonly key: string
   readonly field: FieldNode
   /** The message or enum type of the member. Undefined for scalars. */
@@ -211,7 +211,7 @@ function isRepeated({ field }: Member): boolean {
   return field.label === 'repeated' || field.mapKey !== undefined
 }
 
-/** Puts `value` before `key` in a decimal's precision and scale parameters, to match Confluent's stored text. */
+/** Reorders a decimal's precision or scale parameter to `{ value: …, key: … }`, which is how Confluent prints it. */
 function inStoredOrder(parameter: ProtoOptionValue): ProtoOptionValue {
   if (!(parameter instanceof Map)) return parameter
   const key = parameter.get('key')

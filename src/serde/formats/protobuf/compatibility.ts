@@ -77,7 +77,10 @@ class Comparison {
     this.#writer = writer
   }
 
-  /** Runs each check once, then propagates failures to dependent checks. Two passes allow for cyclic dependencies. */
+  /**
+   * Returns the incompatibilities. A message also fails its check if a message that it uses fails. Messages can use
+   * each other, so this first runs each check once, and then propagates the failures.
+   */
   run(): Finding[] {
     this.#check('', () => this.#files())
     const failed = new Set<Check>()
@@ -173,7 +176,7 @@ class Comparison {
     const [now, before] = [read.type, written.type]
     if (now === undefined || before === undefined) return read.name === written.name ? [] : [changed]
     if (pathOf(now) !== pathOf(before)) return [changed]
-    // Skip messages that are not imported, because `#files` already compares them.
+    // Only imported message types need a check here. `#files` already compares those in the two main files.
     if (now.file === this.#reader.file && before.file === this.#writer.file) return []
     const ifFailed = this.#check(`${now.scope.fullName} ${before.scope.fullName}`, () => this.#messages(now, before))
     return [{ ...changed, ifFailed }]

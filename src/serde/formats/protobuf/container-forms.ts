@@ -79,7 +79,7 @@ const any: JsonForm = {
       return display.output.map(display.members(inner, members))
     } catch (error) {
       if (!(error instanceof FormatError)) throw error
-      // `spend(0)` rethrows if the budget is exhausted. After any other error, fall back to the raw fields.
+      // Fall back to Any's raw fields, unless the error came from the work limit. Then `spend(0)` throws it again.
       display.spend(0)
       return undefined
     } finally {

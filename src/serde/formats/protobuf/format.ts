@@ -1,5 +1,5 @@
 /**
- * The Protobuf format.
+ * The Protobuf format. A schema arrives as text or as a base64 descriptor, and passes through these modules:
  *
  *   .proto text ────── parse ──────┐               ┌─ print, normalize ─ stored text
  *                                  ├─ syntax tree ─┼─ compatibility
@@ -32,7 +32,8 @@ export const protobufFormat: Format = {
     // Allow stored schemas more tokens, because the stored text can be slightly longer than the submitted text.
     const spend = budget(lenient ? 2 * TOKENS_MAX : TOKENS_MAX, 'The schema with its references', 'tokens')
     const files = new Map<string, ProtoFile>()
-    // Read each reference without its imports. Only its custom options need them, and those do not matter here.
+    // Parse each referenced file on its own. Its imports would only serve to decode its custom options, which we
+    // ignore.
     for (const reference of references) files.set(reference.name, readFile(reference.text, new Map(), spend))
     const symbols = new Symbols(readFile(text, files, spend), files)
     // Validate by normalizing, which resolves all type names. Confluent checks nothing more.

@@ -153,7 +153,7 @@ function asGroup(field: FieldNode, nested: Map<string, MessageNode>): FieldNode 
   return { ...field, type: name, group }
 }
 
-/** Checks a name from the descriptor, because names are printed into the text without quotes. */
+/** Validates a name from the descriptor. Names are printed unquoted, so a bad one could corrupt the .proto text. */
 function word(name: string): string {
   if (name.length <= NAME_LENGTH_MAX && /^[\w.-]+$/.test(name)) return name
   throw new FormatError(`The descriptor has the invalid name ${JSON.stringify(name.slice(0, 100))}`)

@@ -19,7 +19,7 @@ import { FormatError } from '../format.js'
 import { NAME_LENGTH_MAX } from './limits.js'
 import { wireTypeOf } from './wire.js'
 
-/** This many characters of a name count as one value against PAYLOAD_VALUES_MAX. */
+/** Long names enlarge the JSON output, so each run of this many characters counts toward PAYLOAD_VALUES_MAX. */
 const CHARACTERS_PER_VALUE = 32
 /** The JSON property that holds the raw bytes of unknown fields. */
 export const UNKNOWN_FIELDS = '@unknown'
@@ -187,7 +187,7 @@ export function messageWith(type: MessageType, values: MessageData['values'] = [
   return { type, values, unknown: undefined }
 }
 
-/** The value of a scalar that was not written. */
+/** Returns a scalar type's default value, which applies if the field is absent from the payload. */
 export function zeroOf(scalar: ScalarType): Scalar {
   switch (scalar) {
     case ScalarType.STRING:

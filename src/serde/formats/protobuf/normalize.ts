@@ -34,7 +34,7 @@ export function normalize(symbols: Symbols): ProtoFile {
 
 class Normalizer {
   readonly #symbols: Symbols
-  /** Limits the number of option values. Normalizing copies an `extensions` statement's options to each range. */
+  /** Bounds the output, which can far exceed the input: an `extensions` statement's options are copied per range. */
   readonly #spend = budget(TOKENS_MAX, 'The normalized schema', 'option values')
 
   constructor(symbols: Symbols) {

@@ -1,4 +1,3 @@
-/** Parses options and their values. */
 import { checkNesting } from './limits.js'
 import type { Scanner } from './scanner.js'
 import { type Aggregate, listOf, type OptionNode, type ProtoOptionValue } from './syntax-tree.js'

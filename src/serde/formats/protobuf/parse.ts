@@ -223,7 +223,7 @@ class Parser {
   }
 }
 
-/** Moves `default` and `json_name` to the end, and quotes the default by its type, as Confluent stores them. */
+/** Rewrites field options as Confluent stores them: `default` and `json_name` last, and string defaults quoted. */
 function fieldOptions(written: OptionNode[], type: string): OptionNode[] {
   let options = written
   for (const name of ['default', 'json_name']) {

@@ -1,7 +1,9 @@
 /**
- * Converts between payloads and JSON. A payload starts with the path to its message in the file:
+ * Converts between payloads and JSON. A payload starts with indexes that select its message type: [1, 0] is the first
+ * type nested in the file's second message. They are written as zigzag varints, preceded by their count. The common
+ * case [0] is shortened to a single zero byte.
  *
- *   count, index, index, …, message      zigzag varints; the path [0] is written as the count 0
+ * The modules above the line decode (left to right), and those below it encode:
  *
  *            read-message              show-message
  *   bytes ───────────────── Message ───────────────── JSON, Value

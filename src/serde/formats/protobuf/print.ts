@@ -145,7 +145,7 @@ function statement(head: string, options: readonly OptionNode[]): Line[] {
   return options.length === 0 ? [`${head};`] : brackets(`${head} `, options, ';', option)
 }
 
-/** Writes an item with text before its first line and after its last line. */
+/** Prints an item as lines. `before` is a prefix for the first line, and `after` is a suffix for the last. */
 type Layout<T> = (before: string, item: T, after: string) => Line[]
 
 function withCommas<T>(items: readonly T[], layout: Layout<T>): Line[] {

@@ -42,7 +42,6 @@ export class MessageReader {
     return (zigzag >>> 1) ^ -(zigzag & 1)
   }
 
-  /** Decodes the remaining bytes as a message of this type. */
   message(type: MessageType, depth: number): MessageData {
     return this.#fields(this.#create(type), depth, 0)
   }
@@ -52,7 +51,7 @@ export class MessageReader {
     return messageWith(type, new Array(type.fields.length))
   }
 
-  /** Reads fields into `message` until `#end`. A nonzero `group` is a field number whose end tag stops the read. */
+  /** Reads fields into `message` up to `#end`. For a proto2 group, pass its field number to stop at its end tag. */
   #fields(message: MessageData, depth: number, group: number): MessageData {
     checkNesting(depth, PAYLOAD_NESTING_MAX)
     while (group !== 0 || this.#at < this.#end) {

@@ -98,7 +98,7 @@ export type ProtoOptionValue = Literal | ProtoOptionValue[] | Aggregate
 /** An option value in braces, by field name. The name of an extension is in square brackets. */
 export type Aggregate = Map<string, ProtoOptionValue>
 
-/** A string, or else a number or an identifier as it was written. */
+/** A literal. `text` is the content of a string, or the source text of a number or identifier. */
 export interface Literal {
   text: string
   quoted: boolean

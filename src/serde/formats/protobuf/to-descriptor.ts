@@ -203,7 +203,10 @@ function defaultValue(type: string, text: string): string {
   return type === 'bytes' ? escapeBytes(text) : String(parseInteger(text) ?? text)
 }
 
-/** Converts `reserved` statements. `excess` is 1 for messages (exclusive range ends) and 0 for enums (inclusive). */
+/**
+ * Converts `reserved` statements. `excess` is added to the end of each range. It is 1 for messages, whose descriptors
+ * have exclusive ends, and 0 for enums.
+ */
 function reserved(statements: readonly Reserved[], excess: number) {
   const items = statements.flat()
   const ranges = items.filter(item => typeof item !== 'string')

@@ -15,9 +15,9 @@ export interface ValueOutput<T> {
   integer(value: Long): T
   float(value: number): T
   string(text: string): T
-  /** A text that needs no escapes in JSON. */
+  /** Outputs a string that is known to need no JSON escaping. */
   word(text: string): T
-  /** A string that has the logical type `uuid` but is not a valid UUID. */
+  /** Outputs a string that has the logical type `uuid` but is not a valid UUID. */
   invalidUuid(text: string): T
   bytes(bytes: Buffer, mayBeText: boolean): T
   decimal(value: ExactDecimal): T

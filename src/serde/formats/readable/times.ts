@@ -22,7 +22,7 @@ const CLOCK = /(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?/.source
 const ZONE = /(Z|UTC|GMT|(?:UTC|GMT)?([+-])(\d\d)(?::?(\d\d))?)(?:\[[\w/+-]+\])?/.source
 const TIME = new RegExp(`^${CLOCK}$`)
 const TIMESTAMP = new RegExp(`^(\\d{4})-(\\d\\d)-(\\d\\d)(?:[T ]${CLOCK} ?(?:${ZONE})?)?$`, 'i')
-/** Matches dates such as 20250131 or 20250131120000, so that they are not mistaken for a number of units. */
+/** Matches dates such as 20250131 or 20250131120000, which must not be read as days or milliseconds since 1970. */
 const COMPACT_DATE = /^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])(\d{4}|\d{6})?$/
 const DURATION =
   /^P(?!$)(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:[.,](\d+))?S)?)?$/

@@ -42,7 +42,7 @@ export interface SchemaValue {
   readonly ruleSet?: RuleSet | undefined
   readonly schema: string
   readonly deleted: boolean
-  /** The digest in Base64. Confluent's registry stores it when it has encrypted sensitive metadata. */
+  /** The schema's MD5 hash in Base64. Confluent's registry stores it if it has encrypted sensitive metadata. */
   readonly md5?: string | undefined
 }
 
@@ -70,7 +70,7 @@ export interface SchemaRecord {
 
 export type RegistryRecord =
   | SchemaRecord
-  /** A null subject means the whole registry. */
+  /** Sets or deletes a subject's config or mode. A null subject means the whole registry. */
   | { readonly type: 'CONFIG'; readonly subject: string | null; readonly value: ConfigValue | null }
   | { readonly type: 'MODE'; readonly subject: string | null; readonly value: { readonly mode: RegistryMode } | null }
   /** Soft-deletes the versions up to and including `version`. */

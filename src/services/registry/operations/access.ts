@@ -14,7 +14,10 @@ import type { SchemaVersion } from '../state/subject.js'
 import { splitSubject } from '../state/subject-name.js'
 import { errors, type RegistryError } from './errors.js'
 
-/** Any of these permissions counts as topic access. All are listed because `allowsSome` does not infer DESCRIBE. */
+/**
+ * A user with one of these permissions on any topic may read the global and context settings. READ and WRITE imply
+ * DESCRIBE, but they must be listed because `allowsSome` does not apply that rule.
+ */
 const TOPIC_USES: readonly AclOperation[] = ['DESCRIBE', 'READ', 'WRITE']
 
 /** The topic whose ACLs apply to a scope. Null if the ACLs of the cluster apply. */
@@ -77,7 +80,7 @@ export class Access {
     if ((await this.findReadable(state, versions)) === undefined) this.require('DESCRIBE', subject)
   }
 
-  /** Logs a denied lookup by id, and returns its error. The error does not reveal the subject. */
+  /** Logs that the caller may not fetch this schema by id. Returns an error that does not reveal the subject. */
   denialOf({ subject }: SchemaVersion): RegistryError {
     this.#check('allows', 'DESCRIBE', subject)
     return errors.denied('Authorization failed: this needs an ACL that allows DESCRIBE on a topic of the schema.')

@@ -24,7 +24,7 @@ export async function testCompatibility(
   return incompatibilities(call, await parseCandidate(call, submission, true), only)
 }
 
-/** Lists the candidate's incompatibilities with the newest version that it conflicts with. Empty if compatible. */
+/** Checks a new schema against existing versions, newest first. Returns the reasons for the first conflict, if any. */
 export async function incompatibilities(
   call: RegistryCall,
   candidate: NewSchema,
@@ -75,7 +75,7 @@ async function compare(
   const backward = level.startsWith('FORWARD')
     ? []
     : await parsed.incompatibilities(old, { reader: 'new', writer: 'old' })
-  // With FULL, Confluent's registry quotes the old schema only after a backward incompatibility.
+  // Append the old schema to the reasons. Under FULL, Confluent does so only if the backward check has failed.
   if ((level.startsWith('FORWARD') ? forward : backward).length === 0) return forward
   const quoted =
     old.text.length > QUOTED_LENGTH_MAX ? `<truncated> '${old.text.slice(0, QUOTED_LENGTH_MAX)}...'` : `'${old.text}'`

@@ -4,7 +4,7 @@ import type { ConfigValue, DataRule, Metadata, RuleSet } from '../../../serde/re
 import { type SchemaContent, sortedEntries, sortedSet } from '../state/content.js'
 import { errors } from './errors.js'
 
-/** The metadata property that requests a version number. Otherwise identical schemas then get different ids. */
+/** The metadata property that requests a version number. Schemas that differ only in it get different ids. */
 export const VERSION_PROPERTY = 'confluent:version'
 export const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 export const DOMAIN_MODES = ['WRITE', 'READ', 'WRITEREAD']
@@ -38,7 +38,10 @@ export function addsToContracts(config: ConfigValue): boolean {
   return Boolean(config.defaultMetadata ?? config.overrideMetadata ?? config.defaultRuleSet ?? config.overrideRuleSet)
 }
 
-/** Merges the default contract, then `own` (or else `previous`), then the overrides. Later ones win. */
+/**
+ * Computes a new version's metadata and rules by merging the config's defaults, the version's own values, and the
+ * config's overrides. Later ones win. A version without its own values inherits those of the previous version.
+ */
 export function effectiveContract(own: Contract, previous: Contract | undefined, config: ConfigValue): Contract {
   return {
     metadata: [config.defaultMetadata, own.metadata ?? previous?.metadata, config.overrideMetadata].reduce(

@@ -42,7 +42,8 @@ export function softDeleteSubject(call: RegistryCall, subject: string): Promise<
     if (live.length === 0) throw errors.subjectSoftDeleted(subject)
     requireWritable(call.state, subject)
     await requireUnreferenced(call, live)
-    // Cover already deleted versions too, because compaction keeps only a subject's last DELETE_SUBJECT record.
+    // The record deletes all versions up to `version`, and compaction drops the subject's earlier DELETE_SUBJECT
+    // records. So use the highest version even if it is already deleted, or that version would come back.
     const record: RegistryRecord = { type: 'DELETE_SUBJECT', subject, version: all.at(-1)!.version }
     const records = [record, ...tombstonesOfSettings(call.state, subject)]
     return { records, result: live.map(({ version }) => version) }

@@ -7,7 +7,7 @@ import type { RegistryCall } from './call.js'
 import { allRules } from './contract.js'
 import { errors } from './errors.js'
 
-/** A listing yields undefined for each item that it skips, so that the reader can pause during a long search. */
+/** A lazy result list. It yields undefined for each non-match, so that the caller can pause during a long search. */
 export type Listing<T> = Iterable<T | undefined>
 
 export type DeletedFilter = 'live' | 'deleted' | 'all'

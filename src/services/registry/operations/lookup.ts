@@ -76,7 +76,10 @@ export async function versionBySchema(
   throw missing(call, submission.subject, includesDeleted, errors.schemaNotFound())
 }
 
-/** Finds the newest version that passes `accepts` and has the candidate's content, or else equivalent content. */
+/**
+ * Finds the newest version with the candidate's content. If there is none, looks for a version that defines the same
+ * schema with different text. Only versions that pass `accepts` are considered.
+ */
 export async function findCandidate(
   call: RegistryCall,
   candidate: NewSchema,
@@ -111,7 +114,8 @@ export async function findWithContract(
   if (found !== undefined || propertyOf(completed, VERSION_PROPERTY) === propertyOf(candidate, VERSION_PROPERTY)) {
     return found
   }
-  // Try again without the inherited version number, which could match only the latest version.
+  // The candidate has inherited `confluent:version` from the latest version, so older versions cannot match it. Try
+  // again without that property.
   return findCandidate(call, { ...completed, metadata: withoutVersion(completed.metadata) }, accepts)
 }
 

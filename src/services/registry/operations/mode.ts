@@ -11,7 +11,10 @@ export function readMode({ state, access }: RegistryCall, scope: string | null, 
   return modeOf(state, scope)
 }
 
-/** Sets the mode. Without `force`, IMPORT requires a scope with no live versions, and removes soft-deleted ones. */
+/**
+ * Sets the mode of a subject, a context or the registry. Unless `force` is set, a switch to IMPORT fails if any live
+ * versions exist there, and it hard-deletes the soft-deleted ones.
+ */
 export async function updateMode(
   call: RegistryCall,
   scope: string | null,

@@ -61,7 +61,7 @@ export class ParsedSchemas {
   readonly #jobs = new SchemaJobs()
   readonly #thread: SchemaThread | undefined
 
-  /** Without a thread, everything runs on the event loop. */
+  /** `thread` is the worker for expensive jobs. Without it, all jobs run on the event loop. */
   constructor(thread?: SchemaThread) {
     this.#thread = thread
   }

@@ -78,7 +78,7 @@ export async function decideRegistration(
     throw errors.notPermitted(`Subject ${subject} is not in ${isImport ? 'import' : 'read-write'} mode`)
   }
   let next = (state.versionsOf(subject).at(-1)?.version ?? 0) + 1
-  // Skip the numbers of deleted versions that are still referenced. Reusing one would change those references.
+  // Skip a hard-deleted version's number if a schema still references it, or the reference would get a new target.
   while (state.hasReferrers(subject, next)) next++
   const version = registration.version > 0 ? registration.version : next
   const candidate = await withTags(call, isImport ? registration : completed(call, registration, next))

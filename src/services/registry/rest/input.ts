@@ -11,7 +11,7 @@ import { readRegistration } from './bodies.js'
 import { BodyField, parseInt32 } from './fields.js'
 import { checkContentType } from './media-types.js'
 
-/** The request body limit. It is above the batch size limit, because white space is stripped before storing. */
+/** The request body limit. It exceeds the topic's batch limit, because schemas are stored without white space. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 const RESERVED_NAMES = ['__GLOBAL', '__EMPTY']
 
@@ -52,7 +52,7 @@ export class Input {
     return subject
   }
 
-  /** The query parameter `subject`, which selects the context of an id. */
+  /** Returns the query parameter `subject`. In a lookup by schema id, it tells which context to search. */
   subjectHint(): string {
     return this.#state.resolveAlias(qualify(this.text('subject'), this.#context))
   }

@@ -1,4 +1,3 @@
-/** Builds the response bodies of the registry's REST API. */
 import { printable } from '../../../runtime/text.js'
 import type { RegistryCall } from '../operations/call.js'
 import { unlessEmpty } from '../operations/contract.js'

@@ -30,7 +30,7 @@ export class Subject {
     return this.#versions
   }
 
-  /** A counter that invalidates indexes. It grows when a version is replaced or inserted, but not on an append. */
+  /** Increases when a version is replaced or inserted out of order. Indexes of the versions must then be rebuilt. */
   get revision(): number {
     return this.#revision
   }

@@ -8,18 +8,17 @@ const RECORD_OVERHEAD_BYTES = 500
 /** The maximum number of USED_ID records that one write adds for the contexts in `#unsaved`. */
 const SAVED_IDS_MAX = 100
 
-/** Tracks the content of the topic after compaction: its size, the spellings of its keys, and the highest ids. */
+/** Tracks what compaction leaves in the schemas topic: its size, the variants of each key, and the highest ids. */
 export class Inventory {
   /** An estimate of the memory of the live records. */
   bytes = 0
   readonly #sizes = new Map<string, number>()
-  /** Maps a canonical key to its other spellings in the topic, which differ in field order or `magic`. */
+  /** Maps a record key, as we serialize it, to its variants in the topic, which differ in field order or `magic`. */
   readonly #spellings = new Map<string, Set<string>>()
   readonly #highestIds = new Map<string, number>()
   /** Contexts that need a USED_ID record, because compaction may remove all records with their highest id. */
   readonly #unsaved = new Set<string>()
 
-  /** Updates the inventory with a replayed record. */
   add(record: RegistryRecord, key: string, valueBytes: number): void {
     if (record.type === 'USED_ID') {
       const context = prefixOf(record.subject)
@@ -56,7 +55,10 @@ export class Inventory {
     return [...this.#highestIds].map(([subject, id]) => ({ subject, id }))
   }
 
-  /** Encodes the records of a write. Adds the tombstones and USED_ID records that make it safe from compaction. */
+  /**
+   * Encodes the records of a write. If the write deletes or replaces a schema, compaction may erase the highest schema
+   * id from the topic. So a USED_ID record with that id is added, to keep the id from being assigned again.
+   */
   prepare(records: readonly RegistryRecord[]): { readonly encoded: EncodedRecord[]; readonly addedBytes: number } {
     const encoded: EncodedRecord[] = []
     const contexts = new Set([...this.#unsaved].slice(0, SAVED_IDS_MAX))
@@ -65,7 +67,8 @@ export class Inventory {
       const { key, value } = encodeRecord(record)
       const keyText = key.toString()
       encoded.push({ key, value })
-      // Each spelling of the key needs a tombstone. Otherwise its record would come back when our tombstone expires.
+      // Other registries may have serialized the same key differently, and compaction compares keys byte by byte. So
+      // write a tombstone for each variant. Otherwise the deleted record would come back when our tombstone expires.
       const spellings = value === null ? this.#spellings.get(keyText) : undefined
       for (const spelling of spellings ?? []) encoded.push({ key: Buffer.from(spelling), value })
       if (!takesMemory(record) || (record.type === 'SCHEMA' && record.value?.deleted && this.#has(keyText))) continue

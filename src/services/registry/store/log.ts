@@ -29,7 +29,7 @@ export interface RegistryLog<S extends ReplayedState> {
   write<T>(decide: Decide<S, T>): Promise<T>
 }
 
-/** Why the schemas topic could not be used. After 'timeout', and only then, the write may still take effect. */
+/** Why the schemas topic could not be used. A failed write can still take effect only in the case of 'timeout'. */
 export type StoreProblem = 'timeout' | 'unavailable' | 'too-large' | 'full'
 
 export class StoreError extends Error {

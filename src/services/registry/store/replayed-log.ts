@@ -24,7 +24,10 @@ export class ReplayedLog<S extends ReplayedState> {
   /** The leader epoch of the last batch. */
   lastEpoch = -1
   lastProducerId = batch.NO_PRODUCER_ID
-  /** This node's pending write. When replay reaches `offset`, it stores that record's WRITE_HEADER in `write`. */
+  /**
+   * The offset at which this node is trying to write. When replay reaches it, the WRITE_HEADER found there is stored in
+   * `write`. The writer can then tell whether its own batch or another node's got the offset.
+   */
   watched: { readonly offset: number; write?: string | null } | null = null
   readonly #logger: Logger
   #warnings = 0
@@ -71,7 +74,7 @@ export class ReplayedLog<S extends ReplayedState> {
       // If the compression codec is still loading, the batch is not damaged. Throw, so that it is read again.
       if (!(error instanceof InvalidRecordError) || error.kind === 'UNSUPPORTED_COMPRESSION_TYPE') throw error
       this.#warn(next, error.message)
-      // Each unreadable record may have assigned a schema id, so reserve one id per record in every context.
+      // Each lost record may have used a schema id in any context. Skip that many ids, so that none is assigned twice.
       for (const { subject, id } of [{ subject: '', id: 0 }, ...this.inventory.usedIds]) {
         records.push(this.inventory.reserve({ subject, id: id + end - next })!)
       }

@@ -20,14 +20,17 @@ import { StoreError } from './log.js'
 
 const FETCH_LIMITS = { isCommitted: false, waitMs: 0, partitionBytes: 1024 * 1024 }
 /**
- * The produce timeout. It is short because reads queue behind the request on the same connection. The writer learns the
- * outcome by reading the log anyway.
+ * The timeout of our Produce requests. It is short because fetches wait behind them on the same connection. A timeout
+ * does no harm, because the writer reads the log to learn whether its write succeeded.
  */
 const APPEND_WAIT_MS: Millis = 250
-/** How long a confirmed leader is trusted. Controllers take longer than this to replace an unresponsive one. */
+/**
+ * How long the result of `confirmLeader` stays valid. Controllers need longer than this to replace an unresponsive
+ * leader, so a leader cannot be replaced unnoticed within this time.
+ */
 const METADATA_LEASE_MS: Millis = 1000
 
-/** The schemas topic's configs. Every write is flushed, because a lost record's schema id would be reassigned. */
+/** The schemas topic's configs. Each write is flushed: if one were lost, its schema id would be assigned twice. */
 const TOPIC_OPTIONS = { 'cleanup.policy': 'compact', 'unclean.leader.election.enable': 'false', 'flush.messages': '1' }
 
 export type RegistryBroker = Pick<Broker, 'parts' | 'call' | 'callController' | 'catchUp'>

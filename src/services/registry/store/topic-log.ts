@@ -13,7 +13,7 @@ const POLL_PAUSES = doubling(10, 250)
 /** How long a read waits for the leader. REPEATED_READ_WAIT_MS applies if the previous read timed out. */
 const READ_WAIT_MS: Millis = 2000
 const REPEATED_READ_WAIT_MS: Millis = 100
-/** How long `confirm` waits. */
+/** How long `confirm` waits for a reachable leader before it rejects. */
 const CONFIRM_WAIT_MS: Millis = 5000
 /** A problem that lasts this long is logged. */
 const WARN_AFTER_MS: Millis = 30_000

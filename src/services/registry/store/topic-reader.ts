@@ -6,7 +6,10 @@ import { ReplayedLog } from './replayed-log.js'
 import { isSameLeader, type SchemasLeader, type SchemasTopic } from './schemas-topic.js'
 
 const SLICE_MS: Millis = 5
-/** A long gap between reads forces a reload, as tombstones may have expired. Gaps shorter than this never do. */
+/**
+ * After a long gap between reads, the topic is reloaded from the start, because compaction may have removed tombstones
+ * that we never saw. A gap shorter than this never causes a reload.
+ */
 const ABSENCE_MS_MIN: Millis = 60_000
 const REMEDY = 'restore the topic from a copy, or import the schemas with their old ids in the mode IMPORT'
 
@@ -23,7 +26,7 @@ export interface ReaderOptions<S> {
 export class TopicReader<S extends ReplayedState> {
   /** The replayed log. During a reload, the old log stays in place until the new one is complete. */
   log: ReplayedLog<S>
-  /** The leader from which the last read came. */
+  /** The leader of the schemas topic at the time of the last read. */
   leader: SchemasLeader | null = null
   isLoaded = false
   isClosed = false
