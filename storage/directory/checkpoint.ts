@@ -99,7 +99,7 @@ export function readPartitionMetadata(disk: Disk, path: string): string | null {
  *
  * Kafka syncs this file before the first append. In Ottla that would block all clients, so the file is synced in the
  * background, and no record counts as flushed until then. A power failure can therefore leave a log with records but no
- * topic id. `setStraysAside` keeps such a log if the cluster needs its records. Otherwise the log becomes a stray, and
+ * topic id. `markStrays` keeps such a log if the cluster needs its records. Otherwise the log becomes a stray, and
  * the replica fetches the records from the leader.
  */
 export function formatPartitionMetadata(topicId: string): Buffer {
