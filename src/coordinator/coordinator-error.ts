@@ -28,10 +28,10 @@ export function coordinatorError(code: ErrorCode): ErrorCode {
   }
 }
 
-/** Error messages quote ids that clients have sent, so they are shortened to fit into a protocol string. */
+/** Error messages are cut to this length to fit into a protocol string. They may quote long ids from clients. */
 const MESSAGE_LENGTH_MAX = 10_000
 
-/** The error message for a response. As in Kafka, it is null for unknown errors and if it only repeats the code. */
+/** The message to send for an error. As in Kafka, null for UNKNOWN_SERVER_ERROR or if it is just the error's name. */
 export function clientMessageOf({ code, message }: ApiError): string | null {
   return code === ErrorCode.UNKNOWN_SERVER_ERROR || message === errorName(code)
     ? null

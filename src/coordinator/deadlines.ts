@@ -20,7 +20,7 @@ interface Entry<Due> {
   readonly order: number
 }
 
-/** Stale entries are swept out only when the heap has more entries than this. */
+/** The heap is purged of stale entries only when it is larger than this. */
 const STALE_ENTRIES_MIN = 64
 
 /**
@@ -45,7 +45,6 @@ export class Deadlines<Due> {
     if (this.#heap.length > STALE_ENTRIES_MIN && this.#heap.length > 4 * this.#set) this.#sweep()
   }
 
-  /** Clears the alarm if it is set. */
   clear(alarm: Alarm<Due>): void {
     if (alarm.at === Infinity) return
     alarm.at = Infinity
@@ -59,7 +58,7 @@ export class Deadlines<Due> {
       if (top === undefined) return Infinity
       if (top.at === top.alarm.at && top.at === top.alarm.queuedAt) return top.at
       this.#pop()
-      // Only the earliest entry of an alarm counts. The others are removed when they reach the top.
+      // An alarm that was moved earlier has several heap entries. Discard any but the one that `queuedAt` points to.
       if (top.at !== top.alarm.queuedAt) continue
       top.alarm.queuedAt = Infinity
       if (top.alarm.at !== Infinity) this.#push(top.alarm, top.alarm.at)

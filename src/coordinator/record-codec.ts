@@ -3,7 +3,7 @@ import { Reader } from '#protocol/reader.js'
 import type { Encodable, Fields, Message } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 
-/** Encodes the key or value of a coordinator record: its type or version (int16), and the message. */
+/** Encodes a coordinator record's key or value after an int16 `prefix`: a key's type or a value's version. */
 export function prefixedBytes<F extends Fields>(
   message: Message<F>,
   version: number,

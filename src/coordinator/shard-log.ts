@@ -20,7 +20,7 @@ export interface ShardLog extends ShardLimits {
   readonly directory?: string
   /** True while too many writes wait for the disk. The shard then refuses commands. */
   readonly isFull?: boolean
-  /** Loads the log state that appends need. Returns null if it is loaded already. See `PartitionLog.prepare`. */
+  /** Loads what the log needs before it can append, such as producer state. Null if that is loaded already. */
   prepare?(): Promise<void> | null
   /**
    * Reads whole batches up to the log end offset, from the one that contains `offset` on. Returns as many as fit into

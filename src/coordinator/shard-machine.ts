@@ -24,7 +24,7 @@ export interface RecordOrigin {
 export interface VerifiedProducer {
   readonly producerId: number
   readonly producerEpoch: number
-  /** The proof from `Partition.beginVerification` that the transaction is open. A later marker invalidates it. */
+  /** The token from `beginVerification`, proving that the transaction is open. A later marker invalidates it. */
   readonly guard: VerificationGuard | null
 }
 

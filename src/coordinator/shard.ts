@@ -36,7 +36,7 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly loadBytesMax: number
   /** The compression of new batches (`offsets.topic.compression.codec`). */
   readonly compression: CompressionType
-  /** The base sequence of batches without a producer; -1 by default. Kafka writes 0 for groups, -1 for transactions. */
+  /** The base sequence of non-transactional batches; default -1. Kafka's group coordinator writes 0 instead. */
   readonly baseSequence?: number
   /** The most commands that may wait in one shard. Further commands fail with COORDINATOR_NOT_AVAILABLE. */
   readonly ticketsMax: number
@@ -90,7 +90,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   readonly #logger: Logger
   #state: ShardState = 'loading'
   #machine: ShardMachine<Command, Response, Rec> | null = null
-  /** Changes when the machine is dropped, so that callbacks for the old machine have no effect. */
+  /** Increases whenever the state machine is discarded, so that its pending callbacks can tell they are stale. */
   #incarnation = 0
   readonly #backOff = new BackOff(BACK_OFF)
 

@@ -10,9 +10,10 @@ import { type OwnOptionsServices, splitOptions } from './support/own-options.js'
 /**
  * AlterConfigs 0-2.
  * Behaviour: the controller replaces all dynamic options of topics, brokers, the cluster, groups and client metrics
- *            subscriptions; options that the request omits are deleted. They are in effect when the response arrives.
- *            Each resource succeeds or fails alone. A resource that the request names twice fails (Kafka never responds
- *            then). Unlike in Kafka, any broker accepts the deletion of all options of a broker that leaves.
+ *            subscriptions; options that the request omits are deleted. The changes are in effect when the response
+ *            arrives. Each resource succeeds or fails alone. A resource that the request names twice fails (Kafka never
+ *            responds then). Unlike in Kafka, a request that clears all options of a departing broker can be sent to
+ *            any broker.
  * Needs:     ALTER_CONFIGS on the topic or group, and on the cluster for other resources.
  * Versions:  2 flexible.
  */

@@ -5,7 +5,7 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { clusterHandler } from '../request/handler.js'
 
-/** The longest folder name that file systems allow, and the characters that a future replica adds to its name. */
+/** The file systems' limit on a folder name, and the length of the suffix in a future replica's folder name. */
 const FOLDER_NAME_LENGTH_MAX = 255
 const FUTURE_SUFFIX_LENGTH = 40
 
@@ -14,8 +14,9 @@ const FUTURE_SUFFIX_LENGTH = 40
  * Behaviour: starts to move replicas of this broker to another log directory, given by its absolute path.
  *            DescribeLogDirs shows the progress. LOG_DIR_NOT_FOUND for a directory that is not in `log.dirs`. If the
  *            request names a replica twice, the last directory wins. A replica that this broker does not have gets an
- *            error, but is created in that directory if it arrives. INVALID_REPLICA_ASSIGNMENT for a cordoned
- *            directory, unless the replica is in it: unlike in Kafka, a move out of it can be cancelled.
+ *            error, but is created in that directory if it is assigned here later. INVALID_REPLICA_ASSIGNMENT for a
+ *            cordoned directory, unless the replica is already there. Unlike in Kafka, that allows cancelling a move
+ *            out of a cordoned directory.
  * Needs:     ALTER on the cluster.
  * Versions:  2 flexible.
  */

@@ -8,7 +8,7 @@ import { OWN_PROCESS, type RequestContext } from '../request/request-context.js'
 export interface HeartbeatWatch {
   /** Called after the controller has accepted a broker's heartbeat. */
   heard(brokerId: number, brokerEpoch: number, context: RequestContext): void
-  /** Called before a registration, to check whether the process that has this broker id so far is dead. */
+  /** Called before a broker registers, to check whether the previous process with that broker id is dead. */
   registering?(brokerId: number, incarnationId: string): Promise<void>
 }
 

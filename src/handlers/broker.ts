@@ -167,5 +167,4 @@ export const brokerHandlers = [
   forwarded(unregisterController),
 ] as const
 
-/** The services that these handlers need. */
 export type BrokerServices = ServicesOf<typeof brokerHandlers>

@@ -21,8 +21,8 @@ const describer: GroupDescriber<DescribedConsumerGroup> = {
 
 /**
  * ConsumerGroupDescribe 0-1.
- * Behaviour: describes the epochs, members and assignments of consumer groups (KIP-848). Any other group is not found.
- *            UNSUPPORTED_VERSION while `group.version` is 0.
+ * Behaviour: describes the epochs, members and assignments of consumer groups (KIP-848). GROUP_ID_NOT_FOUND for other
+ *            groups. UNSUPPORTED_VERSION while `group.version` is 0.
  * Needs:     DESCRIBE on the group and on all of its assigned topics.
  * Versions:  1 the protocol of each member (KIP-1099).
  */

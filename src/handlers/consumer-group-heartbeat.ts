@@ -14,7 +14,8 @@ export interface ConsumerGroupServices {
  * ConsumerGroupHeartbeat 0-1.
  * Behaviour: a member of a consumer group (KIP-848) joins, stays alive, confirms its partitions or leaves. The response
  *            has the assignment if it has changed. UNSUPPORTED_VERSION while `group.version` is 0.
- * Needs:     READ on the group, DESCRIBE on the named topics. A regular expression matches only such topics.
+ * Needs:     READ on the group, DESCRIBE on the named topics. A regular expression matches only topics that the client
+ *            may describe.
  * Versions:  1 regular expressions, and the client chooses its member id (KIP-1082).
  */
 export const consumerGroupHeartbeat = handler(

@@ -91,5 +91,4 @@ export const controllerHandlers = [
   unregisterController,
 ] as const
 
-/** The services that these handlers need. */
 export type ControllerServices = ServicesOf<typeof controllerHandlers>

@@ -7,7 +7,8 @@ import { mayManageTokens, type TokenServices } from './support/token-requests.js
 
 /**
  * CreateDelegationToken 1-3.
- * Behaviour: the controller issues a token for the client or, from version 3, for another owner. Renewers are users.
+ * Behaviour: the controller issues a token for the client or, from version 3, for another owner. Renewers must have the
+ *            principal type User.
  * Needs:     a login without a token; for another owner, CREATE_TOKENS on that user.
  */
 export const createDelegationToken = handler(

@@ -18,9 +18,9 @@ type PartitionRequest = DeleteRecordsRequest['topics'][number]['partitions'][num
 /**
  * DeleteRecords 0-2.
  * Behaviour: raises the log start offset to the given offset, or to the high watermark for -1. Responds with the low
- *            watermark when all live replicas have followed. Refused for internal topics, for the topic of a schema
- *            registry, and with cleanup.policy=compact. If the request names a partition twice, the last offset wins.
- *            Topics without partitions are not in the response.
+ *            watermark when all live replicas have raised theirs too. Refused for internal topics, for the topic of a
+ *            schema registry, and with cleanup.policy=compact. If the request names a partition twice, the last offset
+ *            wins. Topics without partitions are not in the response.
  * Needs:     DELETE on the topic.
  * Versions:  1 throttling, 2 flexible.
  */

@@ -13,7 +13,7 @@ export interface DeleteTopicsServices extends MutationServices {
 /**
  * DeleteTopics 1-6.
  * Behaviour: the controller deletes topics, each of which succeeds or fails alone; the response has no particular
- *            order. This broker no longer serves the topics when it arrives. `delete.topic.enable=false` forbids all
+ *            order. This broker stops serving the topics before it responds. `delete.topic.enable=false` forbids all
  *            deletions.
  * Needs:     DELETE on the cluster or the topic.
  * Versions:  3 TOPIC_DELETION_DISABLED (before: INVALID_REQUEST), 4 flexible, 5 error messages, 6 topic ids.

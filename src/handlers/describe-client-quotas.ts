@@ -11,7 +11,8 @@ const MATCH_TYPES = ['EXACT', 'DEFAULT', 'SPECIFIED'] as const
 
 /**
  * DescribeClientQuotas 0-1.
- * Behaviour: lists the entities that match all components of the filter. With `strict`, they have no other parts.
+ * Behaviour: lists the entities that match all components of the filter. With `strict`, an entity must have no
+ *            components beyond those in the filter.
  * Needs:     DESCRIBE_CONFIGS on the cluster.
  * Versions:  1 flexible.
  */

@@ -21,8 +21,9 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
 /**
  * DescribeCluster 0-2.
  * Behaviour: returns the nodes of the cluster: brokers on a broker listener, controllers on a controller listener, and
- *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. A broker names any broker as controller. A
- *            controller names the active one and waits for a running election.
+ *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. On a broker listener, the reported
+ *            controller is a broker. On a controller listener it is the active controller, and the response waits if an
+ *            election is in progress.
  * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
  */

@@ -15,8 +15,8 @@ export interface DescribeTokenServices {
 /**
  * DescribeDelegationToken 1-3.
  * Behaviour: lists tokens with their HMACs. `owners` selects by owner, requester or renewer; null selects all.
- * Needs:     a login without a token. A client sees the tokens that name it, and others with DESCRIBE on the token or
- *            DESCRIBE_TOKENS on its owner.
+ * Needs:     a login without a token. A client sees the tokens that it owns, requested or may renew. Other tokens need
+ *            DESCRIBE on the token or DESCRIBE_TOKENS on its owner.
  */
 export const describeDelegationToken = handler(
   DescribeDelegationToken,

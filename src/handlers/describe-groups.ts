@@ -9,8 +9,9 @@ const DENIED = { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, ...NOT_DESCRIB
 
 /**
  * DescribeGroups 0-6.
- * Behaviour: describes classic groups; any other group is Dead. Members have subscriptions only while the group is
- *            stable. A group that the request names twice is described twice (see `RepeatedItems` for the limit).
+ * Behaviour: describes classic groups; any other group is reported as Dead. Members have subscriptions only while the
+ *            group is stable. A group that the request names twice is described twice (see `RepeatedItems` for the
+ *            limit).
  * Needs:     DESCRIBE on the group.
  * Versions:  1 throttle time, 3 authorized operations (KIP-430), 4 static members (KIP-345), 5 flexible,
  *            6 GROUP_ID_NOT_FOUND with a message for a missing group (KIP-1043; before: no error).

@@ -33,10 +33,10 @@ interface DescribedPartition {
 /**
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
- *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
- *            On request, a tagged field says whether a directory is slow or stalled, and another one has the
- *            remote size and the upload lag of each tiered partition that this broker leads (not in Kafka).
- *            A third one sums up the records that are set aside.
+ *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory. On
+ *            request, a tagged field says whether a directory is slow or stalled, and another one has the remote size
+ *            and the upload lag of each tiered partition that this broker leads (not in Kafka). A third one sums up the
+ *            records that were removed from logs but kept on disk for export.
  * Needs:     DESCRIBE on the cluster.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */

@@ -6,7 +6,6 @@ import {
 import { clusterHandler } from '../request/handler.js'
 import { refusal } from './support/quorum-services.js'
 
-/** What this handler uses of the metadata quorum (see raft/driver.ts). */
 export interface QuorumView {
   describeQuorum(request: DescribeQuorumRequest): Promise<DescribeQuorumResponse>
 }
@@ -15,8 +14,8 @@ export interface QuorumView {
  * DescribeQuorum 0-2.
  * Behaviour: the quorum leader returns the state of voters and observers; other nodes return NOT_LEADER_OR_FOLLOWER.
  *            The only partition is partition 0 of `__cluster_metadata`. An observer disappears after five minutes
- *            without a fetch. A node that is stopping returns BROKER_NOT_AVAILABLE.
- *            On request, a tagged field says which voter reaches which (metadata/voter-links.ts).
+ *            without a fetch. A node that is stopping returns BROKER_NOT_AVAILABLE. On request, a tagged field says
+ *            which voters can reach each other (metadata/voter-links.ts).
  * Needs:     DESCRIBE on the cluster.
  * Versions:  1 times of fetches (KIP-836), 2 directory ids, endpoints of the voters and error messages (KIP-853).
  */

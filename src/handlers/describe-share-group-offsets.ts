@@ -22,8 +22,8 @@ const GROUPS_AT_ONCE = 16
 /**
  * DescribeShareGroupOffsets 0-1 (KIP-932).
  * Behaviour: returns the start offsets of share groups. An unknown group, topic or partition has offset -1 and no
- *            error. Null topics stand for all that have state.
- * Needs:     share.version 1, DESCRIBE on the group and the topic. A request for all topics omits the others.
+ *            error. A null topic list requests all topics that have share state.
+ * Needs:     share.version 1, DESCRIBE on the group and the topic. A request for all topics omits unauthorized ones.
  * Versions:  1 lag (KIP-1226).
  */
 export const describeShareGroupOffsets = handler(

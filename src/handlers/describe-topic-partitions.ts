@@ -29,7 +29,7 @@ type Cursor = NonNullable<DescribeTopicPartitionsResponse['nextCursor']>
  *            `max.request.partition.size.limit` allow, and ends with a cursor for the next page. The topic of a
  *            requested cursor must be one of the requested topics. An empty list requests all topics. Always returns
  *            authorized operations.
- * Needs:     DESCRIBE on the topic. A request for all topics omits the others.
+ * Needs:     DESCRIBE on the topic. A request for all topics omits unauthorized ones.
  */
 export const describeTopicPartitions = handler(
   DescribeTopicPartitions,

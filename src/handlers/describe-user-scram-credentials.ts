@@ -8,7 +8,8 @@ import { DENIALS } from '../security/acl/authorizer.js'
 
 /**
  * DescribeUserScramCredentials 0.
- * Behaviour: mechanisms and iterations of the named users, or of all if none is named. Never salts or keys.
+ * Behaviour: returns the mechanisms and iteration counts of the named users, or of all users if none is named. It never
+ *            returns salts or keys.
  * Needs:     DESCRIBE on the cluster.
  */
 export const describeUserScramCredentials = handler(

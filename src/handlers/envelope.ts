@@ -8,8 +8,8 @@ import { decodePrincipal, type Principal } from '../security/principal.js'
 /** Handles requests that arrive inside an envelope. */
 export interface InnerRequests {
   /**
-   * `data`: header and body of a request. Resolves with header and body of the response. Rejects with ApiError:
-   * INVALID_REQUEST for an API that brokers do not forward, UNSUPPORTED_VERSION for an unreadable request,
+   * Handles an encoded request and resolves with the encoded response, both with headers. Rejects with ApiError:
+   * INVALID_REQUEST for an API that brokers do not forward, UNSUPPORTED_VERSION for an unreadable request, or
    * NOT_CONTROLLER if this node is not the active controller.
    */
   handle(data: Buffer, context: RequestContext): Promise<Buffer>
@@ -18,8 +18,8 @@ export interface InnerRequests {
 /**
  * Envelope 0.
  * Behaviour: a broker forwards a client's request to the controller, with the client's principal and address. The inner
- *            response has the client's version. NOT_CONTROLLER is the error of the envelope, so that the broker finds
- *            the active controller and the client notices nothing.
+ *            response has the client's version. NOT_CONTROLLER is reported on the envelope instead of the inner
+ *            response, so that the broker retries at the active controller without involving the client.
  * Needs:     CLUSTER_ACTION on the cluster.
  */
 export const envelope = clusterHandler(

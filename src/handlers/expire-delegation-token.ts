@@ -7,7 +7,8 @@ import { CHANGE_NOT_ALLOWED, mayManageTokens, type TokenServices } from './suppo
 
 /**
  * ExpireDelegationToken 1-2.
- * Behaviour: the token expires after the period, within its lifetime. A negative period removes it at once.
+ * Behaviour: sets the token to expire after the requested period, but no later than its maximum lifetime. A negative
+ *            period removes the token at once.
  * Needs:     a login without a token, as the owner or a renewer.
  */
 export const expireDelegationToken = handler(

@@ -6,7 +6,7 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
 /**
  * FetchSnapshot 0-1.
  * Behaviour: the quorum leader returns part of a snapshot of the metadata log, for a replica that is too far behind to
- *            read the log. The snapshot that formatting creates is not available.
+ *            read the log. The bootstrap snapshot, written when the storage is formatted, cannot be fetched.
  * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 directory id of the replica and endpoints of the leader (KIP-853).
  */

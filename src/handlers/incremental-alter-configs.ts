@@ -27,9 +27,9 @@ export interface IncrementalAlterConfigsServices {
 /**
  * IncrementalAlterConfigs 0-1.
  * Behaviour: the controller sets, deletes, appends to or subtracts from dynamic options of topics, brokers, the
- *            cluster, groups and client metrics subscriptions. They are in effect when the response arrives. This node
- *            sets the levels of its loggers itself, until the process ends. Each resource succeeds or fails alone. A
- *            resource that the request names twice fails.
+ *            cluster, groups and client metrics subscriptions. The changes are in effect when the response arrives.
+ *            Logger levels are set on this node only, and last until it restarts. Each resource succeeds or fails
+ *            alone. A resource that the request names twice fails.
  * Needs:     ALTER_CONFIGS on the topic or group, and on the cluster for other resources. Loggers on a controller
  *            listener need CLUSTER_ACTION instead.
  * Versions:  1 flexible.

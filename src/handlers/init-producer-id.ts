@@ -17,9 +17,9 @@ const PRODUCER_FENCED_FROM = 4
 
 /**
  * InitProducerId 0-5, and 6 with `unstable.api.versions.enable`.
- * Behaviour: an idempotent producer always receives a new id with epoch 0. A transactional one receives the id of its
- *            transactional id with a higher epoch, which fences its predecessors.
- * Needs:     WRITE on the transactional id, and TWO_PHASE_COMMIT to use that. Without a transactional id:
+ * Behaviour: an idempotent producer always receives a new id with epoch 0. A transactional one receives the producer id
+ *            stored for its transactional id, with a higher epoch that fences earlier producers.
+ * Needs:     WRITE on the transactional id, and TWO_PHASE_COMMIT for two-phase commit. Without a transactional id:
  *            IDEMPOTENT_WRITE on the cluster, or WRITE on any topic.
  * Versions:  2 flexible, 3 current id and epoch of the producer (KIP-360), 4 PRODUCER_FENCED, 5 TRANSACTION_ABORTABLE,
  *            6 two-phase commit (KIP-939).

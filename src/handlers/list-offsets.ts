@@ -36,13 +36,14 @@ type PartitionResponse = Partial<FoundOffset> & { readonly partitionIndex: numbe
 
 /**
  * ListOffsets 1-11.
- * Behaviour: returns the offset of the first record at or after a timestamp; for -1 the end of the log as far as the
- *            client may read it, -2 the log start offset, -3 the record with the greatest timestamp, -4 the local log
- *            start offset, -5 and -6 offsets of tiered storage. If there is no such record, the offset is -1 without an
- *            error. A search in remote records ends with REQUEST_TIMED_OUT after the request's timeout, or after
- *            `remote.list.offsets.request.timeout.ms`.
+ * Behaviour: returns the offset of the first record at or after a timestamp. Negative timestamps are special: -1 means
+ *            the end of the log as far as the client may read it, -2 the log start offset, -3 the record with the
+ *            greatest timestamp, -4 the local log start offset, -5 and -6 offsets of tiered storage. If there is no
+ *            such record, the offset is -1 without an error. A search in remote records ends with REQUEST_TIMED_OUT
+ *            after the request's timeout, or after `remote.list.offsets.request.timeout.ms`.
  * Needs:     DESCRIBE on the topic.
- * Versions:  2 isolation, 4 leader epochs, 5 OFFSET_NOT_AVAILABLE, 6 flexible, 7 -3, 8 -4, 9 -5, 10 timeout, 11 -6.
+ * Versions:  2 isolation, 4 leader epochs, 5 OFFSET_NOT_AVAILABLE, 6 flexible, 7 timestamp -3, 8 timestamp -4, 9
+ *            timestamp -5, 10 timeout, 11 timestamp -6.
  */
 export const listOffsets = handler(
   ListOffsets,

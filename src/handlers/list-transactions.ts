@@ -5,7 +5,7 @@ import { handler } from '../request/handler.js'
 /**
  * ListTransactions 0-2.
  * Behaviour: lists the transactional ids that this broker coordinates. COORDINATOR_LOAD_IN_PROGRESS until all of them
- *            are loaded. An unknown state in the filter is returned as such and matches nothing.
+ *            are loaded. An unknown state in the filter is reported as unknown and matches nothing.
  * Needs:     nothing, but lists only transactional ids with DESCRIBE.
  * Versions:  1 duration (KIP-994), 2 pattern for transactional ids (KIP-1152).
  */

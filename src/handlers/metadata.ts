@@ -36,9 +36,10 @@ const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
  * Metadata 0-13.
  * Behaviour: returns the brokers of the listener, and the requested topics (by name or id) or all, with leaders,
  *            replicas and ISR. An unknown name is created if broker and client allow it, and the response contains the
- *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). Any broker can be named as
- *            controller. If all brokers are fenced, the response contains this one: see `brokersFor`.
- * Needs:     DESCRIBE on the topic; a request for all topics omits the others. Auto-creation needs CREATE on the
+ *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). The reported controller is a
+ *            broker, which forwards admin requests. If all brokers are fenced, the response contains this one: see
+ *            `brokersFor`.
+ * Needs:     DESCRIBE on the topic; a request for all topics omits unauthorized ones. Auto-creation needs CREATE on the
  *            cluster or the topic.
  * Versions:  0 empty list = all topics, REPLICA_NOT_AVAILABLE for offline replicas, 1 null = all topics, racks,
  *            internal flag, 2 cluster id, 3 throttle time, 4 the client allows auto-creation, 5 offline replicas, 6

@@ -16,7 +16,7 @@ type FetchedGroup = FetchedOffsets & { readonly errorCode: ErrorCode }
  * OffsetFetch 1-10.
  * Behaviour: returns committed offsets. A partition without one, like an unknown group, has offset -1 and no error. A
  *            group or partition that the request names twice is returned twice (see `RepeatedItems` for the limit).
- * Needs:     DESCRIBE on the group and the topic. A request for all topics omits the others.
+ * Needs:     DESCRIBE on the group and the topic. A request for all topics omits unauthorized ones.
  * Versions:  2 null topics for all, an error for the whole response (before: the same in every partition), 3 throttle
  *            time, 5 leader epoch, 6 flexible, 7 requireStable (KIP-447), 8 several groups (KIP-709), 9 member id and
  *            epoch (KIP-848; ignored for classic groups), 10 topic ids instead of names.

@@ -7,7 +7,8 @@ import { CHANGE_NOT_ALLOWED, mayManageTokens, type TokenServices } from './suppo
 
 /**
  * RenewDelegationToken 1-2.
- * Behaviour: the token expires after the period, at most delegation.token.expiry.time.ms, and within its lifetime.
+ * Behaviour: sets the token to expire after the requested period, which is capped at `delegation.token.expiry.time.ms`.
+ *            A token never outlives its maximum lifetime.
  * Needs:     a login without a token, as the owner or a renewer.
  */
 export const renewDelegationToken = handler(

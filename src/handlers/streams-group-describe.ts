@@ -9,7 +9,7 @@ import { visibleGroups } from './support/visible-groups.js'
 
 /**
  * StreamsGroupDescribe 0-1.
- * Behaviour: describes the topology, members and tasks of streams groups. Any other group is not found.
+ * Behaviour: describes the topology, members and tasks of streams groups. GROUP_ID_NOT_FOUND for other groups.
  * Needs:     DESCRIBE on the group and on all topics of its topology.
  * Versions:  1 the assignor, and the topology description on request (KIP-1331).
  */

@@ -32,7 +32,7 @@ const NAMES_LENGTH_MAX = 10_000
 /**
  * StreamsGroupHeartbeat 0-1.
  * Behaviour: a stream thread joins with its topology, gets and confirms tasks, or leaves (KIP-1071). The broker creates
- *            missing internal topics. Problems with topics are a status, not an error.
+ *            missing internal topics. Topic problems are reported in the status list, not as an error.
  * Needs:     READ on the group. To join, DESCRIBE on all topics of the topology. For missing internal topics, CREATE on
  *            the cluster or on all of them.
  * Versions:  1 acceptable recovery lag, status for missing client tags, request for the topology description.

@@ -5,7 +5,8 @@ import { handler } from '../request/handler.js'
 
 /**
  * SyncGroup 0-5.
- * Behaviour: the group leader sends the assignments of all members. The other members wait until they are stored.
+ * Behaviour: the group leader sends the assignments of all members. The other members wait until the assignments are
+ *            stored.
  * Needs:     READ on the group.
  * Versions:  1 throttle time, 3 static members (KIP-345), 4 flexible, 5 protocol type and name, which are then required
  *            and must match the group (KIP-559).

@@ -25,8 +25,8 @@ export interface TxnOffsetCommitServices extends OffsetServices {
 
 /**
  * TxnOffsetCommit 0-6.
- * Behaviour: stores offsets of a group as part of a transaction, which is verified first, as for Produce. They count
- *            when the transaction is committed. Unknown partitions fail alone, as in OffsetCommit.
+ * Behaviour: stores offsets of a group as part of a transaction, which is verified first, as for Produce. The offsets
+ *            take effect when the transaction is committed. Unknown partitions fail alone, as in OffsetCommit.
  * Needs:     WRITE on the transactional id, READ on the group and the topic.
  * Versions:  2 leader epoch, COORDINATOR_LOAD_IN_PROGRESS (before: COORDINATOR_NOT_AVAILABLE), 3 flexible, member and
  *            generation (KIP-447), 4 TRANSACTION_ABORTABLE (before: INVALID_TXN_STATE), 5 adds the partition of the

@@ -41,7 +41,7 @@ const TIMEOUT_SHARE = 0.5
 /**
  * WriteTxnMarkers 1-2.
  * Behaviour: appends a marker to each partition and responds when all are committed, or when the time is up. The group
- *            coordinator writes those for `__consumer_offsets`. Several markers of one producer have one result.
+ *            coordinator writes the markers for `__consumer_offsets`. Several markers of one producer have one result.
  * Needs:     CLUSTER_ACTION on the cluster, or ALTER for administrators who abort a transaction.
  * Versions:  2 transaction version (KIP-1228).
  */

@@ -4,9 +4,9 @@ import { ProtocolError } from '#protocol/errors.js'
 import { readerOf } from '../record-codec.js'
 
 /**
- * The topics that members with protocol type 'consumer' subscribe to. Every version of the subscription begins with the
- * topics, so later versions can be read too. Returns null if a subscription cannot be read: some clients use this
- * protocol type with a format of their own.
+ * Collects the topics from the encoded subscriptions of classic consumers. Every subscription version begins with the
+ * topic list, so unknown versions work too. Returns null if a subscription cannot be parsed: some clients declare the
+ * protocol type 'consumer' but use their own format.
  */
 export function readSubscribedTopics(subscriptions: readonly Uint8Array[]): ReadonlySet<string> | null {
   const topics = new Set<string>()

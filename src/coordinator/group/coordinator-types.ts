@@ -43,8 +43,8 @@ export interface WithErrorCode {
 }
 
 /**
- * The coordinator of the groups whose partition of `__consumer_offsets` this broker leads. Errors of clients and of the
- * log become error codes in the response, not rejected promises. The methods copy a request's bytes before they return.
+ * Coordinates the groups in the `__consumer_offsets` partitions that this broker leads. The methods report request and
+ * log errors as error codes instead of rejecting. They copy byte fields synchronously, so callers may reuse buffers.
  */
 export interface GroupCoordinator {
   /** Tracks the connections of members. It is null unless `group.disconnect.timeout.ms` is set. */
@@ -55,8 +55,8 @@ export interface GroupCoordinator {
   partitionOf(groupId: string): number
   readonly cluster: ClusterView
   /**
-   * Runs an operation in the shard of a group, and resolves when all that it has written or read is committed. If it
-   * throws ApiError, or the shard fails, `failed` creates the result.
+   * Runs an operation on a group's shard, and resolves once all state that it wrote or read is committed. If the
+   * operation throws ApiError or the shard is unavailable, resolves with the result of calling `failed`.
    */
   run<Result, Failure = Result>(
     groupId: string,
@@ -91,9 +91,9 @@ export interface GroupCoordinator {
     deleteShareState?: DeleteShareState,
   ): Promise<DeleteGroupsResponse['results']>
   /**
-   * Ends a transaction in a partition of `__consumer_offsets`: commits or drops its offsets. Resolves with NONE when
-   * the marker is committed. If the partition is not led here or not loaded yet, the result is NOT_LEADER_OR_FOLLOWER,
-   * as for any other partition: the transaction coordinator retries after that.
+   * Writes a transaction marker to a partition of `__consumer_offsets`, which commits or drops the transaction's
+   * offsets. Resolves with NONE once the marker is committed. Resolves with NOT_LEADER_OR_FOLLOWER if this broker does
+   * not lead the partition or is still loading it, so that the transaction coordinator retries.
    */
   writeMarker(partition: number, marker: TransactionMarker): Promise<ErrorCode>
 }

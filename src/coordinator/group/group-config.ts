@@ -21,7 +21,7 @@ export interface GroupConfig {
   readonly offsetsRetentionCheckIntervalMs: Millis
 }
 
-/** The longest wait of a new member's JoinGroup. Then the member is removed, because its client may have left. */
+/** A new member whose JoinGroup has waited this long is removed, because its client has probably given up. */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS: Millis = 5 * 60 * 1000
 
 /**

@@ -249,7 +249,7 @@ function serveClassic(turn: GroupTurn, ticket: Ticket, command: ClassicCommand):
   else if (admitJoin(turn, ticket, command)) join(turn, ticket, command)
 }
 
-/** Whether the client may join a classic group with this id. An empty consumer or streams group is replaced. */
+/** Checks that the id can be a classic group, and responds if not. Deletes an empty consumer or streams group. */
 function admitJoin(turn: GroupTurn, ticket: Ticket, command: JoinCommand): boolean {
   const { groupId, memberId } = command
   const group = turn.groups.get(groupId)

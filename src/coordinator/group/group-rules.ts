@@ -1,4 +1,4 @@
-/** The interface that each type of group implements for the shared code of offsets, timers, listing and deletion. */
+/** The interface through which shared code, such as offset handling, deals with each type of group. */
 import type { ErrorCode } from '#protocol/errors.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -52,7 +52,7 @@ export interface GroupRules<G extends GroupBase> {
   deleteOffsetsError(group: G): ErrorCode
   /** Whether a member subscribes to the topic. If so, the topic's offsets do not expire and cannot be deleted. */
   isSubscribedTo(group: G, topic: string): boolean
-  /** The time at which the retention of an offset begins; null if it does not expire now. */
+  /** When an offset's retention period starts, or null if offsets cannot expire in the group's current state. */
   retentionStartMs(group: G, offset: CommittedOffset): Millis | null
   /** Whether the group is removed when it is empty and has no offsets. */
   expires(group: G): boolean
@@ -68,8 +68,8 @@ export interface GroupRules<G extends GroupBase> {
   /** Clears the deadlines of a group that is removed from memory. */
   clearDeadlines(tables: GroupTables, group: G): void
   /**
-   * The memory of a group. It is charged to the account when the group is added and released when the group is removed,
-   * so every change in between must be charged too.
+   * Estimates a group's memory. This amount is charged to the budget when the group is added, and refunded when it is
+   * removed. Code that changes the group's size must therefore charge the difference, or the budget drifts.
    */
   bytesOf(group: G): number
 }
@@ -77,7 +77,7 @@ export interface GroupRules<G extends GroupBase> {
 export type ClassicCommand = JoinCommand | SyncCommand | HeartbeatCommand | LeaveCommand
 
 export interface ModernGroupRules<G extends GroupBase, Content extends TableContent> extends GroupRules<G> {
-  /** Creates an empty group when its first record is replayed. In a compacted log, that can be any kind of record. */
+  /** Creates an empty group during replay. After compaction, a group's first record can be of any kind. */
   create(groupId: string): G
   /** Applies a record to the group. If the record deletes the whole group, this method must call `dropGroup`. */
   replay(tables: GroupTables, group: G, content: Content): void

@@ -9,7 +9,6 @@ export function memberBytes(member: Pick<ClassicMember, 'memberId' | 'clientId' 
   return bytes + protocolsBytes(member.protocols) + member.assignment.length
 }
 
-/** The memory that the protocols of a member take. */
 export function protocolsBytes(protocols: ClassicMember['protocols']): number {
   let bytes = 0
   for (const { name, metadata } of protocols) bytes += 64 + 2 * name.length + metadata.length

@@ -57,9 +57,7 @@ export interface GroupTables {
   readonly account: StateAccount
 }
 
-/**
- * The context of one step of the group state machine: the shard's state, the time, and the effects collected so far.
- */
+/** The context of one state machine step: the shard's state, the time, and the effects collected so far. */
 export interface GroupTurn extends GroupTables {
   readonly now: Millis
   readonly wallTimeMs: Millis
@@ -68,7 +66,7 @@ export interface GroupTurn extends GroupTables {
   batch: GroupRecord[] | null
 }
 
-/** Adds the response to a command of type `Type`. */
+/** Queues the response to the request `ticket`. It is sent once the records appended so far are committed. */
 export function response<Type extends keyof GroupResponses>(
   turn: GroupTurn,
   _type: Type,
@@ -78,14 +76,15 @@ export function response<Type extends keyof GroupResponses>(
   turn.effects.push({ type: 'response', ticket, response: body })
 }
 
-/** Adds an error instead of a response. */
+/** Like `response`, but fails the request with an error code. */
 export function refuse(turn: GroupTurn, ticket: Ticket, error: ErrorCode): void {
   turn.effects.push({ type: 'refuse', ticket, error })
 }
 
 /**
- * Appends records and applies them at once, so that the rest of the step sees their result. All writes for one command
- * or deadline form one atomic batch. Do not use it for offset records, or after `append` for the same group.
+ * Appends records and applies them at once, so that the caller sees the new state. All writes for one command or timer
+ * form one atomic batch. Do not use it for offset commits, which need their log offset to be applied. Nor use it after
+ * `append` for the same group, because the records would be applied out of order.
  */
 export function write(turn: GroupTurn, records: readonly GroupRecord[]): void {
   for (const record of records) {

@@ -8,7 +8,7 @@ import type { GroupTurn } from './group-turn.js'
 
 const CHANGING_MS_MIN: Millis = 50
 const SETTLED_MS_MIN: Millis = 500
-/** Members often start together, so a group counts as changing for this long after an assignment. */
+/** How long heartbeats stay fast after an assignment, because further members are likely to join soon. */
 const SETTLING_MS: Millis = 2000
 
 export interface PacedGroup {

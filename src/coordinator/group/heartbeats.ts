@@ -28,8 +28,8 @@ export function mayAssign(turn: GroupTurn, assignmentTimestampMs: Millis, interv
 }
 
 /**
- * Throws ApiError if `records` do not fit into one batch, or if `bytes` more would exceed the memory budget. Call it
- * before the first `write`, and pass the records whose size depends on the request.
+ * Throws ApiError if `records` do not fit into one batch, or if the memory budget has fewer than `bytes` bytes left.
+ * Call it before the first `write`, which cannot be undone. Pass the records whose size the client controls.
  */
 export function requireRoom(turn: GroupTurn, groupId: string, records: readonly GroupRecord[], bytes: number): void {
   if (batchBytes(records) > turn.limits.batchBytesMax) {

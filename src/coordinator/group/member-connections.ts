@@ -32,7 +32,7 @@ interface Watched {
   readonly groupId: string
   readonly memberId: string
   readonly client: string
-  /** The open connections that this member has used, by id. Each value removes the connection's close listener. */
+  /** The member's open connections. Maps each connection id to a function that stops watching for its close. */
   readonly connections: Map<number, () => void>
   /** When the member last asked for its assignment. Fetches before this time are not attributed to the member. */
   assignedAt: Millis
@@ -61,17 +61,18 @@ const MEMBERS_MAX = 10_000
 const PARTITIONS_MAX = 100_000
 
 /**
- * Knows the connections of dynamic members, to shorten waits in tests. A Fetch names no group, so a connection counts
- * as that of a member if it has the member's address and client id, and fetches its partitions.
+ * Detects crashed consumers by their closed connections, so that tests need not wait for the session timeout. A dynamic
+ * member is removed early if all of this is true:
  *
- * A member counts as crashed, and is removed before its session expires, if
+ * - Its client, not the broker, closed all connections that carried its group requests, at least `timeoutMs` ago.
+ * - It has no open fetch connection. A client that merely reconnects to the coordinator would still have one.
+ * - Other members are waiting for it in a rebalance.
  *
- * - its client, not the broker, has closed all connections with its group requests, at least `timeoutMs` ago,
- * - it has no fetching connection either, as a client that only reconnects would,
- * - and other members wait for it in a rebalance.
+ * In a stable group, the member is removed much later, and only if its fetch connection was seen to close. In all other
+ * cases the session timeout applies, as in Kafka.
  *
- * A stable group starts a rebalance for it much later, and only if its fetching connection was seen to close.
- * When in doubt, the session timeout decides, as in Kafka.
+ * Fetch requests name no group. So a fetch connection is attributed to a member if it has the member's address and
+ * client id, and fetches the member's partitions.
  */
 export class MemberConnections {
   readonly #parts: MemberConnectionsParts
@@ -137,7 +138,7 @@ export class MemberConnections {
 
   #watch(groupId: string, memberId: string, connection: MemberConnection): Watched | null {
     if (!this.#isDynamicMember(groupId, memberId)) return null
-    // Schedule a check, which forgets the members that have left.
+    // Schedule a check even if the table is full: the check drops members that have left, which makes room.
     this.#checkLater()
     if (this.#members.size >= MEMBERS_MAX) return null
     const state = { assignedAt: -Infinity, closedAt: 0, stoppedFetchingAt: null }

@@ -146,7 +146,7 @@ function hasRoomFor(
     ? turn.offsets.pending.get(command.producer.producerId)?.groups.get(groupId)
     : turn.offsets.of(groupId)
   const bytesOf = isPending ? pendingOffsetBytes : offsetBytes
-  // A transactional offset is stored in two tables, so the maps for its group and topic count twice.
+  // `OffsetStore` indexes a transactional offset twice, by producer and by partition, so double the map overhead.
   const levelBytes = isPending ? 2 * OFFSET_LEVEL_BYTES : OFFSET_LEVEL_BYTES
   let bytes = current === undefined || current.size === 0 ? levelBytes : 0
   if (!turn.groups.has(groupId)) bytes += groupBytes(groupId)

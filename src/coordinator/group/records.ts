@@ -1,6 +1,6 @@
 /**
- * The records of `__consumer_offsets`, in Kafka's format. The key is the record type (int16) and a message. The value
- * is the version (int16) and a message.
+ * The records of `__consumer_offsets`, in Kafka's format. A key starts with the record type (int16), and a value with
+ * its schema version (int16). The encoded fields follow.
  */
 import { messageCodec } from '#protocol/codec.js'
 import { ProtocolError } from '#protocol/errors.js'

@@ -4,11 +4,11 @@ import type { Group } from './group-types.js'
 
 /** The longest delay of a JoinGroup, measured from the first request of any of the starting consumers. */
 const WAIT_MS_MAX: Millis = 300
-/** The limit for groups that are starting at the same time. Further groups do not wait. */
+/** The maximum number of groups whose joins are delayed at the same time. Other groups start without a delay. */
 const GROUPS_MAX = 1000
 
 interface Start {
-  /** The open connections that sent FindCoordinator, by id. Each value removes the connection's close listener. */
+  /** The open connections that sent FindCoordinator. Maps each id to a function that stops watching for its close. */
   readonly seekers: Map<number, () => void>
   /**
    * How many consumers to wait for: the peak size of `seekers`. Counting all connections, including closed ones, would

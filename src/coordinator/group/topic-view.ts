@@ -19,7 +19,7 @@ export class TopicView {
     this.#image = image
   }
 
-  /** Increases when a topic, partition, replica or rack is added or removed. Groups compare it at each heartbeat. */
+  /** Increases when a topic, partition, replica or rack is added or removed, so that groups can detect changes. */
   get version(): number {
     return this.#version
   }

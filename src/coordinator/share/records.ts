@@ -34,7 +34,7 @@ export type ShareRecord = ShardRecord & { readonly shareKey: ShareKey } & (
     | { readonly type: 'update'; readonly update: ShareUpdate }
   )
 
-/** A snapshot, or the tombstone of the share partition. */
+/** Builds a snapshot record. A null snapshot gives a tombstone, which deletes the share partition's state. */
 export function snapshotRecord(shareKey: ShareKey, snapshot: ShareSnapshot | null): ShareRecord {
   const key = prefixedBytes(ShareSnapshotKey, 0, ShareSnapshotKey.key, shareKey)
   const value = snapshot === null ? null : prefixedBytes(ShareSnapshotValue, 0, 0, snapshot)

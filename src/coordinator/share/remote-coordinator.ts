@@ -19,7 +19,7 @@ const APIS = {
 
 /** The most requests in progress. Further operations wait, and are then sent together. */
 const REQUESTS_MAX = 16
-/** A request is full when its partitions and state batches add up to this number. */
+/** The size limit of a request: the number of partitions plus the number of state batches. */
 const ITEMS_MAX = 1000
 
 interface Waiting {

@@ -140,7 +140,7 @@ export class ShareMachine implements ShardMachine<ShareCommand, ShareShardRespon
     const { key, state } = stored
     const countMax = 2 * (state.stateBatches.length + update.stateBatches.length)
     if (stored.updates < this.#config.updatesPerSnapshot && this.#fits(key, update.stateBatches.length)) {
-      // Check an upper bound first. The batches are merged for an exact count only if that bound exceeds a limit.
+      // Merging the state batches to count them is costly, so do it only if the cheap upper bound exceeds a limit.
       const refusal =
         this.#sizeRefusal(key, stored, countMax) &&
         this.#sizeRefusal(key, stored, updated(state, update).stateBatches.length)

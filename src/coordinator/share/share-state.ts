@@ -52,9 +52,9 @@ export interface StateSummary extends StateResult {
 }
 
 /**
- * Reaches the share coordinator of a key, on this broker or on another one. Creates `__share_group_state` if needed,
- * and retries for a limited time while the coordinator moves or loads. Calls for one key take effect in their order.
- * The promises do not reject: a failure is an error code.
+ * A client for share coordinators, local or remote. It creates `__share_group_state` if needed, and retries for a
+ * limited time while a coordinator moves or loads. Calls for the same share partition take effect in call order.
+ * Failures are reported as error codes, never by rejecting.
  */
 export interface ShareStateClient {
   /** Resets a share partition to an empty state at `startOffset`. With -1, `share.auto.offset.reset` applies. */

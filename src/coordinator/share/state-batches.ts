@@ -1,12 +1,13 @@
 import type { StateBatch } from './share-state.js'
 
 /**
- * Merges batches in any order into ordered ones without overlaps, and drops the offsets before `startOffset`. The
- * higher delivery count wins, and then the higher state. So a repeated or late write cannot undo a later one.
+ * Merges state batches into a sorted list without overlaps, and drops the offsets before `startOffset`. Where batches
+ * overlap, the higher delivery count wins, and then the higher state code. So a repeated or delayed write cannot undo a
+ * newer one. An example with offset ranges that all have the same delivery count:
  *
- *   stored   [0 ........ available, 1 ........ 9]
- *   added               [4 acknowledged, 1  6]
- *   result   [0 ..... 3][4 acknowledged, 1  6][7 9]
+ *   stored   0-9 available
+ *   added    4-6 acknowledged
+ *   result   0-3 available, 4-6 acknowledged, 7-9 available
  */
 export function mergeBatches(
   stored: readonly StateBatch[],
@@ -75,7 +76,7 @@ interface DeliveryProgress {
   readonly deliveryCompleteCount: number
 }
 
-/** Returns the progress with the higher start offset or, if those are equal, with more completed deliveries. */
+/** Returns whichever is further ahead. Compares the start offsets first, and then the completed deliveries. */
 export function furthest(a: DeliveryProgress, b: DeliveryProgress): DeliveryProgress {
   return (a.startOffset - b.startOffset || a.deliveryCompleteCount - b.deliveryCompleteCount) > 0 ? a : b
 }

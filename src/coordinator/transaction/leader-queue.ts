@@ -66,7 +66,7 @@ export class LeaderQueue implements Parkable {
   readonly #refused = new Set<MarkerPart>()
   #sweepAt = SWEEP_LENGTH_MIN
 
-  /** The queue calls `onReady` when it has something to send. */
+  /** `onReady` is called whenever the queue has markers to send. */
   constructor(nodeId: number, parking: ParkingPlace, onReady: () => void) {
     this.nodeId = nodeId
     this.#parking = parking

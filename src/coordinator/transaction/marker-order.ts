@@ -25,7 +25,7 @@ export interface MarkerSender {
    * the marker or was deleted. Resolves with false if the markers were fenced or cancelled. Never rejects.
    */
   send(order: MarkerOrder): Promise<boolean>
-  /** Cancels the pending markers of a partition of `__transaction_state` that this broker no longer leads. */
+  /** Cancels the markers of all transactions in a `__transaction_state` partition that is no longer led here. */
   forget(coordinatorPartition: number): void
   close(): void
 }

@@ -11,7 +11,7 @@ import { LeaderQueue, MarkerPart, type OpenOrder } from './leader-queue.js'
 import type { MarkerOrder, MarkerSender, TopicPartitions } from './marker-order.js'
 
 export interface MarkerSenderOptions {
-  /** Connections only for markers. Their responses wait for replication, and would delay other requests. */
+  /** Dedicated connections. WriteTxnMarkers waits for replication, so it would delay others on a shared connection. */
   readonly clients: BrokerClients
   readonly image: () => MetadataImage
   readonly clock: Clock
@@ -35,14 +35,16 @@ const OUTCOMES: ReadonlyMap<number, 'written' | 'fenced'> = new Map([
 ])
 
 /**
- * Sends markers to the leaders of their partitions, with one request in progress per leader:
+ * Sends transaction markers to the partition leaders. A transaction's markers (a `MarkerOrder`) are split into one
+ * `MarkerPart` per leader. Each part goes through these stages:
  *
- *   order -> one part per leader -> ready -> request -> written
- *                                     ^         |
- *                                     +- pause -+ refused, or no response
+ *   queued -> in a request -> written
+ *     ^             |
+ *     +- back-off --+ refused, or no response
  *
- * Everything that becomes ready during a request is in the next one. A producer has at most one order at a time, so its
- * markers keep their order. The sender must receive metadata: parts move when their partitions get another leader.
+ * Each leader has one request in flight, and parts that are queued meanwhile share the next one. A producer ends one
+ * transaction at a time, so its markers cannot be reordered. The caller must subscribe the sender to metadata changes,
+ * so that queued parts follow a partition to its new leader.
  */
 export function createMarkerSender(options: MarkerSenderOptions): MarkerSender & MetadataSubscriber {
   return new QueuedMarkerSender(options)
@@ -104,8 +106,8 @@ class QueuedMarkerSender implements MarkerSender, MetadataSubscriber {
   }
 
   /**
-   * Queues markers for the current leaders of these partitions, and skips deleted partitions. On a retry, `refused` has
-   * the markers that a broker has just refused. Markers for that same broker are sent only after a pause.
+   * Queues a transaction's markers for the partitions' current leaders, skipping deleted partitions. On a retry,
+   * `refused` is the attempt that has just failed. Markers that go to the same broker again first wait for a back-off.
    */
   #place(open: OpenOrder, topics: readonly TopicPartitions[], refused: MarkerPart | null): void {
     const image = this.#options.image()

@@ -11,7 +11,7 @@ const EPOCH_MAX = 32_767
 /** The highest epoch given to a producer. It leaves room for one more bump, to fence that producer. */
 export const CLIENT_EPOCH_MAX = EPOCH_MAX - 1
 
-/** The transaction version from which the epoch increases with each transaction. */
+/** The first transaction version in which every transaction bumps the producer epoch. */
 const EPOCH_PER_TRANSACTION_VERSION = 2
 
 export function hasEpochPerTransaction(transactionVersion: number): boolean {
@@ -77,8 +77,8 @@ export function ongoing(
 }
 
 /**
- * The metadata after the decision to commit or abort. The markers will carry its producer epoch. Returns null if the
- * epochs are exhausted (transaction version 2) and the caller must supply `newProducerId`.
+ * Returns the metadata for PrepareCommit or PrepareAbort. Its producer epoch is the one for the markers. Returns null
+ * if the producer's epochs are exhausted (transaction version 2) and `newProducerId` is missing.
  */
 export function decided(
   before: TransactionMetadata,

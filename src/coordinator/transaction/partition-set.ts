@@ -51,7 +51,7 @@ export function inSetOrder(set: PartitionSet): readonly TopicPartitions[] {
   return set.topics.toSorted((a, b) => firstSlot(a, capacity) - firstSlot(b, capacity))
 }
 
-/** The partitions to add, without those that the set contains. */
+/** Returns the partitions in `added` that are not in `set` yet. */
 function missingFrom(set: PartitionSet, added: readonly TopicPartitions[]): Map<string, Set<number>> {
   const missing = new Map<string, Set<number>>()
   const capacity = hashMapCapacity(set.count)

@@ -14,10 +14,10 @@ export interface VerifiedPartition {
 /** Lets a partition leader ask the transaction coordinator whether a partition is part of a transaction (KIP-890). */
 export interface PartitionVerifier {
   /**
-   * Resolves with an error code per partition, in their order: NONE if the partition is part of the open transaction.
-   * With `adds`, the coordinator adds the partitions first (transaction version 2). Never rejects.
+   * Resolves with an error code for each of `partitions`: NONE if it is part of the open transaction. With `adds`, the
+   * coordinator first adds the partitions (transaction version 2). Never rejects.
    *
-   * The codes are those that clients of KIP-890 expect. See `errorForOldClients` for the others.
+   * For clients that predate KIP-890, the caller must translate the codes with `errorForOldClients`.
    */
   verify(
     transactionalId: string,
@@ -58,10 +58,8 @@ export function createPartitionVerifier(options: PartitionVerifierOptions): Part
 }
 
 /**
- * Sends one request at a time to each coordinator. Calls that arrive in the meantime share the next request:
- *
- *   request to broker 2   |---- t1 ----|-- t2, t3, t4 --|
- *   calls                 t1  t2  t3 t4
+ * Sends one request at a time to each transaction coordinator. Verifications that arrive while a request is in flight
+ * are batched into the next request.
  */
 class Verifier implements PartitionVerifier {
   readonly #options: PartitionVerifierOptions
@@ -143,7 +141,7 @@ class Verifier implements PartitionVerifier {
       if (response.errorCode === ErrorCode.NONE) settleEach(calls, response)
       else {
         logger.warn({ coordinator: leader, error: errorName(response.errorCode) }, 'cannot verify transactions')
-        // A producer cannot fix the authorization of a broker, so it gets INVALID_TXN_STATE instead.
+        // An authorization error concerns this broker, not the producer, so report INVALID_TXN_STATE to the producer.
         const isRefused = response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         settleAll(isRefused ? ErrorCode.INVALID_TXN_STATE : (response.errorCode as ErrorCode))
       }

@@ -92,7 +92,7 @@ export function add(turn: TransactionTurn, command: AddPartitionsCommand): Trans
   return { errorCode: isAppended ? ErrorCode.NONE : ErrorCode.UNKNOWN_SERVER_ERROR }
 }
 
-/** Checks that partitions are in the open transaction. Their leader asks before the transaction's first write. */
+/** Checks that partitions are in the open transaction. A partition leader asks this before accepting a first write. */
 export function verify(turn: TransactionTurn, command: VerifyCommand): TransactionResponses['verify'] {
   const before = turn.transactions.get(command.transactionalId)?.metadata
   let refusal = identityError(before, command)
@@ -125,7 +125,8 @@ export function end(turn: TransactionTurn, command: EndCommand): IdentityRespons
   const before = turn.transactions.get(transactionalId)?.metadata
   if (before === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
   const returnsIdentity = hasEpochPerTransaction(transactionVersion)
-  // While markers are being written, ask for a retry before checking the epoch: the producer may have its next one.
+  // While markers are being written, tell the producer to retry. Do that before checking its id and epoch, because it
+  // may already use the ones for its next transaction.
   if (returnsIdentity && isPrepared(before.state)) return refused(ErrorCode.CONCURRENT_TRANSACTIONS)
   const event = returnsIdentity ? secondVersionEvent(before, command) : firstVersionEvent(before, command)
   if (typeof event === 'number') return refused(event)
@@ -154,8 +155,8 @@ function firstVersionEvent(before: TransactionMetadata, command: EndCommand): Tr
 }
 
 /**
- * Classifies an EndTxn of transaction version 2. Each transaction has its own epoch, so a producer that has missed the
- * response retries with the previous epoch.
+ * Decides whether an EndTxn of transaction version 2 is new, a retry or invalid. In that version every EndTxn bumps the
+ * producer epoch, so a request with the previous epoch is a retry after a lost response.
  */
 function secondVersionEvent(before: TransactionMetadata, command: EndCommand): TransactionEvent | ErrorCode {
   const { producerId, producerEpoch, isCommit } = command

@@ -11,7 +11,7 @@ import { TRANSACTION_STATES, type TransactionState } from './transitions.js'
 export interface TransactionMetadata {
   readonly state: TransactionState
   readonly producerId: number
-  /** The producer id before this record, or -1. It differs from `producerId` after the epochs were exhausted. */
+  /** The producer id before this record, or -1. It differs from `producerId` if epoch overflow has forced a new id. */
   readonly previousProducerId: number
   /** The id that the producer gets after this transaction because its epochs are exhausted. Otherwise -1. */
   readonly nextProducerId: number

@@ -21,7 +21,7 @@ export function describe(turn: TransactionTurn, transactionalId: string): Transa
   }
 }
 
-/** The description that Kafka sends along with an error code. */
+/** Builds the DescribeTransactions entry for an error, with the same placeholder values as Kafka. */
 export function notDescribed(transactionalId: string, errorCode: ErrorCode): TransactionSummary {
   const times = { transactionTimeoutMs: 0, transactionStartTimeMs: 0 }
   return { transactionalId, errorCode, producerId: 0, producerEpoch: 0, transactionState: '', ...times, topics: [] }

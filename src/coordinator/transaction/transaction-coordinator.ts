@@ -137,7 +137,7 @@ export interface TransactionCoordinatorOptions {
   /** Returns an unused producer id. Rejects with ApiError if there is none at the moment. */
   readonly nextProducerId: () => Promise<number>
   readonly markers: MarkerSender
-  /** How long a response may wait until the records before it are committed. */
+  /** How long a response may wait for the shard's earlier writes to be committed. */
   readonly commitTimeoutMs: Millis
   /** `transaction.state.log.load.buffer.size`. */
   readonly loadBytesMax: number
@@ -152,8 +152,9 @@ const TICKETS_MAX = 100_000
 /** How long ListTransactions matches ids against a pattern before it yields to the event loop. */
 const SLICE_MS: Millis = 5
 /**
- * How long AddPartitionsToTxn waits for the end of the previous transaction. Kafka returns CONCURRENT_TRANSACTIONS at
- * once. Clients then pause for up to 300 ms, and kafkajs may write records twice if only some of its requests fail.
+ * How long AddPartitionsToTxn waits for the previous transaction's markers. Kafka instead returns
+ * CONCURRENT_TRANSACTIONS at once. We avoid that error because clients back off for up to 300 ms, and because kafkajs
+ * may write duplicates if only some of its requests fail.
  */
 const PREVIOUS_MS_MAX: Millis = 1000
 /** The state names that a ListTransactions filter may use. The last two occur only in Kafka's coordinator. */
@@ -171,7 +172,7 @@ export function createTransactionCoordinator(
 class LocalTransactionCoordinator implements TransactionCoordinator, TransactionCoordinatorControl {
   readonly #options: TransactionCoordinatorOptions
   readonly #runtime: ShardRuntime<TransactionCommand, TransactionResponse, TransactionRecord>
-  /** The finisher of each partition of `__transaction_state` that this broker leads. */
+  /** Each `__transaction_state` partition led here has a finisher, which sends markers and aborts on timeout. */
   readonly #finishers = new Map<number, TransactionFinisher>()
 
   constructor(options: TransactionCoordinatorOptions) {

@@ -39,7 +39,10 @@ export class TransactionFinisher {
   readonly #underway = new Map<string, TransactionDecision>()
   /** Requests that wait for the end of a transaction, by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  /** For each running sweep, the log offsets of decisions that were completed meanwhile. The sweep skips them. */
+  /**
+   * For each running sweep, the transactions that were completed since it began, by the log offset of their decision.
+   * The sweep's result may still list them as pending, but their markers must not be sent again.
+   */
   readonly #finishedSince = new Set<Set<number>>()
   #isClosed = false
   /** Wakes the loop that checks for timed-out transactions and pending markers. */

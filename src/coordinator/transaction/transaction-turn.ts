@@ -25,7 +25,7 @@ export interface Transaction {
   readonly metadata: TransactionMetadata
 }
 
-/** One step of a transaction shard: its state, the time, and the effects so far. */
+/** The context of one state machine step: the shard's state, the time, and the effects collected so far. */
 export interface TransactionTurn extends TransactionParts {
   /** All transactions, ordered by the age of their last record, oldest first. */
   readonly transactions: ReadonlyMap<string, Transaction>
@@ -38,8 +38,8 @@ export interface TransactionTurn extends TransactionParts {
 }
 
 /**
- * The record that ends a transaction can be this many bytes larger than the record before it. The record of an open
- * transaction must stay this far below the batch size limit, or the transaction could never end.
+ * How many bytes a transaction's record can grow when it commits or aborts. An open transaction's record must stay this
+ * far below the batch size limit. Otherwise the final record might not fit, and the transaction could never end.
  */
 const DECISION_BYTES_MAX = 64
 
@@ -65,7 +65,7 @@ export function append(turn: TransactionTurn, transactionalId: string, metadata:
   return turn.nextOffset++
 }
 
-/** Appends the decision about a transaction. Returns null if the record is too large for the log. */
+/** Appends a PrepareCommit or PrepareAbort record, and returns the markers to send. Null if it is too large. */
 export function decide(
   turn: TransactionTurn,
   transactionalId: string,

@@ -32,7 +32,7 @@ export type TransactionEvent =
   | 'timeout'
   | 'written'
 
-/** The next state, or the error code to respond with if the state does not change. */
+/** The result of an event: the next state, or an error code for the client if the state stays the same. */
 export type Transition = TransactionState | ErrorCode
 
 const RETRY = ErrorCode.CONCURRENT_TRANSACTIONS

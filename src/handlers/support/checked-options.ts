@@ -76,7 +76,7 @@ function checkResource<Entry>(
   const broker = config()
   const ownName = String(broker.node.nodeId)
   const isOfOtherBroker = resourceName !== '' && resourceName !== ownName
-  // Options of another node need no check on a broker listener, because only controller listeners accept them.
+  // Skip the check: a broker listener refuses changes to another node's options anyway.
   if (isOfOtherBroker && listenerKind === 'broker') return null
   const current = image.configs.of(resourceType, resourceName)
   const target = {

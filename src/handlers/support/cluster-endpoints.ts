@@ -42,8 +42,8 @@ export interface LeaderView {
 }
 
 /**
- * The leader of a partition for clients of a listener. `tellsListener`: whether the version supports
- * LISTENER_NOT_FOUND, the error for a registered leader that is fenced or has no such listener.
+ * Returns a partition's leader for the clients of a listener. If the leader is fenced or lacks that listener, the error
+ * is LISTENER_NOT_FOUND. Older request versions (`tellsListener` false) get LEADER_NOT_AVAILABLE instead.
  */
 export function leaderFor(
   cluster: ClusterImage,

@@ -13,7 +13,6 @@ export interface ForwardingServices {
   readonly controller: ControllerRequests
 }
 
-/** A request in two parts: for the controller and for this broker. */
 export interface SplitRequest {
   /** The part of the request that the controller handles, or null if there is none. */
   readonly forController: object | null
@@ -37,7 +36,7 @@ export function forwarded<Services, SplitServices = unknown>(
     api: inner.api,
     handle: async (services, request, context) => {
       const { forwarder, controller } = services
-      // The local attempt and the forwarding share one deadline, because the local controller may resign late.
+      // Take the deadline now, so that time spent on a local controller that then resigns counts towards the timeout.
       const deadline = forwarder.deadline()
       if (forwarder.isLocal) {
         const watched = new WatchedController(controller)

@@ -45,8 +45,8 @@ export function sourceOf({ clusterId, quorum }: QuorumServices, { listenerName }
 }
 
 /**
- * Turns NotLeaderError into BROKER_NOT_AVAILABLE. It occurs because a stopping node leaves the quorum before it closes
- * its listeners.
+ * Turns NotLeaderError into BROKER_NOT_AVAILABLE. Handlers see NotLeaderError during shutdown, because a node leaves
+ * the quorum before it closes its listeners.
  */
 export function refusal(error: unknown): unknown {
   return error instanceof NotLeaderError ? new ApiError(ErrorCode.BROKER_NOT_AVAILABLE, error.message) : error

@@ -3,20 +3,20 @@ import { entryOf } from '../../base/lists.js'
 
 /** The most bytes that duplicate names in a request may add to its response. */
 const REPEATED_BYTES_MAX = 32 * 1024 * 1024
-/** A repeated item counts as at least this many bytes, because even an empty one takes time. */
+/** The minimum size charged for a duplicate item. Even an empty item takes time to process. */
 const ITEM_BYTES_MIN = 1024
 
 /**
- * Limits the cost of a request that names the same resource, group or partition many times. As in Kafka, the response
- * contains an item for each mention. But a request of one megabyte can name a group 40,000 times, and its description
- * may also take a megabyte.
+ * Limits the response size for a request that names the same resource, group or partition many times. As in Kafka, each
+ * mention gets its own result. Without a limit, a 1 MB request could name a group 40,000 times, and get a 1 MB
+ * description each time.
  */
 export class RepeatedItems {
   readonly #sizes = new Map<object, number>()
   readonly #ids = new Set<string>()
   #bytes = 0
 
-  /** Counts an item if an earlier item had the same id. Throws ApiError if the limit is exceeded. */
+  /** Calls `add` if this id has occurred before. The first occurrence of an id is free. */
   addIfRepeated(id: string, item: object): void {
     if (this.#ids.has(id)) this.add(item)
     else this.#ids.add(id)

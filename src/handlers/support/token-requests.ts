@@ -1,4 +1,3 @@
-/** Helpers for the handlers of delegation tokens. */
 import { ErrorCode } from '#protocol/errors.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
 import type { Handler } from '../../request/handler.js'

@@ -7,7 +7,7 @@ import { type DecidingRule, isAllowing } from './decision.js'
 /** The rate limit of each log level. Separate limits keep allowed operations from crowding out denied ones. */
 const LINES_PER_SECOND = { trace: 100, debug: 100, info: 100, warn: 1 } as const
 const SECOND_MS: Millis = 1000
-/** Names are cut to this length, because clients choose the names of groups, which may have up to 32,767 bytes. */
+/** Logged names are cut to this length, because a client can choose a group id of up to 32,767 bytes. */
 const NAME_LENGTH_MAX = 300
 
 type Level = keyof typeof LINES_PER_SECOND

@@ -8,8 +8,8 @@ const NAMED_TYPES: ReadonlyMap<number, AclResourceType> = new Map([
 ])
 
 /**
- * The error if a client may not read or change the options of a resource; null if it may. All resources except topics
- * and groups belong to the cluster.
+ * Checks whether a client may read or change a resource's options. Returns the error, or null if it may. Topics and
+ * groups have their own ACLs; for all other resources, the cluster's ACLs apply.
  */
 export function configDenial(
   permissions: Permissions,

@@ -36,7 +36,7 @@ export function decidingAcl(
   return allowing
 }
 
-/** Finds an ALLOW ACL for the operation that DENY ACLs do not override completely. Returns null if there is none. */
+/** Finds an ACL that allows the operation on at least one resource that no DENY covers. Null if there is none. */
 export function usableGrant(
   index: AclLookup,
   subjects: readonly string[],

@@ -19,9 +19,7 @@ import { AuthorizerLog, type CheckedRequest } from './authorizer-log.js'
 import { CachedCheck } from './cached-check.js'
 import { type DecidingRule, decidingAcl, isAllowing, usableGrant } from './decision.js'
 
-/**
- * The source of the ACLs. It must publish nothing before it has caught up with the metadata log, or ACLs are missed.
- */
+/** The source of the ACLs. It must not publish metadata before it has caught up, or some ACLs would be missing. */
 type Metadata = Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
 
 /** A dummy resource name, the same as Kafka's, for testing whether a client may use resources that have no ACL. */

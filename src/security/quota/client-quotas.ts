@@ -81,7 +81,7 @@ export class ClientQuotas implements MetadataSubscriber {
     return this.#find(name, this.#rates[name], client)
   }
 
-  /** Returns a client's quota for partition changes. `isStrict`: the request supports THROTTLING_QUOTA_EXCEEDED. */
+  /** Returns a client's `controller_mutation_rate` quota. With `isStrict`, exceeding it fails the request. */
   mutationsOf(client: QuotaClient, isStrict: boolean): MutationQuota {
     const quota = this.#find('controller_mutation_rate', this.#buckets, client)
     return quota === null ? NO_MUTATION_QUOTA : mutationQuota(quota.meter, quota.perSecond, isStrict)

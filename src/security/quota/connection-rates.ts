@@ -71,8 +71,9 @@ export class ConnectionRates implements MetadataSubscriber {
   }
 
   /**
-   * Applies the rate limits of a listener and of the node. Returns 0 to admit the connection, or how long it must wait.
-   * Listeners with the same `pool` share the node's limit. The inter-broker listener is exempt, and passes null.
+   * Applies the listener's and the node's rate limits. Returns 0 to admit the connection, or how long it must wait.
+   * `pool` is the listener kind, broker or controller; the node's limit applies to each kind separately. It is null for
+   * the inter-broker listener, which is exempt from the node's limit.
    */
   takeForListener(listener: string, pool: string | null): Millis {
     const config = this.#parts.config()

@@ -43,8 +43,8 @@ export class TokenBucket implements Meter {
 }
 
 /**
- * A strict quota refuses mutations while the bucket is overdrawn. Old request versions have no error for that, so
- * their mutations succeed and the client is only throttled (KIP-599).
+ * Creates the partition mutation quota of one request (KIP-599). With `isStrict`, mutations are refused while the
+ * bucket is overdrawn. Old request versions lack that error, so their mutations succeed and the client is throttled.
  */
 export function mutationQuota(bucket: TokenBucket, perSecond: number, isStrict: boolean): MutationQuota {
   const quota = {

@@ -49,7 +49,7 @@ export class Rate implements Meter {
     return (perSecond * (this.#windows.count - 1) * this.#windows.lengthMs) / 1000
   }
 
-  /** How long the client must pause to bring its rate down to `perSecond`. `more` is added to the recorded amount. */
+  /** How long the client must pause to get down to `perSecond`. `more` is extra usage that is not recorded yet. */
   throttleMs(perSecond: number, now: Millis, more = 0): Millis {
     if (this.#total + more <= this.burst(perSecond)) return 0
     this.#expire(now)

@@ -10,8 +10,8 @@ export interface ThrottledConnection {
 const PERCENT_PER_MS = 0.1
 
 /**
- * Applies the quotas of one client to its connection (KIP-219): the response tells the throttle time at once, and the
- * connection starts no request for that long. The methods that return a throttle time also mute the connection.
+ * Enforces a client's quotas on its connection (KIP-219). The response is sent at once and carries the throttle time.
+ * The connection is then muted for that long. Every method that returns a throttle time also does the muting.
  */
 export class Throttle {
   /** When the current request began. The dispatcher sets it, so that Produce need not read the clock. */

@@ -24,7 +24,7 @@ export function saslOptionProblem({ name, value }: NamedValue, listenerNames: re
   return base.endsWith(JAAS) ? jaasProblem(name, value, listenerNames) : null
 }
 
-/** Validates the name and syntax of a JAAS option. A misnamed option would leave the old passwords in effect. */
+/** Validates a JAAS option's name and syntax. A misnamed option would be ignored, leaving old passwords valid. */
 function jaasProblem(name: string, value: string, listenerNames: readonly string[] | null): string | null {
   const listeners = listenerNames?.map(listener => listener.toLowerCase())
   const [, listener = '', mechanism] = /^listener\.name\.([^.A-Z]+)\.([^.]+)\.sasl\.jaas\.config$/.exec(name) ?? []

@@ -52,8 +52,8 @@ function expand(value: string, properties: SystemProperties): string | null {
 }
 
 /**
- * Decodes a JAAS file as UTF-8, like Java. Only invalid byte sequences are read as Latin-1, so that a comment in
- * another encoding does not change how the passwords are decoded.
+ * Decodes a JAAS file as UTF-8, like Java, and reads any invalid byte sequence as Latin-1. Falling back for the whole
+ * file would let one Latin-1 comment garble a UTF-8 password.
  */
 function decodeJaas(bytes: Buffer): string {
   const latin1 = bytes.toString('latin1')

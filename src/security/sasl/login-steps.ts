@@ -9,8 +9,8 @@ export function failure(reason: string, message: string | null = null): LoginSte
 }
 
 /**
- * Refuses a first message of SCRAM or OAUTHBEARER that cannot be parsed. The log gets a hint if the cause is channel
- * binding (the flags `y` and `p` of RFC 5802). Like Kafka, Ottla accepts only the flag `n`.
+ * Fails a SCRAM or OAUTHBEARER login whose first message cannot be parsed. If the client asked for channel binding
+ * (flag `y` or `p`, RFC 5802), the logged reason says so. Like Kafka, Ottla does not support channel binding.
  */
 export function malformedFirstMessage(message: Buffer): LoginStep {
   const flag = /^(?:y(?=,)|p(?==))/.exec(message.toString('latin1', 0, 2))?.[0]

@@ -45,8 +45,8 @@ export interface ListenerMechanisms {
 /** The client's side of one login. */
 export interface ClientLogin {
   /**
-   * Takes the server's last message, or null at first. Resolves with the next message, or with null when the login is
-   * complete. Rejects if the server's message is invalid.
+   * Answers the server's latest message, which is null on the first call. Resolves with the message to send, or with
+   * null when the login is complete. Rejects if the server's message is invalid.
    */
   step(challenge: Buffer | null): Promise<Buffer | null>
 }

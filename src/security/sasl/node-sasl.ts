@@ -54,7 +54,7 @@ interface Plan {
   readonly enabled: ReadonlyMap<string, readonly string[]>
   /** How to open each mechanism. The key is a `serverKey` for a listener, or a `Peer` for outgoing connections. */
   readonly recipes: ReadonlyMap<string, Recipe<Opened>>
-  /** Mistakes in the choice of mechanisms. They do not affect the mechanisms that are chosen correctly. */
+  /** Errors in the options that select mechanisms, such as an unknown name. The valid mechanisms still work. */
   readonly problems: readonly string[]
 }
 
@@ -255,7 +255,7 @@ export class NodeSasl {
 type Purpose = 'use' | 'trial'
 type Opener = (settings: SaslSettings, ports: SaslPorts, signal: AbortSignal) => Promise<Opened>
 
-/** A mechanism on a listener, and the option that chooses it. */
+/** One use of a mechanism on a listener. `mechanismOption` is the name of the option that selected it. */
 interface Use {
   readonly config: BrokerConfig
   readonly listenerName: string
@@ -313,7 +313,7 @@ export async function openLoginAtBrokers(
 
 async function openClient(settings: SaslSettings, ports: SaslPorts, signal: AbortSignal): Promise<ClientMechanism> {
   const client = await openClientMechanism(settings, ports, signal)
-  // As in Kafka, missing credentials fail the login and not the start, because a single node never needs them.
+  // As in Kafka, start even without credentials, and fail only at login: a single node never logs in to another.
   return (
     client ?? { name: settings.mechanism, begin: () => ({ step: () => Promise.reject(missingCredentials(settings)) }) }
   )

@@ -49,7 +49,7 @@ export class Replaceable<T> {
     return this.#problem
   }
 
-  /** Resolves when the first attempt with the newest options has ended. */
+  /** Resolves once the first attempt to open the mechanism with the newest options has succeeded or failed. */
   async settled(): Promise<void> {
     for (let awaited: Promise<void> | null = null; this.#problem === null && awaited !== this.#attempt; ) {
       awaited = this.#attempt

@@ -59,7 +59,8 @@ async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: A
         `To accept tokens without a signature instead, set it to ${OAuthClass.unsecuredValidator}`,
     )
   }
-  // Reading this option throws if it names a custom validator class, which must not fall back to unsigned tokens.
+  // Read this option only to validate it. A custom validator class must be an error, because ignoring it would make the
+  // listener accept unsigned tokens.
   if (handler !== OAuthClass.unsecuredValidator) settings.get('sasl.oauthbearer.jwt.validator.class')
   settings.requireJaas()
   ports.logger.warn(

@@ -40,7 +40,7 @@ export interface CertificateRequest extends Lifetime {
 export interface IssuedCertificate {
   readonly key: string
   readonly certificate: string
-  /** The certificate, followed by that of the authority. */
+  /** The issued certificate, followed by the CA certificate. */
   readonly chain: string
 }
 

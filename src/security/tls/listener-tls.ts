@@ -18,7 +18,7 @@ const KEY_STORE_OPTION = /^ssl\.key(store)?\./
 /** Matches the options that decide which client certificates are accepted, and which principal they get. */
 const ADMISSION_OPTION = /^ssl\.(client\.auth|truststore\.|principal\.)/
 
-/** A placeholder `version` while the listener refuses all clients. It matches no files, so polls keep reloading. */
+/** The stores' `version` while all clients are refused. It equals no real file hash, so reloading keeps being tried. */
 const REFUSING = 'refusing'
 
 /** Describes whether a node accepts connections on a listener, and whether it connects to other nodes through it. */

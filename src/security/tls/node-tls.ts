@@ -67,7 +67,7 @@ function findTlsUses(config: BrokerConfig): ListenerUse[] {
   })
 }
 
-/** The TLS contexts of all listeners of a node. Look a context up for each connection, because reloads replace it. */
+/** The TLS contexts of a node's listeners. Do not cache a context, because reloading the stores replaces it. */
 export class NodeTls {
   readonly #listeners: ReadonlyMap<string, ListenerTls>
   readonly #clock: Clock

@@ -13,9 +13,9 @@ import rc2 from 'node-forge/lib/rc2.js'
 import util from 'node-forge/lib/util.js'
 import { childOf, childrenOf, type DerElement, integerOf, octetsOf, oidOf, TAG } from '../../runtime/x509/der.js'
 
-/*
- * The password protection of PKCS #12 stores and PKCS #8 keys. Java still opens the old ciphers, which OpenSSL 3 has
- * switched off. node-forge supplies the key derivation of PKCS #12 and RC2, which Node.js lacks.
+/**
+ * Decrypts password-protected PKCS #12 stores and PKCS #8 keys, including the legacy ciphers that Java still reads but
+ * OpenSSL 3 has disabled. node-forge supplies two things that Node.js lacks: RC2 and PKCS #12 key derivation.
  */
 
 /** Iterations are limited, because deriving a key blocks the event loop. keytool uses 10,000 to 100,000. */
@@ -114,7 +114,7 @@ export function verifyMac(macData: DerElement, content: Buffer, password: string
   if (actual.length !== expected.length || !timingSafeEqual(actual, expected)) throw new Error(WRONG_PASSWORD)
 }
 
-/** Opens an EncryptedPrivateKeyInfo of PKCS #8. */
+/** Decrypts a PKCS #8 private key (EncryptedPrivateKeyInfo). */
 export function decryptKey(info: DerElement, password: string): KeyObject {
   const [algorithm, encrypted] = [childOf(info, 0), octetsOf(childOf(info, 1))]
   try {

@@ -4,9 +4,9 @@ import { childOf, childrenOf, type DerElement, octetsOf, oidOf, readElement } fr
 import { decrypt, decryptKey, verifyMac } from './password-ciphers.js'
 import type { KeyEntry, Store } from './stores.js'
 
-/*
- * PKCS #12 (RFC 7292). The option `pfx` of Node.js cannot replace this module: it refuses trust stores and the files of
- * Java 8, and it trusts the authorities in a key store.
+/**
+ * Reads PKCS #12 stores (RFC 7292). Node's own `pfx` option is not enough: it rejects trust stores and files written by
+ * Java 8, and it wrongly trusts the CA certificates in a key store.
  */
 const OID = {
   data: '1.2.840.113549.1.7.1',

@@ -10,7 +10,7 @@ const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3']
 /** Obsolete protocol versions. Many configurations still list them, so they are tolerated but never enabled. */
 const OLD_VERSIONS = ['TLSv1.1', 'TLSv1', 'SSLv3', 'SSLv2Hello']
 
-/** Options that select a Java implementation, each with the values that are accepted because OpenSSL acts the same. */
+/** Options that select Java's TLS implementation. Only these standard values, which OpenSSL can match, are allowed. */
 const STANDARD_VALUES = {
   'ssl.engine.factory.class': ['org.apache.kafka.common.security.ssl.DefaultSslEngineFactory'],
   'ssl.provider': ['SunJSSE'],
@@ -20,7 +20,7 @@ const STANDARD_VALUES = {
 } as const
 
 const HOST_CHECK = 'ssl.endpoint.identification.algorithm'
-/** The options that only outgoing connections use. */
+/** The default values of the options that affect only outgoing connections. */
 export const OUTGOING_DEFAULTS = { [HOST_CHECK]: 'https', 'ssl.protocol': 'TLSv1.3' }
 
 /**
@@ -105,7 +105,7 @@ function chooseVersions(values: SslValues, side: 'server' | 'client'): TlsVersio
   if (versions.length === 0 || listed.some(name => ![...VERSIONS, ...OLD_VERSIONS].includes(name))) {
     throw new Error(`ssl.enabled.protocols=${listed} is not supported; use TLSv1.2, TLSv1.3 or both`)
   }
-  // In Java, ssl.protocol limits only clients.
+  // As in Java, `ssl.protocol=TLSv1.2` disables TLS 1.3 for clients, but not for servers.
   return side === 'client' && values['ssl.protocol'].toLowerCase() === 'tlsv1.2' ? versions.slice(0, 1) : versions
 }
 

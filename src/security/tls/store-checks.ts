@@ -15,9 +15,7 @@ import { usedIdentities } from './settings.js'
 import type { SslValues } from './ssl-values.js'
 import { matchesKey, type Stores, type TlsIdentity } from './stores.js'
 
-/**
- * How long before a certificate expires the warnings begin. It is capped at a quarter of the certificate's lifetime.
- */
+/** How long before a certificate expires the warnings begin. Capped at a quarter of the certificate's lifetime. */
 const SOON_MS = 30 * DAY_MS
 
 function invalidity(certificate: X509Certificate, now: Millis): string | null {

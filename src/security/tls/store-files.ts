@@ -10,7 +10,7 @@ export type StoreDisk = Pick<Disk, 'fileSize' | 'readFile'>
 
 /** A snapshot of the contents of the key store and trust store files. */
 export interface StoreFiles {
-  /** A hash of the options and file contents. It detects changes that modification times miss, as of swapped links. */
+  /** A hash of the options and file contents. Unlike modification times, it also reveals a swapped symlink. */
   readonly version: string
   readonly read: ReadFile
 }

@@ -11,7 +11,7 @@ export interface AssignorTopic {
 export interface AssignorMember {
   readonly memberId: string
   readonly instanceId?: string | null
-  /** The subscribed names in the order of the member's record. Topics that do not exist are ignored. */
+  /** The subscribed topic names, in their stored order. The assignor ignores topics that do not exist. */
   readonly topicNames: ReadonlySet<string>
   /** The names that the member's regular expression has resolved to. */
   readonly regexTopicNames?: ReadonlySet<string> | undefined
@@ -30,7 +30,7 @@ export interface GroupMembers<Member> {
 }
 
 export interface AssignorGroup extends GroupMembers<AssignorMember> {
-  /** Kafka's subscription type. If true, all members must subscribe to the same topics. */
+  /** Whether all members subscribe to the same topics. The assignors rely on this without checking it. */
   readonly homogeneous: boolean
   topic(name: string): AssignorTopic | undefined
 }

@@ -25,7 +25,7 @@ export class TargetDraft {
     this.member = member
   }
 
-  /** Adds a partition and returns whether it is new. `capacity` sizes the hash set if the topic is new too. */
+  /** Adds a partition and returns whether it is new. `capacity` is the initial size of a new topic's partition set. */
   add(topicId: string, partition: number, capacity?: number): boolean {
     const copy = this.#edit()
     copy.topicIds.addFirst(topicId)

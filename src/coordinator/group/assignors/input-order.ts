@@ -38,7 +38,7 @@ export function* orderedMembers<M extends { readonly memberId: string }>(group: 
   return table.keys()
 }
 
-/** Lists a member's topics in Kafka's order. Of the named topics and the regex matches, the larger set is first. */
+/** Lists a member's topics in Kafka's order: its explicit topics and its regex matches, the larger set first. */
 export function orderedNames({ topicNames, regexTopicNames }: AssignorMember): string[] {
   const ordered = (names: ReadonlySet<string>) => copiedSet(STRINGS, names, names.size).keys()
   if (regexTopicNames === undefined) return ordered(topicNames)

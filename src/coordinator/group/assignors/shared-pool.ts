@@ -107,7 +107,7 @@ export class SharedPool {
         }
         const member = round[position++]!
         if (holders?.has(member)) continue
-        // As in Kafka, the vacancy counts as filled even if the member already got this partition in an earlier round.
+        // The member may already have got this partition in an earlier round. Kafka still decrements `vacancies` then.
         if (this.#drafts[member]!.add(topic.id, index)) this.#addMissing(member, -1)
         vacancies--
         dealt = true

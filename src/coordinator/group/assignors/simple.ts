@@ -1,6 +1,6 @@
 /**
  * The `simple` assignor of share groups. If there are more members than partitions, several members share a partition.
- * A homogeneous group shares one pool of all its partitions. Any other group has a pool for each topic.
+ * If all members have the same subscription, all partitions are balanced together; otherwise each topic separately.
  */
 import { uuidHash } from '../../../base/java-order.js'
 import type { AssignorTopic, GroupAssignment, ShareAssignorGroup, Work } from './assignor.js'
@@ -47,8 +47,8 @@ function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly TargetDraft
 }
 
 /**
- * Balances each topic separately. As in Kafka, a topic that has lost all its subscribers stays in the targets; it is
- * filtered out when a member receives its assignment.
+ * Balances each topic separately. As in Kafka, a topic that nobody subscribes to any more stays in the target
+ * assignments. Members never get that topic, because the heartbeat filters it out.
  */
 function* shareEachTopic(
   group: ShareAssignorGroup,

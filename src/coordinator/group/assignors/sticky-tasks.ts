@@ -78,7 +78,7 @@ class Quota {
   }
 }
 
-/** The quota for standbys counts the active tasks, too. */
+/** The task limit per thread, for each role. The standby limit applies to active and standby tasks together. */
 type Quotas = Readonly<Record<Role, Quota>>
 
 export function* assignStickyTasks(group: TaskGroup): Work<ReadonlyMap<string, TaskSet>> {
@@ -223,8 +223,8 @@ function* assignStandbys(
 }
 
 /**
- * Picks the thread with the best state of a task, unless another thread with state has both fewer tasks and a less
- * loaded process. Skips processes that already have a copy of the task.
+ * Picks a thread that has local state for the task, skipping processes that already run it. Prefers standbys, and then
+ * the most up-to-date state. A later candidate wins only if both it and its process are less loaded.
  */
 function bestStateHolder(task: Task): Thread | undefined {
   let best: Thread | undefined
@@ -235,7 +235,7 @@ function bestStateHolder(task: Task): Thread | undefined {
   return best
 }
 
-/** Assigns the task if the thread is below its quota and its process has no copy. Returns whether it did. */
+/** Assigns the task to a thread unless the thread is full or its process has the task already. True on success. */
 function offer(task: Task, role: Role, thread: Thread | undefined, quotas: Quotas): boolean {
   if (thread === undefined || thread.load >= quotas[role].limit || task.instances.includes(thread.instance))
     return false

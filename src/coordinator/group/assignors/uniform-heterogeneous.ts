@@ -83,8 +83,9 @@ function* balance(ownership: Ownership, topic: OwnedTopic): Work<boolean> {
 }
 
 /**
- * Goes through the members with the least load in passes. Each gets one partition per pass, so the level rises by one
- * and reaches more members. Donors do the same from the other end.
+ * Picks the members that receive partitions, in passes. In each pass, every member with the lowest load (`level`) gets
+ * one partition. That raises the lowest load by one, so the next pass may include more members. `Donors` does the same
+ * for the most loaded members. Below, each column is a member; + receives a partition and - gives one away.
  *
  *     loads   1 1 2 3 5 6 6
  *     pass 1  + +       - -

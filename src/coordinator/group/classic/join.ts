@@ -93,9 +93,7 @@ function joinAsNew(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command
   }
 }
 
-/**
- * Gives a new client the member id to join with (KIP-394). Rebalances wait for that join, up to the session timeout.
- */
+/** Gives a new client a member id to join with (KIP-394). Rebalances wait for it, up to its session timeout. */
 function giveMemberId(turn: GroupTurn, ticket: Ticket, group: ClassicGroup, command: JoinCommand): void {
   const { newMemberId: memberId } = command
   const bytes = pendingBytes(memberId)
@@ -244,7 +242,8 @@ function keepGeneration(
     const members = isLeader ? memberList(group) : []
     respondToJoin(turn, group, member, { ...current, skipAssignment: isLeader, members })
   } else {
-    // With the old leader id in the response, the client does not consider itself the leader and assigns nothing.
+    // Old clients do not know `skipAssignment`. Name the leader by its old member id, so that a returning leader takes
+    // itself for a follower and computes no assignment.
     respondToJoin(turn, group, member, { ...current, leader: oldLeader ?? '', members: [] })
   }
 }

@@ -2,8 +2,9 @@
  * How a classic group rebalances and reaches a new generation.
  *
  *   Empty --join--> PreparingRebalance --all have joined, or timeout--> CompletingRebalance --leader syncs--> Stable
- *                     ^  | no member left: Empty                              |                                    |
- *                     +--+-----------------------<--- any trigger ------------+------------------------------------+
+ *
+ * From the last two states, the group returns to PreparingRebalance when, for example, a member joins or leaves. If no
+ * member is left at the end of PreparingRebalance, the group becomes Empty.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import type { Millis } from '../../../runtime/ports.js'
@@ -61,7 +62,7 @@ export function maybeCompleteJoin(turn: GroupTurn, group: ClassicGroup): void {
   if (group.hasAllMembersJoined) completeJoin(turn, group)
 }
 
-/** Ends the join phase at its timeout, or extends the initial delay if a new member has joined during it. */
+/** Handles the join timeout: ends the join phase. An initial delay in which a member has joined is extended instead. */
 export function onJoinDue(turn: GroupTurn, group: ClassicGroup): void {
   const initial = group.initialDelay
   if (initial !== null && group.newMemberAdded && initial.remainingMs !== 0) {

@@ -114,7 +114,8 @@ function sync(turn: GroupTurn, group: ConsumerGroup, command: SyncCommand): Sync
     return syncError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
   const { epoch, state, assigned } = member.current
-  // A member with an old epoch must rejoin, unless it is revoking partitions: then it needs its reduced assignment.
+  // If there is a newer target assignment, the member must rejoin. But a member that has partitions to revoke must
+  // first get this response, which tells it what it keeps.
   if (epoch < group.assignmentEpoch && state !== MemberState.UNREVOKED) return syncError(askToJoin(turn, group, member))
   stopTimeout(turn, member, 'sync')
   startTimeout(turn, group, member, 'session')
@@ -125,8 +126,8 @@ function sync(turn: GroupTurn, group: ConsumerGroup, command: SyncCommand): Sync
 function heartbeat(turn: GroupTurn, group: ConsumerGroup, command: HeartbeatCommand): ErrorCode {
   const member = requireClassicMember(group, command)
   startTimeout(turn, group, member, 'session')
-  // Normally a ConsumerGroupHeartbeat updates the target assignment. A group with only classic members gets none, so
-  // update it here. Such a group exists if the migration policy forbids a downgrade.
+  // Normally ConsumerGroupHeartbeat requests trigger the assignor. If all members are classic, nobody sends those, so
+  // trigger it here. That happens when the migration policy forbids downgrading the group.
   if (group.classicMemberCount === group.members.size) {
     updateEpoch(turn, group, null)
     updateTarget(turn, group)

@@ -30,7 +30,7 @@ export function withTopicIds(
   })
 }
 
-/** Encodes an assignment in the version of the member's subscription. */
+/** Encodes an assignment for a classic member, using the same protocol version as the member's subscription. */
 export function assignmentBytes(assignment: AnyPartitions, subscription: Uint8Array, topics: TopicView): Uint8Array {
   const wanted = subscription.length < 2 ? 0 : readerOf(subscription).int16()
   const version = Math.max(0, Math.min(wanted, ConsumerProtocolAssignment.versions.to))

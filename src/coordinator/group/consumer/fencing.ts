@@ -38,7 +38,7 @@ function sessionTimeoutMs(turn: GroupTurn, { groupId }: ConsumerGroup, { metadat
   return metadata.classic?.sessionTimeoutMs ?? turn.cluster.optionsOf(groupId)['consumer.session.timeout.ms']
 }
 
-/** Removes members, each listed once. If only classic members remain, the group may become a classic group. */
+/** Removes members, which must be distinct. If only classic members remain, the group may be downgraded to classic. */
 export function removeMembers(
   turn: GroupTurn,
   group: ConsumerGroup,

@@ -16,18 +16,19 @@ import { GROUP_BYTES, metadataBytes, namesBytes, partitionsBytes } from './state
 /** The topics that matched a regular expression. */
 export interface ResolvedRegex {
   readonly topics: ReadonlySet<string>
-  /** The offset of the metadata log when the expression was resolved. */
+  /** The metadata log offset at which the regex was matched against the topics. */
   readonly version: number
   readonly timestamp: Millis
 }
 
 /**
- * The state of a consumer group (KIP-848), which replay.ts changes. A change of members or topics raises
- * the group epoch, the assignor computes a target for that epoch, and each member moves to its target at its own pace:
+ * The state of a consumer group (KIP-848), which replay.ts changes. A rebalance has three phases:
  *
- *   epoch --Assigning--> assignmentEpoch --Reconciling--> the epochs of all members: Stable
+ * - Assigning: a change of members or topics has bumped `epoch`, and the assignor has yet to compute new targets.
+ * - Reconciling: `assignmentEpoch` has caught up with `epoch`. Each member moves to its target at its own pace.
+ * - Stable: every member has reached its target, and its member epoch equals `assignmentEpoch`.
  *
- * The indexes are counters, so they do not depend on the order of the records in a compacted log.
+ * Lookup tables such as `#ownerCounts` hold counts, so that the replay order of a compacted log does not matter.
  */
 export class ConsumerGroup implements GroupBase {
   readonly type = 'consumer'

@@ -59,8 +59,8 @@ export function requireRoomFor(
 }
 
 /**
- * Stores a member, which creates its group if necessary, and raises the group epoch if the target is affected. Returns
- * whether the subscription has changed.
+ * Stores a member's metadata, creating the group if needed. Bumps the group epoch if the change calls for a new
+ * assignment. Returns whether the member's subscription has changed.
  */
 export function updateMember(turn: GroupTurn, groupId: string, update: MemberUpdate): boolean {
   const { memberId, before, metadata } = update

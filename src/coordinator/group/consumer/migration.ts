@@ -55,7 +55,7 @@ function planMember(turn: GroupTurn, classic: ClassicGroup, member: ClassicMembe
   const assignment =
     member.assignment.length === 0 ? undefined : readEmbedded(ConsumerProtocolAssignment, member.assignment)
   if (assignment?.userData?.length) throw noUpgrade(classic, CUSTOM_ASSIGNOR)
-  // A member that has just joined need not support the protocol of the last generation.
+  // Fall back to the member's first protocol: a member that has just joined may not support the group's current one.
   const protocol = protocols.find(({ name }) => name === classic.protocolName) ?? protocols[0]!
   const subscription = readEmbedded(ConsumerProtocolSubscription, protocol.metadata)
   if (assignment === null || subscription === null) throw noUpgrade(classic, MALFORMED)
@@ -97,7 +97,8 @@ export function upgrade(turn: GroupTurn, classic: ClassicGroup, planned: Consume
   if (members.length === 0) return
   write(turn, [
     ...members.map(({ memberId, metadata }) => memberRecord(groupId, memberId, metadata)),
-    // The assignment of a rebalancing group is incomplete. A metadata hash of 0 forces a new assignment.
+    // If the classic group was rebalancing, its assignment is incomplete. Store a wrong metadata hash (0), so that the
+    // next heartbeat sees a change and starts a new assignment.
     epochRecord(
       groupId,
       epoch,

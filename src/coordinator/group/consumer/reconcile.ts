@@ -1,10 +1,11 @@
 /**
- * Moves one member towards its target. There is one owner per partition: a member keeps its epoch until it has revoked
- * what it loses, and gets a partition only after the previous owner has revoked it.
+ * Moves one member towards its target assignment. There is one owner per partition: a member gets a partition only
+ * after the previous owner has revoked it.
  *
  *   STABLE --loses partitions--> UNREVOKED --has revoked them: new epoch--> UNRELEASED --gets the rest--> STABLE
  *
- * A member skips the states in which it has nothing to wait for.
+ * In UNREVOKED, the member still has partitions to give up, and keeps its old epoch. In UNRELEASED, it waits for other
+ * members to give up its new partitions. It skips a state in which it has nothing to wait for.
  */
 
 import { entryOf } from '../../../base/lists.js'
@@ -76,7 +77,7 @@ function withoutUnsubscribed(
   return { ...current, previousEpoch: current.epoch, assigned: kept }
 }
 
-/** Whether another member still has a partition of this member's target. */
+/** Whether this member is waiting for a partition that another member has not revoked yet. */
 export function awaitsRelease(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
   for (const [topicId, partitions] of group.targets.get(memberId) ?? NO_ASSIGNMENT) {
     const assigned = current.assigned.get(topicId)

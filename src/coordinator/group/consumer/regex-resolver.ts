@@ -10,7 +10,7 @@ const SLICE_MS: Millis = 2
 const MATCH_MS_MAX: Millis = 10_000
 /** The most matches that all expressions of one group may have together. */
 const MATCHES_MAX = 2_000_000
-/** How many validation results are cached. The cache helps because many members send the same expression. */
+/** The size of the cache of regex validation results. Many members send the same regex. */
 const CHECKED_MAX = 100
 
 interface Allowance {

@@ -6,7 +6,7 @@ import type { ConsumerGroup } from './group.js'
 import type { MemberMetadata } from './member.js'
 
 export const GROUP_BYTES = 2600
-/** Half of the memory of an assigned partition. It is charged twice: for the target and for the current assignment. */
+/** The memory of one partition in one assignment. Each partition is in two: the target and the current one. */
 const PARTITION_BYTES = 60
 const TOPIC_BYTES = 400
 

@@ -53,9 +53,7 @@ export class ShareGroup implements GroupBase {
   readonly sessions = new Map<string, Alarm<GroupDue>>()
   /** The `TopicView.version` at which the group's topics were last checked, or -1 to force a check. */
   checkedVersion = -1
-  /**
-   * The earliest time at which a heartbeat may trigger initializing missing share state; Infinity if none is missing.
-   */
+  /** When a heartbeat may next trigger the initialization of missing share state. Infinity if none is missing. */
   initializeAt: Millis = Infinity
   /** The state epoch of an InitializeShareGroupState request that may still be in flight, or -1. */
   unsettledEpoch = -1

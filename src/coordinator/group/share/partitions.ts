@@ -1,10 +1,11 @@
 /**
- * Which partitions of a share group have state in share coordinators. The group stores its intent before it asks them,
- * and the result afterwards. After a crash in between, the work is repeated, and no state is forgotten.
+ * Tracks which of a share group's partitions have state in share coordinators. A partition has these stages:
  *
- *   (none) --subscribed or altered--> initializing --> initialized --deleted--> deleting --> (none)
+ *   (none) --subscribed or offsets altered--> initializing --> initialized --deleted--> deleting --> (none)
  *
- * Members get only initialized partitions. share-groups.ts does the work between each `begin` and `finish`.
+ * A `begin` function makes sure that the intended change is in the log. Then share-groups.ts calls the share
+ * coordinators, and a `finish` function logs the result. After a crash in between, the calls can be repeated, so no
+ * state is orphaned. Only initialized partitions are assigned to members.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { hashMapOrder, uuidHash } from '../../../base/java-order.js'
@@ -93,15 +94,16 @@ export function beginAlteration(turn: GroupTurn, groupId: string, offsets: Start
 }
 
 function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {
-  // Raise the epoch to fence an unfinished earlier initialization, which could arrive late and erase acknowledgements.
+  // An earlier InitializeShareGroupState may still be in flight. If it arrived late, it would erase acknowledgements.
+  // Bump the epoch, so that the share coordinator rejects it.
   if (group.unsettledEpoch >= group.epoch) raiseEpoch(turn, group)
   group.unsettledEpoch = group.epoch
   return group.epoch
 }
 
 /**
- * Marks the partitions in `done` as initialized. The others stay marked as initializing, because a failed request may
- * have taken effect.
+ * Marks the partitions in `done` as initialized. Failed partitions stay marked as initializing: their request may have
+ * taken effect after all, and the group must remember all state that might exist.
  */
 export function finishInitialization(turn: GroupTurn, groupId: string, done: Assignment): void {
   const group = requireShareGroup(turn, groupId)
@@ -114,7 +116,7 @@ export function finishInitialization(turn: GroupTurn, groupId: string, done: Ass
   else group.initializeAt = Math.min(group.initializeAt, turn.now + RETRY_MS)
 }
 
-/** Marks the given topics as deleting if they have state, and returns them. Null if the group never had state. */
+/** Marks the topics' share state for deletion, and returns the affected partitions. Null if there never was state. */
 export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly GroupTopic[]): Assignment | null {
   const group = requireShareGroup(turn, groupId)
   if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)

@@ -45,7 +45,7 @@ export interface ShareOffset {
   readonly errorCode: ErrorCode
   readonly startOffset: number
   readonly leaderEpoch: number
-  /** Records from the start offset on that are neither acknowledged nor archived; -1 if unknown. */
+  /** The number of records at or after the start offset that are neither acknowledged nor archived; -1 if unknown. */
   readonly lag: number
 }
 

@@ -27,7 +27,7 @@ import { indexTopology, plainTopology, sameTopology, type Topology, type Topolog
 export interface Admission {
   /** The existing group, or undefined if the heartbeat creates it. */
   readonly group: StreamsGroup | undefined
-  /** The stored member: the sender, or the static member that it replaces. */
+  /** The sender's existing member entry, if any. For a restarted static member, the entry under its old id. */
   readonly known: StreamsMember | undefined
   readonly isReplacement: boolean
   readonly before: ThreadMetadata
@@ -39,7 +39,7 @@ export interface Admission {
   readonly owned: TaskSet | null
   readonly taskOffsets: TaskNumbers | null
   readonly taskEndOffsets: TaskNumbers | null
-  /** How much more memory the task offsets take. */
+  /** By how many bytes the reported task offsets increase the group's memory. */
   readonly offsetBytes: number
 }
 
@@ -117,7 +117,10 @@ function readOwnedTasks({ activeTasks, standbyTasks, warmupTasks }: HeartbeatReq
   return readTasks({ activeTasks, standbyTasks, warmupTasks })
 }
 
-/** Throws if a member's epoch is wrong. The previous epoch is accepted if the member runs only its assigned tasks. */
+/**
+ * Throws if the member epoch is wrong. The previous epoch is accepted, since a response may have been lost, but only if
+ * all tasks that the member reports are still assigned to it.
+ */
 function checkEpoch({ current }: StreamsMember, epoch: number, owned: TaskSet | null): void {
   if (epoch === current.epoch) return
   if (epoch < current.epoch && epoch === current.previousEpoch && owned !== null) {

@@ -13,7 +13,7 @@ import { type InternalTopic, inputsOf, nameOf, type SubtopologyTopics, type Topo
 
 /** The most tasks of a topology. Without a limit, a small request could cause a huge assignment. */
 const TASKS_MAX = 250_000
-/** The most input partitions, summed over all subtopologies. It bounds the partition lists in heartbeat responses. */
+/** The limit on a topology's input partitions. Heartbeat responses may list them all. */
 const INPUT_PARTITIONS_MAX = 1_000_000
 /** The most topics that a status message names. */
 const TOPICS_SHOWN = 3

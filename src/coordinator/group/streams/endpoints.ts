@@ -23,7 +23,7 @@ export function sameEndpoint(a: Address | null, b: Address | null): boolean {
   return a?.host === b?.host && a?.port === b?.port
 }
 
-/** Lists the endpoint and the partitions of each member that has an endpoint. The member that asks comes last. */
+/** Lists each member's interactive query endpoint, if any, with its partitions. The `asking` member comes last. */
 export function listEndpoints(
   group: StreamsGroup,
   asking: StreamsMember,
@@ -46,7 +46,7 @@ export function listEndpoints(
   })
 }
 
-/** The partitions that tasks read. An input topic can have fewer partitions than its subtopology has tasks. */
+/** Lists the partitions that these tasks read. Task n reads partition n of each input topic that has one. */
 export function inputPartitions(
   assignments: readonly Assignment[],
   subtopologies: ReadonlyMap<string, SubtopologyTopics>,

@@ -53,7 +53,7 @@ export class StreamsMember {
   gotNewTasks = false
   session: Alarm<GroupDue> | null = null
   revocation: Alarm<GroupDue> | null = null
-  /** A target that is known to equal the assigned tasks, so that heartbeats need not compare them. */
+  /** Caches the last target that the assigned tasks were found to equal, so that heartbeats can skip the comparison. */
   reached: TaskSet | null = null
   served: { readonly topology: ConfiguredTopology; readonly partitions: EndpointPartitions } | null = null
 

@@ -1,9 +1,9 @@
 /**
- * A heartbeat moves up to three epochs, each towards the one before it:
+ * Handles StreamsGroupHeartbeat. A heartbeat can advance three epochs, in this order:
  *
- *   group epoch        members, topics or options have changed
- *   assignment epoch   the assignor has computed a target for all members
- *   member epoch       this member has given up the tasks that are not in its target
+ * - The group epoch is bumped when members, topics or options have changed.
+ * - The assignment epoch catches up with the group epoch when the assignor has computed the new targets.
+ * - The member epoch catches up with the assignment epoch when the member has revoked the tasks outside its target.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
@@ -73,7 +73,7 @@ export function heartbeat(turn: GroupTurn, request: HeartbeatRequest, client: He
   const { userEndpoint } = member.metadata
   const hasMoved = !sameEndpoint(admission.before.userEndpoint, userEndpoint) || (hasNewTasks && userEndpoint !== null)
   const endpointEpoch = (group.endpointEpoch + Number(hasMoved)) | 0
-  // Kafka does not store these two fields when a heartbeat creates the group. Do the same, to give equal responses.
+  // Kafka forgets these two fields if this heartbeat has created the group. Copy that, so that our responses match.
   if (admission.group !== undefined) {
     group.endpointEpoch = endpointEpoch
     group.configuration = admission.configuration
@@ -170,7 +170,7 @@ function updateGroupEpoch(
   const lastAssignmentConfigs = assignmentConfigsOf(turn.cluster.optionsOf(group.groupId))
   const start = (reason: string) =>
     startEpoch(turn, group, reason, { metadataHash, validatedTopologyEpoch, lastAssignmentConfigs })
-  // A changed member causes a rebalance. For a static member, only the fields that an assignor uses count.
+  // Rebalance if the member's metadata has changed. For a static member, ignore fields that the assignor does not use.
   if (metadata !== before && (instanceId === null || !sameAssignorInput(before, metadata))) {
     start(`member ${member.memberId} has ${known === undefined ? 'joined' : 'changed'}`)
   } else if (metadataHash !== last.metadataHash || validatedTopologyEpoch !== last.validatedTopologyEpoch) {

@@ -1,9 +1,10 @@
 /**
- * Decides the number of partitions of internal topics.
+ * Decides the partition counts of internal topics.
  *
- * 1. A repartition topic has the number that the application sets, or that of the largest input of its writer.
- * 2. Topics that are joined must have the same number. Repartition topics without a set number adapt.
- * 3. A changelog topic has one partition for each task.
+ * - A repartition topic has the count that the application sets. The default is the largest count among the input
+ *   topics of the subtopology that writes it.
+ * - Copartitioned topics must have equal counts. Repartition topics without an explicit count are adjusted to match.
+ * - A changelog topic has one partition for each task.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
@@ -36,7 +37,10 @@ export function joinedTopics(subtopologies: readonly Subtopology[]): string[][] 
   )
 }
 
-/** Returns the partition count of each internal topic, or why joined topics do not match. Source topics must exist. */
+/**
+ * Returns each internal topic's partition count, or an error message if copartitioned topics have different counts. All
+ * source topics must exist.
+ */
 export function decidePartitionCounts(
   subtopologies: readonly Subtopology[],
   joins: readonly (readonly string[])[],

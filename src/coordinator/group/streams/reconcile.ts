@@ -1,11 +1,14 @@
 /**
- * Moves one member towards its target. It gets new tasks and the new epoch only after it has given up old tasks.
+ * Moves one member towards its target assignment. The member must revoke its old tasks before it gets new ones.
  *
  *   STABLE --new target--> UNREVOKED --member confirms--> UNRELEASED --other members confirm--> STABLE
  *
- * A step with nothing to wait for is skipped. One member of the group runs a task as active. One member of a process
- * holds it in any role, because they share the state directory. A member changes the role of a task without a gap, so
- * that it keeps the state. Only active tasks commit, so there is one owner per partition.
+ * In UNREVOKED, the member still has tasks to give up. In UNRELEASED, it waits for other members to give up its new
+ * tasks. It skips a state in which it has nothing to wait for. The rules are:
+ *
+ * - At most one member runs a task as active. Only active tasks commit, so there is one owner per partition.
+ * - Within a process, at most one member holds a task in any role, because the members share a state directory.
+ * - When a task changes its role, say from standby to active, the member holds it throughout and so keeps its state.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
@@ -52,7 +55,7 @@ export interface Reconciliation {
   readonly processId: string
   readonly target: TaskSet
   readonly targetEpoch: number
-  /** The tasks that the heartbeat reports, or null if it reports none. */
+  /** The tasks that the member says it owns, or null if the heartbeat omits the task lists. */
   readonly owned: TaskSet | null
   readonly holders: TaskHolders
 }
@@ -97,7 +100,7 @@ function advance(input: Reconciliation, epochWhileRevoking: number): CurrentTask
   })
   const mustRevoke = mayOwnAny(input.owned, surplus)
   if (!mustRevoke) forEachTask(available, (role, id, partition) => addTask(assigned[role], id, partition))
-  // A task that is being promoted keeps its old role until it becomes active, so that its state stays up to date.
+  // A standby or warm-up task that is to become active keeps running until then, so that its state stays up to date.
   forEachTask(promoted, (role, id, partition) => {
     if (!hasTask(assigned.active, id, partition)) addTask(assigned[role], id, partition)
   })
@@ -117,8 +120,8 @@ function hasRole(tasks: TaskSet, id: string, partition: number): boolean {
 }
 
 /**
- * Splits the target into tasks that the member has at once (`assigned`), and tasks that it gets after it has revoked
- * its old ones (`available`). `isWaiting` is true if further tasks of the target are not released yet.
+ * Splits a member's target tasks. `assigned` has those that it already holds and can keep. `available` has those that
+ * it gets once it has revoked its old tasks. `isWaiting` is true if other target tasks are still held elsewhere.
  */
 function splitTarget(input: Reconciliation) {
   const before = input.current.assigned

@@ -89,7 +89,7 @@ export function readCurrent(value: ValueOf<typeof schemas.StreamsGroupCurrentMem
   }
 }
 
-/** The tombstones that delete a member, in the only order that Kafka can load. */
+/** The tombstones that delete a member. Keep their order: Kafka fails to load a log with any other order. */
 export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
   return (['current', 'target', 'member'] as const).map(kind =>
     streamsRecords.record(kind, { groupId, memberId }, null),

@@ -16,7 +16,7 @@ import { type Status, status } from './status.js'
 
 const STANDBY_REPLICAS = 'num.standby.replicas'
 
-/** The options that are stored with the group epoch, sorted. A change causes a new assignment. */
+/** Lists the group options that affect the assignment, sorted by key. They are stored, to detect a change. */
 export function assignmentConfigsOf(options: GroupValues): KeyValue[] {
   const configs = [{ key: STANDBY_REPLICAS, value: String(options['streams.num.standby.replicas']) }]
   const tags = options['streams.rack.aware.assignment.tags']

@@ -1,4 +1,4 @@
-/** A task is a partition number of a subtopology. A member runs it in one of three roles. */
+/** Sets of Streams tasks. A task is one partition of a subtopology, and runs as active, standby or warm-up. */
 
 import { ascending, entryOf } from '../../../base/lists.js'
 import type { Assignment, TaskSet } from '../assignors/assignor.js'
@@ -73,7 +73,7 @@ export function readTasks({ activeTasks, standbyTasks, warmupTasks }: TaskLists)
   return { active: assignmentOf(activeTasks), standby: assignmentOf(standbyTasks), warmup: assignmentOf(warmupTasks) }
 }
 
-/** Converts tasks to the lists in messages and records, sorted by id and partition. `order` may reorder the ids. */
+/** Converts tasks to the wire format, sorted by subtopology id and partition. `order` can change the id order. */
 export function listTasks(tasks: TaskSet, order = (ids: string[]) => ids): TaskLists {
   const listOf = (assignment: Assignment) =>
     order([...assignment.keys()].sort()).map(id => ({ subtopologyId: id, partitions: ascending(assignment.get(id)!) }))

@@ -29,7 +29,7 @@ export interface Subtopology extends SubtopologyTopics {
   readonly copartitionGroups: readonly CopartitionGroup[]
 }
 
-/** A topology as the heartbeat and the record contain it. */
+/** A topology in the format of heartbeat requests and log records. */
 export interface TopologyValue {
   readonly epoch: number
   readonly subtopologies: readonly Subtopology[]
@@ -62,7 +62,7 @@ export function topicNamesOf(subtopologies: readonly SubtopologyTopics[]): strin
 }
 
 export function indexTopology(value: TopologyValue): Topology {
-  // Partition counts can depend on the order of the subtopologies, and must be the ones that Kafka would choose.
+  // Order the subtopologies as Kafka does, because the partition counts of internal topics can depend on that order.
   const subtopologies = hashMapOrder(value.subtopologies, each => javaHash(each.subtopologyId))
   const readers = new Map(subtopologies.flatMap(each => inputsOf(each).map(name => [name, each.subtopologyId])))
   const required = subtopologies.flatMap(each => inputsOf(each).concat(each.stateChangelogTopics.map(nameOf)))

@@ -109,8 +109,8 @@ export class ProviderEndpoint {
 }
 
 /**
- * Formats the code and description in a provider's error response as a suffix for a message, or returns ''. The fields
- * are `error` and `error_description` (RFC 6749), or `errorCode` and `errorSummary` (Okta).
+ * Extracts the error code and description from an OAuth provider's response, as text to append to an error message.
+ * Reads `error` and `error_description` (RFC 6749), or Okta's `errorCode` and `errorSummary`. Returns '' if absent.
  */
 export function providerError(text: string, secrets: readonly string[]): string {
   const response = parseObject(text)

@@ -111,8 +111,8 @@ function parseCertificate({ x5c = [] }: JoseObject): X509Certificate | undefined
 }
 
 /**
- * Selects the key for a token by key type, id, use and thumbprint. If several keys match, the algorithm and then the
- * curve narrow the choice. Returns the first remaining key, or null.
+ * Selects the key for verifying a token, or null. A key must match in `kty`, `kid`, `use` and thumbprint. If several
+ * do, they are filtered by `alg` and then by curve, and the first remaining key wins.
  */
 export function selectKey(keys: readonly ProviderKey[], header: JoseObject, algorithm: Algorithm): ProviderKey | null {
   const { keyType, curves } = algorithm

@@ -73,8 +73,8 @@ export class TokenCache implements TokenSupply {
   }
 
   /**
-   * Computes how long a token is used before it is refreshed. As in Kafka, the minimum period and the buffer before
-   * expiry apply only if both fit into the token's lifetime.
+   * Computes how long to use a token before refreshing it: a configured fraction of its lifetime. The result is at
+   * least `periodMsMin`, and ends `bufferMs` before expiry. As in Kafka, both bounds are ignored if they conflict.
    */
   #keepMs(lifeMs: Millis): Millis {
     const { factor, jitter, periodMsMin, bufferMs } = this.#window

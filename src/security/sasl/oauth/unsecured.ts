@@ -36,7 +36,7 @@ export function unsecuredValidator(settings: SaslSettings, clock: Clock): TokenV
   }
 }
 
-/** Makes a new token for each login from the JAAS options `unsecuredLogin...`; null if they name no user. */
+/** Creates a supply of unsigned tokens from the `unsecuredLogin*` JAAS options. Null if those name no user. */
 export function unsecuredTokens(settings: SaslSettings, clock: Clock): TokenSupply | null {
   const claims = new Map<string, unknown>()
   for (const [key, text] of settings.jaas) {
@@ -45,7 +45,7 @@ export function unsecuredTokens(settings: SaslSettings, clock: Clock): TokenSupp
     if (name === 'iat' || name === 'exp') throw settings.jaasError(`use unsecuredLoginLifetimeSeconds, not ${key}`)
     if (type === 'String') claims.set(name, text)
     else if (type === 'Number') claims.set(name, numberOf(settings, key, 0))
-    // The first character of a list is its separator.
+    // A list value starts with its separator: '|a|b' means ['a', 'b'].
     else claims.set(name, text.length < 2 ? [] : text.slice(1).split(text[0]!))
   }
   if (!isUserName(claims.get(settings.jaas.get('unsecuredLoginPrincipalClaimName')?.trim() || 'sub'))) return null

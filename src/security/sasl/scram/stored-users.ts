@@ -12,14 +12,14 @@ export interface MetadataOnDisk {
 
 /**
  * Reads the SCRAM users from this node's disk. Controllers need them to authenticate each other for the first election,
- * before any metadata is published. The bootstrap users apply only while the log is empty, so that a deleted user does
- * not come back.
+ * before any metadata is published. Users that were added when the storage was formatted apply only while the log is
+ * empty. Otherwise a deleted user would come back.
  */
 export function readStoredUsers(stored: MetadataOnDisk): ScramImage {
   return usersIn(stored.storedRecords()) ?? usersIn(stored.bootstrapRecords()) ?? new ScramState()
 }
 
-/** Replays SCRAM records. Skips unfinished and aborted transactions, and returns null if the log has nothing else. */
+/** Replays the SCRAM records, skipping uncommitted metadata transactions. Null if the log is otherwise empty. */
 function usersIn(records: Iterable<MetadataRecord>): ScramState | null {
   let users: ScramState | null = null
   let beforeTransaction: ScramState | null = null

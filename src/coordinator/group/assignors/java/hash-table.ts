@@ -17,7 +17,7 @@ export const UUIDS: KeyType<string> = { hash: uuidHash, compare: compareUuids }
 
 const DEFAULT_CAPACITY = 16
 const LOAD_FACTOR = 0.75
-/** A bucket with more entries than this becomes a tree. A table below `TREE_CAPACITY_MIN` is enlarged instead. */
+/** A slot with more entries than this becomes a tree. A table below `TREE_CAPACITY_MIN` is enlarged instead. */
 const LIST_LENGTH_MAX = 8
 const TREE_CAPACITY_MIN = 64
 /** When the table grows, a tree with fewer entries than this becomes a list again. */
@@ -74,14 +74,14 @@ export class HashTable<K> {
     return keys
   }
 
-  /** Adds a key like Java's `put`: appends it to its bucket, then grows the table if needed. True if the key is new. */
+  /** Adds a key like Java's `put`: appends it to its slot, then grows the table if needed. True if the key is new. */
   add(key: K): boolean {
     const added = this.#insert(key, false)
     if (added && this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
     return added
   }
 
-  /** Adds a key like Java's `computeIfAbsent`: a full table grows first, then a new key goes first in its slot. */
+  /** Adds a key like Java's `computeIfAbsent`: grows the table if needed, then prepends the key to its slot. */
   addFirst(key: K): void {
     if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
     this.#insert(key, true)

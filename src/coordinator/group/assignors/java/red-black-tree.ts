@@ -1,4 +1,4 @@
-/** A standard red-black tree. Java's HashMap uses one for a slot with many keys, and its shape affects their order. */
+/** A red-black tree, as Java's HashMap uses for a crowded slot. The tree's shape affects the iteration order. */
 
 type Side = 'left' | 'right'
 
@@ -96,7 +96,7 @@ export class RedBlackTree<T> {
     this.#root!.red = false
   }
 
-  /** Gives the path to a leaf one black node more than all other paths, so that the leaf can be deleted. */
+  /** Rebalances the tree before a black leaf is deleted, by adding a black node to the path to that leaf. */
   #addBlack(leaf: Node<T>): void {
     let node = leaf
     while (node.parent !== null && !node.red) {
