@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * The library: a broker or a cluster in the calling process. Its types are in files that do not use types of Node.js,
- * so that programs need no @types/node.
+ * The library's entry point: runs a broker or a cluster in the calling process. The exported types avoid Node.js types,
+ * so that users do not need @types/node.
  */
 
 export { ConfigError, OperationError, RefusedError, StartError, TimeoutError } from './base/errors.js'

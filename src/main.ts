@@ -16,8 +16,8 @@ const POOL_COMMANDS = ['start', 'docker-start', 'backup', 'restore']
 
 /** Runs the command. There is no top-level `await`, because the bundle is CommonJS, which starts faster. */
 async function main(): Promise<void> {
-  // UV_THREADPOOL_SIZE works only before the pool starts, and the ES module loader starts it early. So set it only in
-  // the CommonJS bundle, and for `cluster`, whose child processes inherit it.
+  // UV_THREADPOOL_SIZE has no effect once the pool has started, and the ES module loader starts it before we get here.
+  // So set it only in the CommonJS bundle, or for `cluster`, whose child processes inherit it.
   const command = process.argv[2] ?? ''
   if (command === 'cluster' || (POOL_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
     process.env.UV_THREADPOOL_SIZE ??= POOL_THREADS

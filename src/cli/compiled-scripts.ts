@@ -7,17 +7,17 @@ import vm from 'node:vm'
  * Most of the time between the start of a process and its first response is spent on compiling. So the build runs the
  * bundled scripts once and keeps the bytecode that V8 made of them:
  *
- *   dist/bundle/broker.cjs          a script: an ordinary CommonJS module that V8 can also compile from
- *               broker.<id>.cache   bytecode of what runs until a node is ready; <id> is the hash of the script
+ *   dist/bundle/broker.cjs          a script, which is an ordinary CommonJS module
+ *               broker.<id>.cache   the bytecode of its functions that run at startup; <id> is the script's hash
  *
- * V8 refuses the bytecode of another version of itself, or of other flags. It compiles the script then.
+ * If the bytecode was made by another V8 version or with other flags, V8 ignores it and compiles the script instead.
  */
 
 export interface CompiledScript {
   readonly script: vm.Script
   /** The path of the script's bytecode file, which may not exist. */
   readonly cachePath: string
-  /** Whether V8 took the bytecode: false if there is none, or another V8 made it. */
+  /** Whether the cached bytecode was used. False if there is none, or if it comes from a different V8. */
   readonly isFromCache: boolean
 }
 

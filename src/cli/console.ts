@@ -56,7 +56,8 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
     connect: async () => access,
   }
   await expectCluster(identity)
-  // With credentials from a file or AWS, require a token even on loopback, which other local users can reach.
+  // If the console uses the user's credentials, require a token even on loopback. Otherwise any other user of this
+  // machine could act with those credentials.
   const needsToken = !isLoopback(address.host) || commandConfig !== undefined || flags.mskIam !== undefined
   const chosen = process.env.OTTLA_CONSOLE_TOKEN?.trim() || null
   const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
@@ -70,7 +71,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   await server.close()
 }
 
-/** Connects once, so that a wrong address or login ends the command instead of failing in every view. */
+/** Tests the connection, so that a wrong address or login fails at startup instead of on every console page. */
 async function expectCluster(identity: ConsoleIdentity): Promise<void> {
   const user = new User(identity)
   const { client } = await user.context()

@@ -75,7 +75,7 @@ export function position(text: string): LogPosition {
   )
 }
 
-/** The error for an invalid duration or time. It tells how to write months and years. */
+/** Creates the error for an invalid duration or time. For months or years, it adds advice to use days. */
 export function refusal(text: string, allowed: string): InvalidArgumentError {
   const advice = calendarAdvice(text)
   return new InvalidArgumentError(advice === null ? allowed : `${allowed} Note that ${advice}.`)

@@ -28,7 +28,7 @@ async function make(scripts: CompiledScripts): Promise<void> {
     } catch (error) {
       failure = messageOf(error)
     }
-    // This only calls the signal listeners. On Windows, a real signal would end the process at once, with status 1.
+    // Stop the node with a simulated signal. On Windows, a real one would kill the process with status 1.
     process.emit('SIGTERM', 'SIGTERM')
   }
   try {

@@ -253,7 +253,6 @@ function addConsole(program: Command): void {
     })
 }
 
-/** Adds the commands doctor, format, certificates and random-uuid. */
 function addTools(program: Command): void {
   program
     .command('doctor')

@@ -1,4 +1,4 @@
-/** Signals within this time count once, ms. */
+/** A signal that follows another within this time is ignored as a duplicate. */
 const SAME_SIGNAL_MS = 500
 
 /**
@@ -8,9 +8,9 @@ const SAME_SIGNAL_MS = 500
 export const STOP_MESSAGE = 'shutdown'
 
 /**
- * Calls `take` with the name of each signal that asks the process to stop. Ctrl-Break on Windows and `STOP_MESSAGE`
- * count as such signals. Ctrl-C under `npm run` arrives twice, from the terminal and from npm, and counts once. Returns
- * a function that removes the listeners.
+ * Calls `take` with the name of each signal that asks the process to stop, including Ctrl-Break on Windows and
+ * `STOP_MESSAGE`. Quick repeats are ignored, because under `npm run` one Ctrl-C arrives both from the terminal and from
+ * npm. Returns a function that removes the listeners.
  */
 export function onSignals(signals: readonly NodeJS.Signals[], take: (signal: string) => void): () => void {
   let lastMs = -Infinity
@@ -27,7 +27,7 @@ export function onSignals(signals: readonly NodeJS.Signals[], take: (signal: str
   for (const signal of all) process.on(signal, onSignal)
   if (process.channel !== undefined) {
     process.on('message', onMessage)
-    // The listener must not keep the process alive.
+    // Listening for messages makes the IPC channel keep the process alive, so undo that.
     process.channel?.unref()
   }
   return () => {

@@ -58,7 +58,7 @@ export interface AlterTarget {
   readonly broker: BrokerConfig
   /** Whether the options belong to another broker. If so, they cannot be checked against its static configuration. */
   readonly isOfOtherBroker?: boolean
-  /** Whether eligible leader replicas are enabled. Then min.insync.replicas can be set only for the cluster. */
+  /** Whether eligible leader replicas are enabled. If so, min.insync.replicas cannot be set per broker. */
   readonly eligibleLeaderReplicas: boolean
 }
 
@@ -96,7 +96,7 @@ function refused(error: AlterError): Altered {
   return { ok: false, error }
 }
 
-/** IncrementalAlterConfigs of one resource. The caller checks afterwards whether a topic exists. */
+/** Applies IncrementalAlterConfigs to one resource. The caller checks afterwards whether a topic exists. */
 export function alterIncrementally(target: AlterTarget, operations: readonly ConfigOperation[]): Altered {
   // Report errors in Kafka's order: a wrong broker id, then invalid operations, then any other bad resource name.
   const malformed = entriesProblem(operations) ?? brokerProblem(target)
@@ -238,7 +238,7 @@ function splitParts(text: string): string[] {
 }
 
 function appended(scope: OptionScope, before: readonly string[], parts: readonly string[]): readonly string[] {
-  // For a broker option, keep duplicates in the request so that validation refuses them. Other scopes drop them.
+  // For a broker option, keep duplicates within `parts`, so that validation refuses them. Otherwise drop them.
   if (scope === 'broker') return [...before, ...parts.filter(part => !before.includes(part))]
   const result = [...before]
   for (const part of parts) if (!result.includes(part)) result.push(part)
@@ -268,7 +268,7 @@ function tooLongProblem(config: ConfigMap): string | null {
 
 const MIN_ISR = 'min.insync.replicas'
 
-/** With eligible leader replicas, all brokers must share one min.insync.replicas, which must be set. */
+/** With ELR enabled, refuses to set min.insync.replicas for one broker or to delete the cluster-wide value. */
 function minIsrProblem(target: AlterTarget, changes: readonly NamedValue[]): string | null {
   const change = changes.find(({ name }) => name === MIN_ISR)
   if (change === undefined || target.scope !== 'broker' || !target.eligibleLeaderReplicas) return null

@@ -41,7 +41,7 @@ export function isExact({ amount }: Term): boolean {
   return /^\d{1,20}(\.\d{1,9})?$/.test(amount)
 }
 
-/** The value of a term without rounding, in billionths of the smallest unit. */
+/** Converts an amount with a unit, such as 1.5h, to an exact integer: billionths of the smallest unit. */
 export function billionthsOf({ amount, unitSize }: Term): bigint {
   const [whole, fraction = ''] = amount.split('.')
   return BigInt(whole + fraction.padEnd(9, '0')) * BigInt(unitSize)

@@ -11,10 +11,10 @@ import { retentionChangeProblem } from './tiering/remote-retention.js'
 import { isKnownClass, parseValue, splitList } from './values.js'
 
 /**
- * Kafka's error message for invalid dynamic broker options, or null. The error code is INVALID_REQUEST.
+ * Validates dynamic broker options. Returns Kafka's INVALID_REQUEST message, or null if they are valid.
  *
- * `proposed` has all new dynamic options of this broker (`perBroker`) or of the cluster. `broker` is null for the
- * options of another broker, whose resulting configuration cannot be checked here.
+ * `proposed` is the complete new set of dynamic options, for one broker (`perBroker`) or for the cluster. Pass null as
+ * `broker` if the options are for another broker; they are then not checked against the rest of its configuration.
  */
 export function checkBrokerChange(proposed: ConfigMap, perBroker: boolean, broker: BrokerConfig | null): string | null {
   return (
@@ -37,7 +37,7 @@ export function checkBrokerChange(proposed: ConfigMap, perBroker: boolean, broke
   )
 }
 
-/** The error for a dynamic option whose value has a variable of a provider in `staticConfig`, or null. */
+/** Returns an error if a dynamic option uses a config provider, as in ${file:...}. Only static options may. */
 export function variableProblem(options: ConfigMap, staticConfig: ConfigMap): string | null {
   const option = optionWithVariable(options, staticConfig)
   return option === undefined
@@ -75,7 +75,8 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
     ? overlay(broker.staticConfig, broker.clusterConfig, proposed)
     : overlay(broker.staticConfig, proposed, broker.brokerConfig)
   const values = parseBrokerValues(effective)
-  // Report only new problems. Unusable listeners that another node has stored must not block unrelated changes.
+  // Report only problems that this change introduces. An existing one, such as a listener setting that was stored
+  // through another node and is invalid here, must not block unrelated changes.
   const known = readNode(broker.values, broker.effective).problems.map(clientMessage)
   const problems = [...checkBrokerValues(values), ...readNode(values, effective).problems].map(clientMessage)
   const problem = problems.find(message => !known.includes(message))
@@ -89,7 +90,7 @@ function outcomeProblem(proposed: ConfigMap, perBroker: boolean, broker: BrokerC
   return step === null ? null : componentRefusal(step)
 }
 
-/** Wraps the error message of a component in the same text as Kafka does. */
+/** Adds the wording that Kafka puts around the error when a broker component rejects a dynamic change. */
 export function componentRefusal(message: string): string {
   const refusal = `org.apache.kafka.common.config.ConfigException: ${message}`
   return `Invalid value ${refusal} for configuration Invalid dynamic configuration`

@@ -102,7 +102,7 @@ function boundsProblem(values: BrokerValues, [option, min, max]: Bounds): Proble
   return null
 }
 
-/** Kafka's assignors, by name and by class. */
+/** The valid assignors. A capitalized entry stands for a class name: 'Range' for Kafka's RangeAssignor. */
 const ASSIGNORS = {
   'group.consumer.assignors': ['uniform', 'range', 'Uniform', 'Range'],
   'group.share.assignors': ['simple', 'Simple'],
@@ -221,7 +221,6 @@ function directoryProblems(values: BrokerValues): readonly Problem[] {
   return [require(values, option, message)]
 }
 
-/** The directories of the logs. */
 export function logDirsOf(values: BrokerValues): readonly string[] {
   return values['log.dirs'] ?? values['log.dir']
 }

@@ -22,7 +22,7 @@ export interface NodeConfig {
   readonly brokerListeners: readonly Endpoint[]
   /** The entries of `listeners` at which controllers and brokers reach this controller. */
   readonly controllerListeners: readonly Endpoint[]
-  /** The addresses in Metadata responses. Port 0 means the port that the listener with the same name received. */
+  /** The addresses in Metadata responses. Port 0 stands for the port to which that listener is actually bound. */
   readonly advertisedListeners: readonly Endpoint[]
   /** The addresses at which other nodes can reach this controller, as published in its registration. */
   readonly advertisedControllerListeners: readonly Endpoint[]
@@ -64,7 +64,7 @@ function defaultValues(): ValueTable {
   return defaults
 }
 
-/** Parses the values and adds the defaults. An invalid value becomes the default, so check the values before. */
+/** Parses the values and fills in defaults. An invalid value silently becomes the default, so validate first. */
 export function parseBrokerValues(effective: ConfigMap): BrokerValues {
   const values = Object.assign(newTable(), defaultValues())
   for (const [name, text] of effective) {
@@ -124,7 +124,7 @@ export class BrokerConfig {
     return rollMsOf(this.values)
   }
 
-  /** The largest random time by which a segment is rolled earlier, in ms. */
+  /** The maximum random jitter that is subtracted from the segment roll time, in ms. */
   get logRollJitterMs(): number {
     return rollJitterMsOf(this.values)
   }

@@ -1,4 +1,4 @@
-/** If the user typed only the beginning or the end of a name, that counts as at most this many typing mistakes. */
+/** The maximum edit distance that is charged when the input is a prefix or suffix of a known name. */
 const MISSING_PART_DISTANCE = 2
 
 /** The name that the user probably meant, or null if none is similar. */

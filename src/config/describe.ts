@@ -22,7 +22,7 @@ export const CONFIG_SOURCES = {
 /** One source of an option's value, such as the broker's `log.retention.ms` for a topic's `retention.ms`. */
 export interface DescribedSynonym {
   readonly name: string
-  /** Null for secrets. */
+  /** The value; null if it is a secret. */
   readonly value: string | null
   readonly source: number
 }
@@ -42,15 +42,15 @@ export interface DescribedConfig {
 }
 
 export interface DescribeQuestion {
-  /** Names of the options to show; null or empty: all of them. */
+  /** The names of the options to describe. Null or an empty list means all options. */
   readonly keys: readonly string[] | null
   readonly includeSynonyms: boolean
   readonly includeDocumentation: boolean
 }
 
 /**
- * Kafka's error, with INVALID_REQUEST, for a resource that cannot be described, or null. The caller checks the names of
- * topics.
+ * Validates a resource name in DescribeConfigs. Returns Kafka's INVALID_REQUEST message, or null if the name is valid.
+ * Topic names are left to the caller.
  */
 export function undescribable(resourceType: number, resourceName: string, nodeId: number): string | null {
   switch (resourceType) {
@@ -83,13 +83,13 @@ function typeIdOf(option: AnyOption | null): number {
   return option === null ? 0 : CONFIG_TYPE_IDS[option.type]
 }
 
-/** A value in Kafka's notation; an invalid value stays as it is. */
+/** Normalizes a value to the text that Kafka would show. An invalid value is returned unchanged. */
 function canonicalText(name: string, option: AnyOption | null, text: string): string {
   const parsed = option === null ? null : parseValue(name, option, text)
   return parsed?.ok ? parsed.text : text
 }
 
-/** Options that are always shown, in Kafka's order. */
+/** Returns the options that DescribeConfigs lists even if they are not set, in Kafka's order. */
 function shownNames(scope: OptionScope): readonly string[] {
   const names = Object.entries(optionsOf(scope)).filter(([, option]) => !option.internal && !option.dynamicOnly)
   return inHashOrder(names.map(([name]) => name))
@@ -106,7 +106,7 @@ function withKeys(entries: readonly DescribedConfig[], question: DescribeQuestio
   return entries.filter(described => keys.has(described.name))
 }
 
-/** Removes the fields that were not requested. */
+/** Drops the synonyms and the documentation unless the request asks for them. */
 function cut(described: DescribedConfig, question: DescribeQuestion): DescribedConfig {
   if (question.includeSynonyms && question.includeDocumentation) return described
   return {
@@ -200,7 +200,7 @@ export function describeClusterDefault(broker: BrokerConfig, question: DescribeQ
   return requested(entries, question)
 }
 
-/** The options of a topic with these overrides. */
+/** Describes a topic's options for DescribeConfigs. `overrides` holds the options that are set on the topic. */
 export function describeTopic(
   broker: BrokerConfig,
   overrides: ConfigMap,
@@ -242,7 +242,7 @@ function describeTopicDefaults(broker: BrokerConfig): readonly DescribedConfig[]
   })
 }
 
-/** The options of a group with these overrides. The defaults are broker options. */
+/** Describes a group's options for DescribeConfigs. Those not in `overrides` default to broker options. */
 export function describeGroup(
   broker: BrokerConfig,
   overrides: ConfigMap,
@@ -283,11 +283,11 @@ function groupDefaultText(broker: BrokerConfig, name: string): string | null {
   if (text === null || serverOption === null) return null
   const parsed = parseValue(serverName, serverOption, text)
   if (!parsed.ok) return null
-  // If the broker option is a list, as with assignors, the group's default is its first entry.
+  // If the broker option is a list but the group option is one value, as with assignors, use the first entry.
   return option?.type === 'STRING' && Array.isArray(parsed.value) ? (parsed.value[0] ?? null) : parsed.text
 }
 
-/** The options of a client metrics subscription with these overrides. */
+/** Describes a client metrics subscription for DescribeConfigs. `overrides` holds the options that are set. */
 export function describeClientMetrics(overrides: ConfigMap, question: DescribeQuestion): readonly DescribedConfig[] {
   const shown = shownNames('client-metrics')
   const names = [...extraNames(overrides.keys(), new Set(shown)), ...shown]

@@ -11,7 +11,7 @@ export function retentionMsOf(values: BrokerValues): number {
   return ms < 0 ? -1 : ms
 }
 
-/** The roll time in ms from log.roll.ms or .hours, the first that is set. */
+/** The segment roll time in ms: log.roll.ms if it is set, otherwise log.roll.hours. */
 export function rollMsOf(values: BrokerValues): number {
   return values['log.roll.ms'] ?? values['log.roll.hours'] * HOUR_MS
 }

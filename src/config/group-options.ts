@@ -1,6 +1,5 @@
 import { ANY_LIST, atLeast, boolean, int, list, long, oneOf, string } from './option.js'
 
-/** Every option of a group. */
 export const groupOptions = {
   'consumer.session.timeout.ms': int(
     45_000,

@@ -1,7 +1,4 @@
-/*
- * Clients see option values in the notation of Kafka's JVM and in the order of its hash tables. This file implements
- * the necessary rules.
- */
+/** Imitates how Java parses and formats values and orders hash tables, so that clients see options as in Kafka. */
 
 /**
  * String.trim of Java: removes characters up to U+0020 from both ends. JavaScript's `trim` also removes no-break
@@ -57,7 +54,7 @@ function bucketHash(text: string): number {
   return hash ^ (hash >>> 16)
 }
 
-/** Sorts names as a Java hash table with that many entries iterates over them. Names in one bucket keep their order. */
+/** Sorts names into the iteration order of a Java HashMap. Names in the same bucket keep their given order. */
 export function inHashOrder(names: readonly string[]): readonly string[] {
   let buckets = 16
   while (names.length > buckets * 0.75) buckets *= 2

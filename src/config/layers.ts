@@ -29,7 +29,7 @@ export function overlay(...layers: readonly ConfigMap[]): ConfigMap {
   return result
 }
 
-/** Options of TLS stores. They can change while the broker runs, but only for one listener at a time. */
+/** The key store and trust store options. They can be changed dynamically only with a listener prefix. */
 const SECURITY_OPTIONS = new Set([
   'ssl.key.password',
   'ssl.keystore.certificate.chain',
@@ -48,7 +48,7 @@ export function readOnlyNames(config: ConfigMap): readonly string[] {
   return [...config.keys()].filter(name => findOption('broker', name)?.mode === 'read-only')
 }
 
-/** Options that can be set dynamically only with a listener prefix. */
+/** Returns the TLS store options in `config` that lack the listener prefix that a dynamic change requires. */
 export function bareSecurityNames(config: ConfigMap): readonly string[] {
   return [...config.keys()].filter(name => SECURITY_OPTIONS.has(name))
 }

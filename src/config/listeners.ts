@@ -1,6 +1,5 @@
 import { splitList } from './values.js'
 
-/** Kafka's security protocols. */
 const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number]
 
@@ -16,9 +15,9 @@ export function usesSasl(protocol: SecurityProtocol): boolean {
 export interface Endpoint {
   /** The listener's name, in upper case as in Kafka. */
   readonly name: string
-  /** Null for all interfaces. */
+  /** The host name or address; null for all interfaces. */
   readonly host: string | null
-  /** 0: the operating system chooses a port. */
+  /** The port; 0 lets the operating system choose one. */
   readonly port: number
   readonly securityProtocol: SecurityProtocol
 }
@@ -151,7 +150,7 @@ function endpointConflict(
   return null
 }
 
-/** 4 or 6 for an IP address; null for a name or no host. */
+/** Returns 4 or 6 for an IP address, and null for a host name or a missing host. */
 function ipVersion(host: string | null): 4 | 6 | null {
   if (host === null) return null
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host) && host.split('.').every(part => Number(part) <= 255)) return 4

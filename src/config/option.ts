@@ -76,7 +76,7 @@ export function longText(value: number): string {
 
 interface Details {
   readonly importance: Importance
-  /** True by default. A test checks that the code reads every effective option. */
+  /** Whether Ottla acts on the option; true by default. A test checks that the code reads each such option. */
   readonly effective?: boolean | 'partly'
   readonly note?: string
   readonly rule?: OptionRule

@@ -72,7 +72,6 @@ const TABLES: Readonly<Record<OptionScope, OptionTable>> = {
   'client-metrics': clientMetricsOptions,
 }
 
-/** The options of a kind of resource. */
 export function optionsOf(scope: OptionScope): OptionTable {
   return TABLES[scope]
 }

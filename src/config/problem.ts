@@ -2,7 +2,7 @@
 export interface Problem {
   /** The invalid option. */
   readonly option: string
-  /** Its value as it was set; null if it was not set. Passwords are hidden. */
+  /** The option's value as it was set; null if it was not set. Passwords are hidden. */
   readonly value: string | null
   /** What is wrong, in Kafka's wording where Kafka has the same check. */
   readonly message: string

@@ -1,7 +1,7 @@
 /**
- * The configuration of `ottla start` without a properties file: one node that is broker and controller, with the values
- * of the default file in the apache/kafka image. A properties file replaces it and must set the required options, as in
- * Kafka. The command adds the data directory.
+ * The defaults of `ottla start` without a properties file: one node that is both broker and controller, configured as
+ * in the apache/kafka image. The command adds the data directory. With a properties file, these defaults do not apply,
+ * so the file must set all required options, as in Kafka.
  */
 export const singleNodeProfile: Readonly<Record<string, string>> = {
   'process.roles': 'broker,controller',

@@ -6,7 +6,7 @@ export type PropertiesFile =
       readonly properties: ReadonlyMap<string, string>
       /** The number of the line, from 1, on which each property begins. */
       readonly lines: ReadonlyMap<string, number>
-      /** One message for each repeated name, and for each path of Windows that has lost its backslashes. */
+      /** Warnings about repeated names, and about Windows paths whose backslashes were read as escapes. */
       readonly warnings: readonly string[]
     }
   | {
@@ -57,7 +57,7 @@ function logicalLines(text: string): readonly LogicalLine[] {
   return result
 }
 
-/** The index after the name: that of the first blank, `=` or `:` without a backslash before it. */
+/** Returns the index at which a property's name ends: the first unescaped blank, `=` or `:`. */
 function endOfName(text: string): number {
   for (let at = 0; at < text.length; at++) {
     const character = text[at] as string
@@ -98,7 +98,7 @@ function unescapeText(text: string): string | null {
   return result
 }
 
-/** Finds `C:\data`, `.\data` and `\\server\share`, in which single backslashes begin escape sequences. */
+/** Matches a Windows path whose backslashes would be read as escapes: `C:\data`, `.\data`, `\\server\share`. */
 const UNESCAPED_WINDOWS_PATH = /(?:^|,)\s*(?:[A-Za-z]:|\.\.?|\\\\[\w.-]+)\\\w/
 const PATH_ADVICE = 'write a path with / or with \\\\'
 

@@ -24,7 +24,7 @@ const PACKAGE = 'org.apache.kafka.common.config.provider.'
 /** Matches ${provider:path:key}, where the path is optional. A path may have a colon only after a Windows drive. */
 const VARIABLE = /\$\{([^{}:]*):(?:((?:[A-Za-z]:[\\/])?[^{}:]*):)?([^{}]*)\}/g
 
-/** Kafka's own providers by class. They return undefined if there is no value. */
+/** Implements Kafka's built-in config providers, by class name. Each returns undefined for a missing value. */
 const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string | undefined> = new Map([
   [`${PACKAGE}FileConfigProvider`, fromProperties],
   [`${PACKAGE}DirectoryConfigProvider`, lookup => readAllowed(join(lookup.path, lookup.key), lookup)],

@@ -30,7 +30,7 @@ function unknownName(scope: OptionScope, config: ConfigMap): string | null {
   return inHashOrder([...config.keys()]).find(name => findOption(scope, name) === null) ?? null
 }
 
-/** Kafka's error message for the resulting options of a topic, or null. The error code is INVALID_CONFIG. */
+/** Validates a topic's options after a change. Returns Kafka's INVALID_CONFIG message, or null if valid. */
 export function validateTopicConfigs(config: ConfigMap, broker: BrokerConfig): string | null {
   const unknown = unknownName('topic', config)
   if (unknown !== null) return `Unknown topic config name: ${unknown}`
@@ -64,7 +64,7 @@ export function untieringProblem(current: ConfigMap, next: ConfigMap): string | 
   )
 }
 
-/** A group option and the broker options that bound it; null if there is no such bound. */
+/** A group option, followed by the broker options that hold its minimum and maximum. Null means no limit. */
 type GroupBounds = readonly [name: string, min: BrokerOptionName | null, max: BrokerOptionName | null]
 
 export const GROUP_BOUNDS: readonly GroupBounds[] = [
@@ -91,7 +91,7 @@ export const GROUP_BOUNDS: readonly GroupBounds[] = [
   ['streams.task.offset.interval.ms', 'group.streams.min.task.offset.interval.ms', null],
 ]
 
-/** Kafka's error message for the resulting options of a group, or null. The error code is INVALID_CONFIG. */
+/** Validates a group's options after a change. Returns Kafka's INVALID_CONFIG message, or null if valid. */
 export function validateGroupConfigs(config: ConfigMap, broker: BrokerConfig): string | null {
   const unknown = unknownName('group', config)
   if (unknown !== null) return `Unknown group config name: ${unknown}`
@@ -154,7 +154,7 @@ const MATCH_NAMES = [
   'client_source_port',
 ]
 
-/** The error for the resulting options of a client metrics subscription, or null. */
+/** Validates a client metrics subscription's options after a change. Returns the error, or null. */
 export function validateClientMetricsConfigs(
   config: ConfigMap,
 ): { readonly name: 'INVALID_CONFIG' | 'INVALID_REQUEST'; readonly message: string } | null {

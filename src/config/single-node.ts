@@ -6,7 +6,7 @@ type Options = Readonly<Record<string, string>>
 /** An entry of `listeners`. */
 interface Endpoint {
   readonly name: string
-  /** Empty if the listener binds to every interface. */
+  /** The host name or address; empty for all interfaces. */
   readonly host: string
   readonly port: string
 }
@@ -24,9 +24,8 @@ export interface NodeOptions {
 }
 
 /**
- * Adapts the defaults of a node that runs by itself to the options that the user set: with `node.id=0` the node is
- * voter 0 of its quorum, and with another listener it advertises that one. `profile` has the defaults that apply when
- * the user sets nothing.
+ * Adapts the single-node defaults in `profile` to the options that the user has set. For example, `node.id=0` makes
+ * node 0 the default voter, and custom `listeners` change the default `advertised.listeners`.
  */
 export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptions {
   const effective = (name: string): string => given.get(name) ?? profile[name] ?? ''
@@ -64,7 +63,7 @@ export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptio
   return { properties, profile: Object.fromEntries(defaults) }
 }
 
-/** Returns the profile's listeners that these roles need. The controller gets its port from the list of voters. */
+/** Returns the default listeners for these roles. A controller uses its port from `controller.quorum.voters`. */
 function defaultListeners(given: ConfigMap, profile: Options, roles: readonly string[], nodeId: string): string {
   const [controllerName = ''] = commaSeparated(given.get('controller.listener.names'))
   const voters = commaSeparated(given.get('controller.quorum.voters'))

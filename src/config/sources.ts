@@ -1,7 +1,6 @@
 import type { ConfigMap } from './layers.js'
 import type { PropertiesFile } from './properties.js'
 
-/** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>
 
 /** Options from one source: a file, the command line or the environment. */

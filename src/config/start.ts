@@ -9,7 +9,7 @@ import { tieringProblems } from './tiering/tiering-settings.js'
 import { parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
 
-/** The configuration of a node that starts, or all errors in it. */
+/** The result of reading a node's startup options: either its configuration or all the errors. */
 export type StartConfig =
   | {
       readonly ok: true
@@ -37,7 +37,8 @@ export interface StartInput {
 
 /** Validates all options of a node that starts, and reports all errors at once. */
 export function brokerConfigFrom(input: StartInput): StartConfig {
-  // Merge before resolving variables, because the profile's defaults may be derived from values with variables.
+  // Merge the defaults in before resolving config provider variables such as ${env:HOST}. A default that was derived
+  // from one of the user's options may contain that option's variable.
   const profile = new Map(Object.entries(input.profile ?? {}))
   const merged = new Map([...withNodeIdSynonyms(profile), ...withNodeIdSynonyms(input.properties)])
   const { config: staticConfig, problems: unresolved } =
@@ -61,7 +62,7 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   return { ok: true, config, warnings: startWarnings(config, given, input.origins ?? new Map()) }
 }
 
-/** Options without which the node's identity and addresses are unknown. */
+/** The options that determine the node's identity and addresses. */
 const NODE_OPTIONS = [
   'process.roles',
   'node.id',
@@ -103,8 +104,8 @@ function valueProblems(staticConfig: ConfigMap): readonly Problem[] {
   for (const [name, text] of staticConfig) {
     if (name === 'broker.id' && sameId) continue
     const option = brokerOptionOf(name)
-    // Many SASL options name a class that is never used, so they are not checked here. A mechanism that would use such
-    // a class refuses it when the mechanism is opened.
+    // Do not validate SASL class names here, because configurations often name classes for mechanisms that they never
+    // use. An unsupported class is refused later, when its mechanism is set up.
     if (option?.type === 'CLASS' && /(^|\.)sasl\./.test(name) && text.trim() !== '') continue
     const parsed = option === null ? null : parseValue(listenerBaseName(name) ?? name, option, text)
     if (parsed === null || parsed.ok) continue

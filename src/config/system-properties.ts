@@ -1,7 +1,7 @@
 import type { Environment } from './sources.js'
 /**
- * Java's system properties, which are set with `-Dname=value` in environment variables. Kafka takes the path of its
- * JAAS file, values in that file and some limits of OAuth from them.
+ * Java system properties, set with `-Dname=value` in environment variables. They supply the path of the JAAS file, the
+ * values of placeholders in that file, and some OAuth restrictions.
  */
 export interface SystemProperties {
   get(name: string): string | undefined
@@ -40,8 +40,8 @@ function wordsOfJava(text: string): string[] {
 }
 
 /**
- * Splits a variable into words like Kafka's shell scripts, which keep quotes, such as one inside a password. Unlike
- * those scripts, it removes quotes around a whole word or value, so that a path may have spaces.
+ * Splits a variable at white space. As in Kafka's shell scripts, a quote inside a word is kept, since it may be part of
+ * a password. Unlike there, a whole word or value may be quoted, so that a path can contain spaces.
  */
 function wordsOfScript(text: string): string[] {
   const words = text.matchAll(/(-D[^ \t-\r=]+==?)?(?:"([^"]*)"|'([^']*)')(?![^ \t-\r])|[^ \t-\r]+/g)

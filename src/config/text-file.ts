@@ -9,7 +9,7 @@ export function decodeText(bytes: Uint8Array): string {
     const [first, second] = bytes
     if (first === 0xff && second === 0xfe) return new TextDecoder('utf-16le').decode(bytes)
     if (first === 0xfe && second === 0xff) return new TextDecoder('utf-16be').decode(bytes)
-    // Buffer decodes the text, because TextDecoder treats 'latin1' as Windows-1252.
+    // Decode with Buffer, because TextDecoder treats 'latin1' as Windows-1252.
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
   }
 }

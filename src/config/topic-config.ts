@@ -103,8 +103,8 @@ function valuesOver(defaults: ReadonlyMap<TopicOptionName, TopicDefault>, overri
 }
 
 /**
- * The options of a topic with these overrides. They were validated when they were set. If one is unknown or invalid
- * anyway, the default stays in effect.
+ * Returns a topic's effective options: the broker's defaults plus `overrides`. The overrides were validated when they
+ * were set. If one is unknown or invalid anyway, it is ignored.
  */
 export function topicConfigOf(broker: BrokerConfig, overrides: ConfigMap): TopicConfig {
   return overrides.size === 0 ? baseOf(broker).config : configOf(broker, topicValuesOf(broker, overrides))

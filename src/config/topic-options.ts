@@ -20,7 +20,6 @@ function subjectNameStrategy(part: string) {
   return string(names[0]!, doc, { ...OF_CONFLUENT, rule: oneOf(names) })
 }
 
-/** Every option of a topic. */
 export const topicOptions = {
   'segment.bytes': int(1_073_741_824, 'Size at which a segment is rolled.', {
     rule: atLeast(1_048_576),

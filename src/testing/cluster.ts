@@ -240,7 +240,7 @@ export class Cluster {
     await node.stop()
     await node.closeServers()
     await this.#network.release(node.controllerPort)
-    // A reset may have removed the node and its data.
+    // A concurrent reset may already have removed the node and its data.
     if (!this.nodes.includes(node)) return
     this.nodes.splice(this.nodes.indexOf(node), 1)
     rmSync(this.#directoryOf(node), { recursive: true, force: true })
@@ -269,7 +269,7 @@ export class Cluster {
     writeClusterFile(this.#ports.disk, this.#directory, file)
   }
 
-  /** Throws if the cluster is closed: nothing would stop a node that starts now. */
+  /** Throws if the cluster is closed. A node that started after `close` would never be stopped. */
   #expectOpen(): void {
     if (this.#closing !== null) throw new OperationError('the cluster is closed')
   }

@@ -54,7 +54,7 @@ export class EmbeddedSecurity implements EmbeddedTls {
     return `${this.#users === null ? '' : 'SASL_'}${this.#hasTls ? 'SSL' : 'PLAINTEXT'}`
   }
 
-  /** Creates the certificates and the password of the nodes. Call it before the other methods. */
+  /** Generates the certificates and the password with which nodes log in to each other. Call it first. */
   async prepare(): Promise<void> {
     if (!this.#isUsed) return
     const password = randomUUID()

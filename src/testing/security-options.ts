@@ -29,6 +29,6 @@ export interface ClientCertificate {
 export interface EmbeddedTls {
   /** The certificate that clients must trust, as PEM text; '' without `tls`. */
   readonly ca: string
-  /** Issues a client certificate for mutual TLS as this user. With `users`, SASL decides instead. Needs `tls`. */
+  /** Issues a client certificate for this user; needs `tls`. With `users`, the SASL login sets the user instead. */
   clientCertificate(user: string): ClientCertificate
 }

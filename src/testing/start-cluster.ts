@@ -12,7 +12,6 @@ import type { BrokerOptions, Roles } from './option-texts.js'
 import { type EmbeddedTls, SECURITY_ARGUMENTS, type SecurityOptions } from './security-options.js'
 import { warnOfUnknownArguments } from './warnings.js'
 
-/** The options of `startCluster`. All are optional. */
 export interface StartClusterOptions extends SecurityOptions, ControlOptions {
   /**
    * The number of nodes, each a broker and a controller, with the ids 1, 2, 3 … By default 3, or the number of nodes in

@@ -13,7 +13,6 @@ export function isInTestRunner(): boolean {
   return hasNodeTest() || hasTestGlobals() || RUNNER_PROGRAM.test(process.argv[1] ?? '')
 }
 
-/** Whether the process has loaded `node:test`. */
 function hasNodeTest(): boolean {
   const { moduleLoadList } = process as unknown as { readonly moduleLoadList?: readonly string[] }
   return moduleLoadList?.includes('NativeModule test') ?? false

@@ -48,7 +48,7 @@ const ROLES: Readonly<Record<'producer' | 'consumer', Readonly<Record<number, re
 }
 
 export async function list(session: AdminSession, options: AclOptions): Promise<void> {
-  // MATCH also finds the ACLs with wildcards and prefixes, because they too decide who may use a resource.
+  // Use MATCH to include wildcard and prefix ACLs, because they also control access to the resource.
   const patterns = patternsOf(options).map(one => (options.prefixed ? one : { ...one, patternType: MATCH }))
   const { rows, lines } = shown(await matching(session.client, options, patterns))
   await session.show(rows, lines)

@@ -127,7 +127,7 @@ async function valuesFor(placeholder: string | undefined, { values, env }: Place
     const names = await lookUp(await resolveTarget(flags, env, LOOKUP_MS), end.signal)
     return names.filter(name => PLAIN_WORD.test(name))
   } catch {
-    // Offer no completions. The user sees the error when running the command.
+    // If the lookup fails, offer no completions. The user will see the error on running the command.
     return []
   } finally {
     end.abort()

@@ -89,9 +89,9 @@ async function change(
 }
 
 /**
- * Warns of option names that the brokers do not know. Brokers accept any name, because a plugin may read it. They do
- * not list their internal options, so an unlisted name is tested with an invalid value: if the broker refuses that
- * value, it knows the option.
+ * Warns about option names that the brokers do not know. Brokers accept any name, because a plugin may read it. A name
+ * missing from DescribeConfigs may still be an internal option, so we ask the broker to validate the value '?' for it.
+ * If the broker refuses that value, it knows the option.
  */
 async function warnOfUnknown(
   { client, terminal }: AdminSession,

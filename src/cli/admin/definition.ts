@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander'
 import { integer, listed, nonEmpty, once, repeated } from '../flag-values.js'
 import type { AdminSession } from './session.js'
 
-/** The work of one command. Commander's options and arguments are untyped, so each task declares its own types. */
+/** The implementation of a command. Commander's arguments are untyped, so `never` lets each task type its own. */
 export type CommandTask = (session: AdminSession, options: never, ...args: never[]) => Promise<void>
 export type RunTask = (task: CommandTask) => (this: Command) => Promise<void>
 /** Adds a command that has the connection flags. `json` is the help text of its --json flag. */
@@ -22,7 +22,7 @@ export function withConfirmationFlags(command: Command): Command {
   return command.option('--dry-run', 'show the change, but do not make it').option('-y, --yes', 'do not ask')
 }
 
-/** Adds the options with which `topics create` and `topics alter` tier a topic. */
+/** Adds the tiered storage flags of `topics create` and `topics alter`. */
 export function withTieringFlags(command: Command): Command {
   const about = 'what stays on local disks, such as 1h or 10GiB for each partition; implies --tiered (repeatable)'
   return command

@@ -1,4 +1,4 @@
-/** `ottla features`: the feature levels of a cluster. A new version of its nodes does not raise them. */
+/** `ottla features`: shows and changes a cluster's feature levels. Upgrading the nodes does not raise them. */
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
@@ -35,7 +35,8 @@ export async function list(session: AdminSession): Promise<void> {
 
 export async function upgrade(session: AdminSession, _options: unknown, levels: readonly string[]): Promise<void> {
   const features = await readFeatures(session.client)
-  // kraft.version is left out, because it changes how voters rejoin. `cluster add-voter` raises it when it is needed.
+  // Without arguments, upgrade every feature except kraft.version. Raising that makes the quorum dynamic, which changes
+  // how voters rejoin. `cluster add-voter` raises it when needed.
   const highest = features
     .filter(({ feature }) => feature !== KRAFT_VERSION)
     .map(({ feature, level, max }) => ({ feature, previous: level, level: max }))
@@ -108,7 +109,7 @@ async function change(
   await session.show(rows, [...lines, `Changed ${what}.`])
 }
 
-/** Adds advice if a node blocks an upgrade. A node that is gone stays registered with its old feature levels. */
+/** If a node blocks the upgrade, adds advice to the error. Even a dead node does so while it is registered. */
 function withRemovalHint(error: unknown): never {
   const { message } = error as Error
   const node = /\b(?:Broker|Controller) (\d+) (?:only supports|does not support)/.exec(message)?.[1]

@@ -1,7 +1,7 @@
 /** Hints that show Ottla's equivalent when a user types a flag of Kafka's tools or of kcat. */
 import type { Command } from 'commander'
 
-/** Maps a space-separated list of foreign flags to their hint. A test checks the Ottla flags in backticks. */
+/** Maps flags of other tools, separated by spaces, to a hint. A test checks that the suggested flags exist. */
 type Hints = Readonly<Record<string, string>>
 
 const ANYWHERE: Hints = {

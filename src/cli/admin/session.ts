@@ -76,7 +76,7 @@ export class AdminSession {
   async confirmAt(address: string, action: string, data: unknown, lines: readonly string[]): Promise<boolean> {
     const { terminal } = this
     const { profile } = this.target
-    // Always name the profile, even with --yes, because the command line may not show which cluster is changed.
+    // Print the profile even with --yes, because the command line alone may not show which cluster will be changed.
     if (profile !== null) terminal.note(`Profile ${profile}: ${address}`)
     if (this.#options.dryRun) {
       await this.show(data, [...lines, `Dry run: would ${action}.`])

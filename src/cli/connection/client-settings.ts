@@ -8,7 +8,7 @@ import type { Address } from '../../runtime/host-addresses.js'
 export interface ConnectionOptions {
   readonly bootstrapServer?: string | undefined
   readonly commandConfig?: string | undefined
-  /** A region of AWS, or auto. */
+  /** The value of --msk-iam: an AWS region, or 'auto'. */
   readonly mskIam?: string | undefined
   /** The timeout of a request, in ms. */
   readonly timeout: number

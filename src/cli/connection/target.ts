@@ -55,7 +55,8 @@ export async function resolveTarget(flags: TargetFlags, env: Environment, timeou
     mskIam: flags.mskIam,
     timeout: timeoutMs,
   })
-  // Ignore OTTLA_REGISTRY if -b names another cluster than the variables: its schema ids would mean other schemas.
+  // Ignore OTTLA_REGISTRY if --bootstrap-server differs from OTTLA_BOOTSTRAP_SERVER. That registry belongs to another
+  // cluster, so it would map this cluster's schema ids to the wrong schemas.
   const isOtherCluster = bootstrapServer !== (env.OTTLA_BOOTSTRAP_SERVER ?? bootstrapServer)
   const urls = flags.registry ?? ((!isOtherCluster && env.OTTLA_REGISTRY) || undefined)
   const source = flags.registry === undefined ? 'OTTLA_REGISTRY' : '--registry'

@@ -4,8 +4,8 @@ import { complain } from '../output.js'
 import { loadImageConfig } from './image-config.js'
 
 /**
- * Kafka's own messages at the end of a start. Testcontainers and other tools wait for one of them in the log of the
- * container.
+ * The messages that Kafka logs when it has started. Ottla logs them too, because Testcontainers and other tools wait
+ * for one of them in the container's log.
  */
 const READY_NOTE = 'Transitioning from RECOVERY to RUNNING; Kafka Server started'
 
@@ -18,7 +18,7 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   const read = loadImageConfig(process.env, assignments)
   if (!read.ok) return complain(read.lines)
   const { options, loaded } = read.config
-  // These variables may come from arguments, but the node reads its system properties from the environment.
+  // The node reads Java system properties from process.env, so copy in variables that were given as arguments.
   Object.assign(process.env, options.javaVariables)
   const logging = await createLogger(options.logLevel)
   for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)

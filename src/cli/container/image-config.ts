@@ -27,8 +27,9 @@ export function loadImageConfig(
 }
 
 /**
- * Returns the options of the node that already runs in this container. KAFKA_ADVERTISED_LISTENERS may be visible only
- * to the node's process, as with Testcontainers. A stand-in is then used, because listeners on 0.0.0.0 require it.
+ * Reads the options of the node that is already running in this container. Tools such as Testcontainers set
+ * KAFKA_ADVERTISED_LISTENERS only for the node's process. If we cannot see it, we substitute localhost addresses,
+ * because listeners on 0.0.0.0 would fail validation without it.
  */
 export function loadRunningConfig(environment: Environment): ReturnType<typeof loadImageConfig> {
   const { KAFKA_LISTENERS: listeners = '', KAFKA_ADVERTISED_LISTENERS: advertised = '' } = environment

@@ -43,7 +43,6 @@ const LOG_LEVELS: Readonly<Record<string, LogLevelName>> = {
   OFF: 'silent',
 }
 
-/** Reads files of the container. */
 export interface ImageFiles {
   /** Returns the text of a file; null if it does not exist. */
   read(path: string): string | null
@@ -177,7 +176,7 @@ function choiceOf<const T extends string>(variables: Variables, name: string, ch
   return choice
 }
 
-/** A node that is only a controller must not advertise listeners. */
+/** Refuses KAFKA_ADVERTISED_LISTENERS on a controller-only node. */
 function checkController(variables: Variables): void {
   if (variableText(variables, 'KAFKA_PROCESS_ROLES') !== 'controller') return
   if (variableText(variables, 'KAFKA_ADVERTISED_LISTENERS') !== '') {

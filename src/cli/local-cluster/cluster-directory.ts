@@ -63,8 +63,8 @@ export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): 
 }
 
 /**
- * Throws if a start with this layout would leave records behind, or could form a second quorum. Returns the content of
- * nodes.json without the nodes that `ottla cluster remove` has removed.
+ * Checks the requested layout against the data directory. Throws if it omits nodes that the cluster still needs, or
+ * could form a second quorum. Returns the content of nodes.json, minus the nodes removed by `ottla cluster remove`.
  */
 export function checkedStart(disk: Disk, directory: string, kept: NodesFile, layout: NodesLayout): NodesFile {
   const { nodes, shape } = layout

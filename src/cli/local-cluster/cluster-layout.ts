@@ -1,4 +1,4 @@
-/** The ids, ports and options of the nodes of `ottla cluster --nodes`. All functions throw messages for the user. */
+/** Computes the node ids, ports and options for `ottla cluster --nodes`. Its errors are worded for the user. */
 
 import { isIPv6 } from 'node:net'
 import { closestName } from '../../config/closest-name.js'
@@ -25,22 +25,22 @@ export interface NodesLayout {
   readonly port: number
   /** The first node's HTTP address. `prefix` is either empty or 'host:'. */
   readonly http: { readonly prefix: string; readonly port: number } | null
-  /** The shape that the cluster gets if its data directory is new. */
+  /** The voters and replication factor for a new cluster. An existing cluster keeps those in its nodes.json. */
   readonly shape: ClusterShape
 }
 
-/** The settings that the first start decides. Only the removal of nodes can lower the replication factor. */
+/** The cluster's topology, which is fixed at its first start. Only removing nodes can lower `replicas` later. */
 export interface ClusterShape {
-  /** The position in --machines, from 1; 0 for a cluster on one machine. */
+  /** This machine's position in --machines, counted from 1; 0 for a single-machine cluster. */
   readonly machine: number
   /** The machines whose first nodes are the voters; empty for a cluster on one machine. */
   readonly voterHosts: readonly string[]
+  /** The replication factor of new topics. */
+  readonly replicas: number
   /**
    * The controller count of a single-machine cluster. It normally follows from `replicas`, so it is stored only after
    * removing nodes has lowered `replicas`.
    */
-  readonly replicas: number
-  /** The number of controllers on a single machine. It is stored once the removal of nodes has lowered `replicas`. */
   readonly controllers?: number
 }
 
@@ -186,7 +186,7 @@ export interface ServiceFlags {
   readonly console?: string
 }
 
-/** The distance between the service ports of consecutive nodes. With 1, the defaults 8080 and 8081 would collide. */
+/** The registry and console ports rise by this much per node. A step of 1 would make 8080 and 8081 collide. */
 const PORT_STEP = 10
 
 /** Returns the --registry and --console arguments for the node at `index`. The node itself validates them. */

@@ -133,7 +133,7 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, { overri
   return nodes
 }
 
-/** Returns a random id for a single machine. Several machines each derive the same id from the voters' hosts. */
+/** Creates a cluster id: random on one machine, else derived from the voters' hosts so that all machines agree. */
 function newClusterId({ voterHosts }: ClusterShape): string {
   if (voterHosts.length === 0) return createNodeRandom().uuid()
   return clusterIdOfVoters(voterHosts.map((host, nodeId) => ({ nodeId, host, port: 0 })))

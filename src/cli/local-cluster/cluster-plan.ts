@@ -34,6 +34,8 @@ interface PlannedNode {
 }
 
 /**
+ * The state machine that supervises the node processes:
+ *
  * - If a node cannot start, all nodes stop, because the user must fix the cause first.
  * - If a node ends later, the others continue.
  * - The first signal stops all nodes. The second one kills them.

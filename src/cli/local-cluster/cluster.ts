@@ -26,7 +26,7 @@ interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
   readonly summary?: string
 }
 
-/** Nodes that have not stopped after this time are killed, ms. */
+/** Nodes that have not stopped within this time are killed. */
 const STOP_TIMEOUT_MS = 30_000
 /** The stop timeout with --nodes. It is longer, because many nodes may sync many partitions to one disk. */
 const NODES_STOP_TIMEOUT_MS = 600_000
@@ -83,7 +83,7 @@ async function runNodes(options: ClusterOptions): Promise<number> {
     return error instanceof Failure ? complainOfUsage(lines) : complain(lines)
   }
   const { nodes, summary, lock } = prepared
-  // Pass no overrides: the properties files contain them, so that a node that is restarted alone has them too.
+  // The overrides are already in the properties files, so that they also apply to a node that is restarted by hand.
   const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
   return supervise(nodes, supervision).finally(() => lock.release())
 }
@@ -185,7 +185,7 @@ function ownCommand(): string {
   return basename(path) === 'ottla' ? 'ottla' : `node ${relative(process.cwd(), path)}`
 }
 
-/** Starts a node in its own process group, so that it gets only the signals of this process, and Ctrl-C just once. */
+/** Starts a node in its own process group. Otherwise Ctrl-C would reach it twice: from the terminal and from us. */
 function startNode(node: NodeProcess, options: Supervision, hasColours: boolean): ChildProcess {
   const overrides = Object.entries(options.override).flatMap(([name, value]) => ['--override', `${name}=${value}`])
   const args = ['start', ...node.args, '--log-level', options.logLevel, '--log-format', 'text', ...overrides]

@@ -35,8 +35,8 @@ export function otherControllers({ nodeId, quorumVoters, quorumBootstrapServers 
 
 /**
  * Decides whether a majority of the controllers has accepted or refused this node's cluster id. If exactly half refuse,
- * that counts as a refusal only for a node with empty directories (`isNew`). Otherwise one of two voters would exit
- * because the other has a new disk.
+ * only a node with empty directories (`isNew`) counts as refused. Otherwise, in a quorum of two, the voter that has the
+ * data would exit just because the other came back with an empty disk and a different id.
  */
 export function judgeAnswers(node: NodeConfig, answers: Answers, isNew: boolean): 'accepted' | 'refused' | 'open' {
   const { accepting, refusals } = answers
@@ -61,7 +61,7 @@ export function describeRefusals(refusals: readonly Refusal[]): string {
 }
 
 export interface Question {
-  /** The network of the node for connections to controllers, with its TLS settings and its login. */
+  /** The network for connecting to controllers. It applies this node's TLS settings and login. */
   readonly network: Network
   readonly clock: Clock
   readonly clusterId: string

@@ -30,7 +30,8 @@ export function formatNewNode(
   isProvisional = false,
 ): FirstFormat {
   const { node } = config
-  // Check the metadata directory first. If it is formatted, an unreadable data directory must not prevent the start.
+  // Check the metadata directory first. If it is formatted, we return without reading the data directories, so a failed
+  // data disk cannot prevent the start.
   const paths = [...new Set([node.metadataLogDir, ...node.logDirs])]
   for (const path of isProvisional ? [node.metadataLogDir] : paths) {
     const properties = disk.exists(path) ? readMetaProperties(disk, path) : null

@@ -62,7 +62,7 @@ function clusterIdThere({ node }: BrokerConfig): string | null {
   return null
 }
 
-/** The first voters according to the flags. Throws StorageFormatError if they do not fit the options of the node. */
+/** Chooses the initial voters from the flags. Throws StorageFormatError if they conflict with the node's options. */
 export async function chooseInitialQuorum({ node }: BrokerConfig, options: QuorumFlags): Promise<InitialQuorum> {
   const { standalone = false, initialControllers } = options
   const hasVoters = node.quorumVoters.length > 0

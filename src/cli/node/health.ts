@@ -22,7 +22,7 @@ const LOOPBACK: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::
 interface Target {
   readonly host: string
   readonly port: number
-  /** The broker that must be in the cluster; null if any response is enough. */
+  /** The broker id that the Metadata response must list; null if any response counts as healthy. */
   readonly brokerId: number | null
   /** The TLS and SASL settings. Missing for a plaintext connection. */
   readonly security?: DialSecurity
@@ -74,7 +74,7 @@ async function targetOfImage(): Promise<Target | string> {
   return { ...target, security, lacksLogin: usesSasl(endpoint.securityProtocol) && security.mechanism === null }
 }
 
-/** The first plaintext listener for clients, or else the listener for which the node has credentials. */
+/** Chooses the listener to probe: a plaintext one if possible, else one for which the node has its own login. */
 function endpointOf({
   brokerListeners,
   controllerListeners,

@@ -4,10 +4,7 @@ import { lookUpAllAddresses, nameOfAddress } from '../../runtime/node/name-looku
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/**
- * The timeout of a lookup. The hosts file answers at once, and a name server within a few milliseconds, but a name
- * server that is down takes ten seconds.
- */
+/** The timeout for looking up the host name. Without it, a dead DNS server would delay the start by 10 s. */
 const LOOKUP_MS_MAX: Millis = 2000
 
 /** The name service of the operating system. */
@@ -21,8 +18,8 @@ export interface NameService {
 }
 
 /**
- * The name that listeners without a host advertise. Like Kafka, it uses the canonical name of this machine, because
- * other machines often cannot resolve the short one. Nothing is looked up unless a listener needs the name.
+ * Returns the host name to advertise for listeners that specify none. Like Kafka, it uses this machine's canonical
+ * name, because other machines often cannot resolve the short one. Skips the lookup if no listener needs the name.
  */
 export async function advertisedHostName(
   node: NodeConfig,
@@ -58,7 +55,7 @@ async function canonicalName(service: NameService): Promise<string> {
   const addresses = await service.lookup(service.ownName, { all: true })
   const { address } = addresses.find(({ family }) => family === 4) ?? addresses[0]!
   const name = await confirmedNameOf(address, service).catch(() => null)
-  // Unlike Java, never advertise localhost, which is useless to other machines. They may resolve the host name.
+  // Unlike Java, never return a loopback name or address. Use the plain host name, which other machines may resolve.
   if (/^(127\.|::1$)/.test(address) && (name === null || /^(ip6-)?localhost\b/.test(name))) return service.ownName
   return name ?? address
 }

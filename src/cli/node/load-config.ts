@@ -93,7 +93,7 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   return loaded.ok ? { ...loaded, warnings: [...warnings, ...loaded.warnings] } : loaded
 }
 
-/** Checks options. Later sources override earlier ones, and all override the profile. */
+/** Merges and validates options. Later sources override earlier ones, and `profile` supplies the defaults. */
 export function buildConfig(sources: readonly ConfigSource[], profile: Readonly<Record<string, string>>): LoadedConfig {
   const { properties, origins } = mergeSources(sources)
   return checked({ properties, origins, profile })
@@ -109,7 +109,7 @@ function portProfile(port: number | undefined): Readonly<Record<string, string>>
   return port === undefined ? {} : { listeners: `PLAINTEXT://:${port},CONTROLLER://localhost:0` }
 }
 
-/** The effect of --port on the options of a file: the first listener for clients gets the port, and advertises it. */
+/** Applies --port to a properties file: sets the port of the first client listener and its advertised address. */
 function portOptions(port: number, known: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   if (!known.has('listeners')) {
     const { profile } = singleNodeOptions(known, { ...singleNodeProfile, ...portProfile(port) })
@@ -130,8 +130,8 @@ function portOptions(port: number, known: ReadonlyMap<string, string>): Readonly
 }
 
 /**
- * Applies --host to every listener, so that none stays open by mistake. A listener on loopback is never opened to the
- * network, because that address may be its only protection.
+ * Binds all listeners to --host, so that none stays on all interfaces by mistake. The exception is a loopback listener,
+ * which is never moved to a network address, because being local may be its only protection.
  */
 function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
   if (host === undefined) return new Map()

@@ -16,7 +16,7 @@ export interface Logging {
   readonly format: LogFormat
 }
 
-/** Kafka's names of pino's levels, if they differ. */
+/** Maps pino's log levels to Kafka's, where the names differ. */
 const LEVEL_NAMES: Readonly<Record<string, string>> = { silent: 'FATAL' }
 
 /**

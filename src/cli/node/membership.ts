@@ -22,7 +22,7 @@ const BACK_OFF = doubling(50, 1000)
 export interface ClusterIdChoice {
   /** The id that the user has set. The node joins no other cluster. */
   readonly given?: string | undefined
-  /** The id to try if none is given. By default it is derived from the voters, and random for a single node. */
+  /** The id to try if the user has set none. Default: a hash of the voter list, or a random id for a lone node. */
   readonly assumed?: string | undefined
 }
 
@@ -74,7 +74,8 @@ export class ClusterMembership {
     const { signal } = this.#closed
     const closed = new Promise(resolve => signal.addEventListener('abort', resolve))
     let warned = ''
-    // Poll slowly if the node is already formatted. It is then usually ready before the first request is needed.
+    // Poll slowly if the node was already formatted. It then usually starts during the first pause, which confirms its
+    // cluster id without any request.
     const backOff = new BackOff(this.#isNew ? BACK_OFF : steadily(BACK_OFF.maxMs))
     while (this.#hasPeers) {
       await pauseUntil(clock, clock.now() + backOff.next(), closed)
@@ -97,7 +98,7 @@ export class ClusterMembership {
     return new Promise(() => {})
   }
 
-  /** Call it when the node has started. A started broker has registered, which proves that its cluster id is right. */
+  /** Call this once the node has started. A broker has registered by then, which confirms its cluster id. */
   started(): void {
     if (this.#config.node.roles.broker) this.#accepted()
   }

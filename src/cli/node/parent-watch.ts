@@ -1,13 +1,13 @@
 import { fstatSync } from 'node:fs'
 
-/** How often the parent process is looked up, ms. */
+/** How often to check that the parent process still exists. */
 const POLL_MS = 200
 
 export const PARENT_ENDED = 'the parent process ended'
 
 /**
- * Finds out when the program that started this process has ended, even by SIGKILL. No signal tells that on all systems,
- * so there are three signs:
+ * Detects when the program that started this process has ended, even by SIGKILL. There is no portable notification
+ * for that, so this watches for three signs:
  *
  * - The parent process is gone.
  * - The pipe of standard input is closed. This sign also works through a launcher that stays alive, such as npx, and it
@@ -54,8 +54,8 @@ export class ParentWatch {
 }
 
 /**
- * Recognizes a pipe by excluding the other kinds of files, because some programs use a socket as a pipe, and Windows
- * does not report pipes as such.
+ * Whether a file descriptor is a pipe. `isFIFO` is not enough: some programs use a socket instead, and Windows does not
+ * report pipes as FIFOs. So anything but a file, directory or character device counts.
  */
 function isPipe(descriptor: number): boolean {
   try {

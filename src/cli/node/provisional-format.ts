@@ -7,19 +7,19 @@ import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { quorumStateName } from '../../raft/log/quorum-state.js'
 
 const PROVISIONAL_NAME = `${metaPropertiesName}.provisional`
-/** The name of a snapshot that has more than the bootstrap records. */
+/** Matches the file name of a metadata snapshot beyond offset 0, that is, any but the bootstrap snapshot. */
 const LATER_SNAPSHOT = /^0*[1-9]\d*-\d+\.checkpoint$/
 
 /**
  * The log directories of a node whose cluster id the other nodes have not confirmed yet.
  *
- * A node with empty directories cannot tell a new cluster from an existing one whose controllers are down. It must also
- * run before it knows, because the voters of a new cluster wait for each other. So it starts with an assumed id, and
- * keeps the content of meta.properties under another name until the controllers accept that id. Until then the
- * directories count as unformatted for `ottla format` and for Kafka, and the id may be replaced.
+ * A node with empty directories cannot tell a new cluster from an existing one whose controllers are down. Nor can it
+ * wait to find out, because the voters of a new cluster would all wait for each other. So it starts with an assumed id,
+ * which it stores in meta.properties.provisional until the controllers accept it. Until then, `ottla format` and Kafka
+ * see the directories as unformatted, and the id may still be replaced.
  *
- * Only a quorum with the same cluster id can put records into the metadata log. So a record also confirms the id, if
- * the process ended before it renamed the files.
+ * The process may die before it renames these files. A record in the metadata log then confirms the id, because only a
+ * quorum with the same cluster id can have put it there.
  */
 export class ProvisionalFormat {
   /** The disk to format and run the node with. It redirects meta.properties to the provisional file. */
@@ -67,7 +67,7 @@ export class ProvisionalFormat {
     if (this.#firstId(this.#real) !== null || this.#hasRecords()) this.confirm()
   }
 
-  /** Renames the provisional files to meta.properties. The id that `ottla format` has written in the meantime wins. */
+  /** Renames the provisional files to meta.properties. If `ottla format` has run meanwhile, its cluster id is kept. */
   confirm(): void {
     if (!this.#isPending) return
     const formattedId = this.#firstId(this.#real)

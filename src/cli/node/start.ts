@@ -37,7 +37,7 @@ export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 
   readonly logFormat?: LogFormat
 }
 
-/** The message of a forked node to its parent when it is ready. */
+/** The message that a forked node sends to its parent process once the node is ready. */
 export interface ReadyMessage {
   readonly kind: 'ready'
   /** host:port of the first listener for clients; null for a node that is only a controller. */
@@ -107,7 +107,7 @@ export function listenForStop(): StopRequests {
 export interface ReadyActions {
   /** Called when the node serves clients. */
   readonly onReady?: (() => void) | undefined
-  /** Added to the log line of a node that is ready. */
+  /** Extra text for the "ready" log line. */
   readonly readyNote?: string
 }
 
@@ -160,7 +160,7 @@ function problemOf(error: unknown): Problem {
 interface StartingNode extends ReadyActions {
   readonly config: BrokerConfig
   readonly node: ProcessNode
-  /** Resolves with null when the node is ready. */
+  /** Resolves with null when the node is ready, or with the problem that kept it from starting. */
   readonly started: Promise<Problem | null>
   readonly logging: Logging
 }
@@ -257,7 +257,7 @@ function waitingLine({ node }: BrokerConfig, { activeControllerId, isServing }: 
 function tellParent({ listeners }: Broker): void {
   const first = listeners.find(({ kind }) => kind === 'broker')
   const message: ReadyMessage = { kind: 'ready', address: first === undefined ? null : `${first.host}:${first.port}` }
-  // Ignore errors: the end of the parent stops this process.
+  // Ignore send errors. They mean that the parent has exited, which stops this process anyway.
   if (process.connected) process.send?.(message, undefined, {}, () => {})
 }
 

@@ -1,14 +1,16 @@
 /**
- * Makes a stopped node the only voter, with one new snapshot far after the end of its log:
+ * Makes a stopped node the only voter, by writing a snapshot far beyond the end of its metadata log. In this picture,
+ * offsets grow to the right, and | is the end of an old log:
  *
  *   survivor     ...-----------|              gap              [snapshot]------ new log
  *   other nodes  ...--------------|  <- they all fetch the snapshot, and set their logs aside
  *
- * The snapshot appears by one rename, so a crash leaves the old or the new state. A node continues after a snapshot
- * that is beyond its log, in Ottla as in Kafka. Appending the new voters to the log would not do: a node that has
- * applied later records would have to truncate committed ones.
+ * The snapshot is installed by one rename, so a crash leaves either the old or the new state. In Ottla as in Kafka, a
+ * node whose newest snapshot is beyond its log continues from that snapshot. Simply appending a new voter set to the
+ * log would not work: a node with a longer log would have to truncate committed records.
  *
- * In the history, the gap is a span of the new epoch. So a node that has committed records there contradicts it.
+ * The history file, which records where each epoch begins, assigns the gap to the new epoch. A node that has committed
+ * records in the gap can therefore tell that its log has diverged.
  */
 import { dirname } from 'node:path'
 import type { Disk } from '#storage/disk.js'
@@ -38,7 +40,7 @@ export interface NewQuorum {
   readonly image: MetadataImage
   /** The leader epochs of the metadata log that led to `image`. */
   readonly spans: readonly EpochSpan[]
-  /** The highest end offset and epoch that are known. */
+  /** The old log's highest known end offset and epoch. The new snapshot is placed far beyond both. */
   readonly after: SnapshotId
   readonly lost: readonly number[]
 }
@@ -95,8 +97,8 @@ function* recoveredRecords(image: MetadataImage, lost: readonly number[]): Itera
 }
 
 /**
- * Removes the lost nodes from a partition's ISR, ELR and leadership. A surviving broker leaves the ISR when it
- * registers again. If the lost nodes were still members, only they would remain, and the partition would stay offline.
+ * Removes the lost nodes from a partition's ISR, ELR and leadership. This is needed because surviving brokers drop out
+ * of the ISR when they register again. The ISR would then hold only lost nodes, and the partition would stay offline.
  */
 function withoutLost(partition: PartitionImage, lost: readonly number[], hasElr: boolean) {
   const survives = (id: number) => !lost.includes(id)
@@ -104,7 +106,7 @@ function withoutLost(partition: PartitionImage, lost: readonly number[], hasElr:
   const isr = partition.isr.filter(survives)
   const { leader } = partition
   return {
-    // Only a cluster with eligible leader replicas allows an empty ISR.
+    // If all ISR members are lost and ELR is disabled, keep the old ISR, because it must not be empty then.
     isr: isr.length > 0 || hasElr ? isr : [...partition.isr],
     leader: survives(leader) ? leader : (partition.replicas.find(id => isr.includes(id)) ?? NO_LEADER),
     leaderEpoch: partition.leaderEpoch + EPOCH_GAP,

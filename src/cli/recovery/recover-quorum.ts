@@ -202,7 +202,10 @@ async function expectOthersStopped({ network, node, options }: Invocation, best:
   )
 }
 
-/** Stores the consent of --follow. The node sets its metadata aside later, when it fetches the recovered metadata. */
+/**
+ * Implements --follow: records on disk that this node may accept the metadata of a quorum recovered on another node.
+ * Its own metadata is set aside only later, when it starts and fetches from that quorum.
+ */
 async function follow({ disk, node, options, terminal }: Invocation): Promise<void> {
   const survivor = readSurvivor(disk, node, undefined)
   const { key, own } = survivor

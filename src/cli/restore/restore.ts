@@ -12,7 +12,7 @@ import { type Stdio, Terminal } from '../admin/terminal.js'
 import { integer, listed, nonEmpty, position, refusal } from '../flag-values.js'
 import { type RestoreTarget, type RestoreTargetFlags, resolveRestoreTarget } from './restore-target.js'
 
-/** The limit on open files. It is low because a shell often allows fewer open files than a node's service does. */
+/** The limit on open files. It is low because a user's shell often has a lower `ulimit -n` than a service. */
 const OPEN_FILES_MAX = 512
 const DAMAGE_REMEDY =
   'Restore an earlier backup with --backup, or add --exclude with the topics that `ottla backup verify` names'

@@ -3,7 +3,7 @@ import { atLeast, between, boolean, int, long, string } from '../option.js'
 /** Shared by the options below. Kafka accepts unknown dynamic options, so a mixed cluster can store them too. */
 const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true } as const
 
-/** Automatic balancing. The values of the active controller apply. */
+/** Options for automatic balancing. Only the active controller's values are used. */
 export const autoBalanceOptions = {
   'auto.balance.enable': boolean(
     false,

@@ -1,6 +1,6 @@
 import { atLeast, FILLED_LIST, int, list, listOf, long, REQUIRED, string } from '../option.js'
 
-/** Broker options of roles and of the life of a node. */
+/** Broker options for KRaft roles and the node's lifecycle. */
 export const kraftOptions = {
   'process.roles': list(REQUIRED, 'Roles of this node: broker, controller, or both.', {
     rule: listOf(['broker', 'controller'], false),

@@ -1,6 +1,5 @@
 import { atLeast, className, int } from '../option.js'
 
-/** Broker options of quotas. */
 export const quotaOptions = {
   'quota.window.num': int(11, 'Samples kept for client quotas.', { rule: atLeast(1), importance: 'LOW' }),
   'replication.quota.window.num': int(11, 'Samples kept for replication quotas.', {

@@ -12,7 +12,6 @@ export const COMPATIBILITY_LEVELS = [
   'FULL_TRANSITIVE',
 ] as const
 
-/** The schema registry. */
 export const registryOptions = {
   'registry.listener': string(
     null,

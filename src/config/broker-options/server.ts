@@ -49,7 +49,7 @@ export const serverOptions = {
     'Empty allows everything; org.apache.kafka.metadata.authorizer.StandardAuthorizer checks ACLs.',
     { importance: 'LOW' },
   ),
-  // In Kafka, the next two are options of the authorizer, so DescribeConfigs lists them only if they are set.
+  // Kafka defines the next two in its authorizer, not the broker, so DescribeConfigs lists them only if they are set.
   'super.users': string('', 'Principals that need no ACLs, separated by semicolons: User:admin;User:broker.', {
     importance: 'MEDIUM',
     internal: true,

@@ -2,7 +2,6 @@ import { atLeast, between, boolean, double, int, long, string } from '../option.
 
 const OWN = { importance: 'MEDIUM', internal: true } as const
 
-/** Broker options of tiered storage. */
 export const tieredOptions = {
   'remote.log.storage.system.enable': boolean(false, 'Enables tiered storage on this broker.', {
     importance: 'MEDIUM',

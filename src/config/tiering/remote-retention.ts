@@ -55,7 +55,7 @@ export function tieredTopicProblem(values: TopicValues): string | null {
   return firstOf([...both.map(localProblem), ...both.map(lagProblem), ...disabled])
 }
 
-/** Kafka's error for a dynamic change of the defaults of a broker, or null. */
+/** Validates a dynamic change to the broker's retention and copy lag options. Returns Kafka's error, or null. */
 export function retentionChangeProblem(before: BrokerValues, after: BrokerValues): string | null {
   const [old, both] = [before, after].map(values => [brokerLimits(values, 'ms'), brokerLimits(values, 'bytes')])
   const isSame = ({ total, local, lag }: Limits, at: number): boolean =>

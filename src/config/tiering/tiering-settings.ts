@@ -18,7 +18,7 @@ export const REMOTE_METADATA_WARNING =
 const ENABLE = 'remote.log.storage.system.enable'
 const URL_OPTION = 'remote.log.storage.url'
 
-/** The tiered storage settings that are derived from several options or from plugin options. They are static. */
+/** Tiered storage settings, resolved from Ottla's own options and plugin options. They cannot change at runtime. */
 export interface TieringSettings {
   readonly location: StoreLocation
   readonly metadataTopic: {
@@ -27,9 +27,9 @@ export interface TieringSettings {
     readonly minInsyncReplicas: number
     readonly retentionMs: number
   }
-  /** How long a broker waits to read back a record that it has written to the metadata topic. */
+  /** How long a broker waits to read back a record that it has written to `__remote_log_metadata`. */
   readonly consumeWaitMs: number
-  /** How long the metadata topic may be unreachable after the start. */
+  /** How long `__remote_log_metadata` may be unreachable after the broker starts. */
   readonly initializationTimeoutMs: number
   /** The interval between searches for orphaned objects; -1 turns them off. */
   readonly sweepIntervalMs: number
@@ -40,7 +40,7 @@ interface Reading {
   readonly settings: TieringSettings | null
   /** If tiered storage is enabled but cannot work, the option that is to blame. Otherwise null. */
   readonly unusable: UnusableOption | null
-  /** The full names of the options of the plugins that have no effect. */
+  /** The full names of the plugin options that are set but have no effect. */
   readonly unused: readonly string[]
 }
 
@@ -148,7 +148,7 @@ function metadataSettingsOf(config: BrokerConfig, options: PluginOptions) {
  */
 export function tieringProblems(config: BrokerConfig): readonly Problem[] {
   const { settings, unusable } = readingOf(config)
-  // The value is left out, because a wrong URL may have a secret.
+  // Leave the option's value out of the error, because an invalid URL may contain a secret.
   if (unusable !== null && config.get(URL_OPTION) !== null)
     return [problem(unusable.option, null, `It ${unusable.message}`)]
   if (settings === null) return []

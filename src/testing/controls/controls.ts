@@ -48,7 +48,7 @@ export class Controls {
     const traffic = new Traffic(ports.clock)
     this.#traffic = traffic
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
-    // Clear the trace again after a restore, which removes group members and so records rebalances.
+    // Clear the trace again after a restore, because removing the snapshot's group members adds rebalances to it.
     const onRestored = (): void => traffic.reset()
     this.lifecycle = new Lifecycle({
       ...ports,
@@ -113,7 +113,7 @@ export class Controls {
     this.#traffic.reset()
   }
 
-  /** Runs a data control. A reset interrupts the call, so that its retries cannot write into the next test. */
+  /** Runs a call such as `produce`. A reset aborts the call, so that its retries cannot affect the next test. */
   async #withData<T>(name: string, call: (data: DataControls) => Promise<T>): Promise<T> {
     while (this.lifecycle.busy !== null) await this.lifecycle.busy
     if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)

@@ -1,6 +1,6 @@
 import type { Hook } from './setup.js'
 
-/** The part of the state of jest-circus, Jest's runner, that has the hooks of the block being declared. */
+/** The part of jest-circus's internal state that lists the hooks of the current `describe` block. */
 interface CircusState {
   readonly currentDescribeBlock?: { readonly hooks?: { readonly fn?: unknown }[] }
 }

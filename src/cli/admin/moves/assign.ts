@@ -29,7 +29,7 @@ export async function assignment(session: AdminSession, _flags: unknown, names: 
     client,
     names.length > 0 ? await getPartitions(client, names) : undefined,
   )
-  // Write "any" as the directory on nodes that have only one, so that the file stays valid if the path changes.
+  // On a node with a single log directory, write "any" instead of its path, so that the file survives a path change.
   const haveChoice = new Set(nodes.filter(({ directories }) => directories.length > 1).map(({ id }) => id))
   const assignments = partitions.map(one => ({
     ...one,

@@ -8,7 +8,7 @@ import { withConfirmationFlags } from '../definition.js'
 import { sizeText } from '../table.js'
 
 export interface MoveFlags {
-  /** Bytes per second. */
+  /** The replication rate limit for each node, in bytes per second. */
   readonly throttle?: number | 'none'
   readonly parallel?: number
   readonly savePlan?: string

@@ -1,5 +1,5 @@
 /**
- * `ottla cluster remove`. Each step looks at the cluster first, so a second run continues after any of them:
+ * `ottla cluster remove`. Each step skips work that is already done, so an interrupted run can simply be repeated:
  *
  *   cordon and drain -> remove as voter -> unregister the broker -> delete its options -> unregister the controller
  */
@@ -26,7 +26,7 @@ import type { AdminSession } from '../session.js'
 import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
 
 const POLL_MS = 100
-/** A running Kafka controller that was unregistered registers again within this time. */
+/** How long to watch whether an unregistered controller registers again, as a running Kafka controller does. */
 const REGISTER_AGAIN_MS = 1000
 
 interface LeavingNode {
@@ -147,8 +147,8 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
 /**
  * Unregisters a broker and deletes its dynamic options. Returns advice for the user.
  *
- * The options include the cordon, so they are deleted last if possible. But Kafka changes only the options of a
- * registered node, so they may have to be deleted first.
+ * Deleting the options lifts the cordon, so the broker could get new replicas. They are therefore deleted last if
+ * possible. But Kafka changes only a registered node's options, so they may have to be deleted first.
  */
 async function unregister(client: Client, { id, address, options }: LeavingNode): Promise<string[]> {
   const clearsLast = options?.isController || (await clearThroughOther(client, id, true))
@@ -160,7 +160,10 @@ async function unregister(client: Client, { id, address, options }: LeavingNode)
   return [`If node ${id} had dynamic options, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
 }
 
-/** Moves replicas that new topics got on the removed nodes during the drain, which happens without a cordon. */
+/**
+ * Moves off any replicas that were placed on the removed nodes by topics created during the drain. That can happen if
+ * the nodes were not cordoned.
+ */
 async function moveLateReplicas(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
   const layout = await readLayout(client)
   const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))

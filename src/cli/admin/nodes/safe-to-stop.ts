@@ -22,7 +22,7 @@ export async function safeToStop(session: AdminSession, options: Options, ids: r
   await poll(options.wait === true ? Infinity : (options.wait ?? 0), POLL_MS, async () => {
     outcome = await risksOfStopping(session.client, question).catch(unreachable)
     if (!(outcome instanceof Failure) && (outcome.length === 0 || outcome.some(({ mayPass }) => !mayPass))) return true
-    // Print a line whenever the reason changes, because the log of a script does not show the progress line.
+    // Print a line whenever the reason for waiting changes. A progress line would not appear in a script's log.
     const { message, reason } = outcome instanceof Failure ? { message: outcome.message, reason: '-' } : outcome[0]!
     if (options.wait !== undefined && reason !== told) session.terminal.note(`Waiting: ${message}`)
     told = reason

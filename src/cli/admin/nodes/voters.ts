@@ -120,7 +120,7 @@ function silenceText(quorum: WatchedQuorum, node: number): string {
     : `node ${node} does not fetch the metadata. Start it as a controller of this cluster first`
 }
 
-/** Finds a new voter's endpoints: in its options (`configured`), its registration, or its earlier voter entry. */
+/** Returns a new voter's endpoints: the `configured` ones, else its registered one, else those it had as a voter. */
 async function findEndpoints(client: Client, quorum: WatchedQuorum, node: number, configured: readonly RaftEndpoint[]) {
   if (configured.length > 0) return configured
   const controllers = await registeredControllers(client, quorum)

@@ -79,13 +79,13 @@ async function openCursors(
   // requests would seem to be hidden by an open transaction.
   const whole = await listRanges(client, partitions)
   const ranges = options.uncommitted ? whole : await listRanges(client, partitions, { isCommitted: true })
-  // Check the requested offsets against the high watermark: offsets inside an open transaction exist too.
+  // Validate the user's offsets against the high watermark, because those beyond the last stable offset exist too.
   const existing = ranges.map((range, at) => ({ ...range, end: Math.max(range.end, whole[at]!.end) }))
   const start = offsetOrTime(existing, from, warn)
   const end = offsetOrTime(existing, until, warn)
   const unread = existing.filter(range => !resumed.has(nameOf(range)))
   checkStart(unread, start, warn)
-  // An end offset beyond the partition skips no records, so it gets only a warning.
+  // An --until offset beyond the end of a partition cannot make the user miss records, so only warn.
   if ('offset' in end) warnBeyondEnd(existing, () => end.offset, warn)
   const starts = await offsetsAt(client, ranges, start)
   const ends = await offsetsAt(client, ranges, end)

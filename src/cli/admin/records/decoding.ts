@@ -37,7 +37,7 @@ export class TopicCodecs {
     return this.#codecs.get(topic)!
   }
 
-  /** Loads a record's schemas, or returns undefined if they are cached. Rejects if the registry is down. */
+  /** Loads a record's schemas. Returns no promise if they are already cached. Rejects if the registry is down. */
   load(record: RecordBytes, codec: RecordCodec): Promise<void> | undefined {
     return codec.load(record)?.then(() => this.#retryDuringOutage(codec, () => codec.load(record)))
   }
@@ -83,7 +83,10 @@ export function seemsToHaveSchema({ key, value, headers }: RecordBytes): boolean
   )
 }
 
-/** Whether the bytes seem to begin with a schema id. Real ids are below 2^24, and 8 bytes are more likely a long. */
+/**
+ * Guesses whether the bytes begin with a schema id. To avoid false positives, it requires an id below 2^24, and rejects
+ * values of exactly 8 bytes, which are more likely a small long.
+ */
 function beginsWithId(bytes: Uint8Array | null): boolean {
   return bytes !== null && bytes[0] === 0 && bytes[1] === 0 && bytes.length !== 8 && Boolean(readSchemaId(bytes))
 }

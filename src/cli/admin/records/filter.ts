@@ -16,7 +16,7 @@ export interface FilterOptions {
 /** Returns whether a record matches, or a message if that cannot be decided. `codec` is null without decoding. */
 export type Filter = (record: PlacedRecord, codec: RecordCodec | null) => boolean | string
 
-/** Combines the filter flags: a record must match all. A clear mismatch wins over a filter that cannot decide. */
+/** Combines the filter flags with AND. If one filter rejects a record, errors from the others are ignored. */
 export async function compileFilters({ key, header = [], grep, filter }: FilterOptions): Promise<Filter> {
   const filters = header.map(([name, value]): Filter => {
     const isValue = equalTo(value)
@@ -36,7 +36,7 @@ export async function compileFilters({ key, header = [], grep, filter }: FilterO
   }
 }
 
-/** Returns a test for whether bytes represent `text`: as UTF-8, as unescaped JSON, or as a big-endian integer. */
+/** Returns a matcher for bytes that equal `text`: as UTF-8, after JSON unescaping, or as a big-endian integer. */
 function equalTo(text: string): (bytes: Uint8Array | null) => boolean {
   const wanted = Buffer.from(text)
   const number = /^(0|-?[1-9]\d{0,18})$/.test(text) ? BigInt(text) : undefined
@@ -91,7 +91,8 @@ async function valueFilter(source: string): Promise<Filter> {
     const shown = content?.text ?? plainText(bytes, 'auto')
     if (content?.problem !== undefined) return `the value cannot be decoded: ${content.problem}`
     if (pattern.test(shown)) return true
-    // For values without a schema, also search the raw bytes. This finds JSON escapes and text within binary data.
+    // Search the raw bytes too, to find JSON escapes and text within binary data. Skip that for values with a schema,
+    // whose format names are in upper case, such as AVRO.
     if (content && /^[A-Z]/.test(content.format)) return false
     const stored = bytes.toString()
     return stored !== shown && pattern.test(stored)

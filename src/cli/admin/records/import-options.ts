@@ -1,4 +1,4 @@
-/** The options with which `produce` chooses how it reads its input. */
+/** The input format flags of `ottla produce`. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { usage } from '../../../kafka-client/failure.js'
 import type { Note } from '../../../serde/files/entries.js'

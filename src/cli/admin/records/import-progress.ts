@@ -5,7 +5,7 @@ import { FormatError } from '../../../serde/formats/format.js'
 import { counted } from '../table.js'
 import { type InputPlace, placeText } from './import-options.js'
 
-/** A record with its place in the input. `index` counts the records that this run gave to the producer. */
+/** A record with its position in the input. `index` is its number among the records sent by this import. */
 export interface ImportedRecord extends NewRecord, InputPlace {
   readonly index: number
 }
@@ -53,7 +53,7 @@ export class ImportProgress {
     return lineText(this) + error.message
   }
 
-  /** Marks the current entry as not written, although it may be valid. */
+  /** Notes that the import stopped at the current record for an outside reason, such as a registry outage. */
   stoppedBy(error: Error): Error {
     this.#isStopped = true
     return error

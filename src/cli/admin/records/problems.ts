@@ -30,7 +30,7 @@ export class Problems {
     this.#follows = follows
   }
 
-  /** Counts a problem. With --follow the command may never end, so it warns at the counts 1, 10, 100 and so on. */
+  /** Counts a problem. With --follow there may be no final report, so it warns at the 1st, 10th, 100th and so on. */
   add(kind: ProblemKind, record: PlacedRecord, reason: string): void {
     const tally = this.#tallies.get(kind) ?? { count: 0, reported: 0, first: `${placeOf(record)}: ${reason}` }
     this.#tallies.set(kind, tally)

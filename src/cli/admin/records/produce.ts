@@ -99,7 +99,7 @@ async function write(run: Import): Promise<void> {
       } catch (error) {
         if (!signal.aborted) throw error
       } finally {
-        // The producer also flushes after an invalid line, so that the user can continue with exactly that line.
+        // Flush even after an invalid line. All earlier lines are then written, so the user can resume at that line.
         await producer.flush()
       }
     })
@@ -144,7 +144,8 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   const { options, encoder, progress } = run
   const key = options.key === undefined ? null : inputOfBytes(Buffer.from(options.key), encoder.isVerbatim('key'))
   const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
-  // Warn of a missing subject only with an explicit --registry. A profile's registry also covers plain topics.
+  // Warn about a missing subject only if the user passed --registry. A registry from a profile applies to every
+  // command, so it does not suggest that this topic should have a schema.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {

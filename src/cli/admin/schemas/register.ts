@@ -42,8 +42,8 @@ export async function register(
   const { normalize } = options
   const registry = await registryIn(session)
   const file = await loadSchemaFile(path, options)
-  // Check compatibility first, so that an incompatible schema does not leave its references registered. Skip the check
-  // if the user may only write (403).
+  // Check compatibility first. Referenced schemas are registered before the main one, and would be left behind if it
+  // were refused. Skip the check if the user lacks read permission (403).
   const verdicts = await checkSchema(registry, subject, file, normalize).catch(nullFor(403))
   if (verdicts?.some(({ isCompatible }) => !isCompatible)) return report(session, path, verdicts)
   const done: RegisteredSubject[] = []

@@ -41,7 +41,7 @@ const VERSION_COLUMNS: Columns<Row & { readonly deleted: boolean }> = {
   STATE: row => (row.deleted ? 'soft-deleted' : 'active'),
 }
 
-/** Lists the subjects whose names contain `search`. Plain `ottla schemas` passes an array, which is ignored. */
+/** Lists the subjects whose names contain `search`. For a bare `ottla schemas`, it is not a string: list all. */
 export async function list(
   session: AdminSession,
   options: { readonly deleted?: boolean },
@@ -121,7 +121,7 @@ export async function remove(
 ): Promise<void> {
   const registry = await registryIn(session)
   const versions = await existingVersions(registry, subject)
-  // 'latest' becomes a number here, because someone may register a version while the user reads the question.
+  // Resolve 'latest' now. Otherwise we could delete a version that was registered while the user was confirming.
   const number = version === undefined ? undefined : resolveVersion(versions, version)
   const named = number === undefined ? versions.all : [number]
   const live = named.filter(one => versions.live.includes(one))

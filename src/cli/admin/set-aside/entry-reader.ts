@@ -10,7 +10,7 @@ import type { PlacedRecord } from '../../../serde/types.js'
 import { fileBatches } from './file-batches.js'
 
 export interface Isolation {
-  /** Include the records of transactions without a marker. */
+  /** Include the records of open transactions, which have no commit or abort marker. */
   readonly open?: boolean
   /** Include the records of both open and aborted transactions. */
   readonly uncommitted?: boolean
@@ -24,7 +24,7 @@ interface EntryBatch {
   readonly followsBreak: boolean
 }
 
-/** The offsets [start, end) of one leader epoch. */
+/** A range of offsets [start, end) whose batches all have the same leader epoch. */
 interface Range {
   readonly start: number
   end: number

@@ -20,7 +20,7 @@ export function* fileBatches(file: File, baseOffset: number, onDamage: (position
     }
     return position - chunkPosition
   }
-  // A cheap test for a batch header. It saves the search from computing a checksum at almost every position.
+  // A cheap header check for the byte-by-byte search after damage. It avoids computing a checksum at each position.
   const isPlausible = (at: number): boolean => {
     const relative = baseOffsetAt(chunk, at) - baseOffset
     return magic(chunk, at) === CURRENT_MAGIC && relative >= 0 && relative <= RELATIVE_OFFSET_MAX

@@ -21,7 +21,8 @@ interface ListOptions {
 export async function list(session: AdminSession, { state, longerThan }: ListOptions): Promise<void> {
   const survey = new Survey(session.client, session.client.timeoutMs)
   const states = state?.flat() ?? (longerThan === undefined ? [] : OPEN_STATES)
-  // Filter by duration here. The brokers' filter also matches ids without a transaction, and old brokers lack it.
+  // Filter by duration on the client. The ListTransactions duration filter also returns transactional ids that have no
+  // open transaction, and old brokers do not support it.
   const rows = (await listTransactions(survey, { states }))
     .map(withAge)
     .filter(({ openMs }) => longerThan === undefined || (openMs !== null && openMs >= longerThan))

@@ -1,6 +1,6 @@
 /**
- * Stands in for Kafka's scripts in the container image, as far as the health checks and init containers of Compose
- * files use them (docs/operate/docker.md). As with those scripts, the exit status of any failure is 1.
+ * Emulates Kafka's scripts in the container image. It supports only what health checks and init containers in Compose
+ * files use (docs/operate/docker.md). As with the real scripts, any failure exits with status 1.
  */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { steadily } from '../../../base/back-off.js'

@@ -65,7 +65,7 @@ export function positiveNumber(what: string, text: string | undefined, max = 2 *
 }
 
 export interface ToolTask {
-  /** How long to wait for a cluster that is still starting, ms. By default as long as Kafka's admin client. */
+  /** How long to wait for a cluster that is still starting. Default: 60 s, as in Kafka's admin client. */
   readonly waitMs?: number
   /** Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print. */
   run(client: Client, deadline: number): Promise<readonly string[]>

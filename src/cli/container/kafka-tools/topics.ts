@@ -51,7 +51,7 @@ export const kafkaTopics: Tool = {
   },
 }
 
-/** As in Kafka, --topic is a regular expression for the whole name, in which a comma separates alternatives. */
+/** Selects topics by --topic. As in Kafka, that is a regex for the whole name, and a comma acts like `|`. */
 export function selectionOf(args: ToolArguments, excluding = 'exclude-internal'): (client: Client) => Promise<Topic[]> {
   const text = args.one('topic')?.trim() ?? '.*'
   let pattern: RegExp

@@ -1,11 +1,12 @@
 /**
- * Formats the volumes of a new pod, or of one that has lost them.
+ * Formats the volumes of a new pod, or of one that has lost its data.
  *
- * The quorum is dynamic. Node 0 founds it as the only voter, and the other controllers add themselves. A pod with empty
- * volumes cannot tell by itself whether its cluster is new, and silence proves nothing: the others may be restarting.
- * So it joins if a broker tells it the id of the cluster, and node 0 founds a cluster only if every other pod says that
- * it is empty too. In all other cases the pod waits. A voter with a new volume gets a new directory id, so it does not
- * vote before the leader has replaced its entry in the set of voters.
+ * The quorum is dynamic: node 0 creates it as the only voter, and the other controllers add themselves. A pod with
+ * empty volumes cannot tell whether the cluster is new, even if no other pod answers, because they may be restarting.
+ * So a pod joins if a broker tells it the cluster id, and node 0 creates a cluster only if every other pod reports
+ * empty volumes too. In all other cases the pod waits.
+ *
+ * A voter with a new volume gets a new directory id, so it cannot vote until the leader has updated the voter set.
  */
 
 import { readMetaProperties } from '#storage/directory/meta-properties.js'

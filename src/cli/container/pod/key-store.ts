@@ -16,7 +16,7 @@ const RENEWAL_MS = 30 * DAY_MS
 export class KeyStore {
   readonly #pod: Pod
   readonly #name: string
-  /** The hosts of the certificate that the pod issues; null if the Secret already contains the certificate. */
+  /** The host names to put into the pod's self-issued certificate; null if the Secret supplies the certificate. */
   readonly #hosts: readonly string[] | null
   #written: { readonly source: string; readonly at: number } | null = null
 

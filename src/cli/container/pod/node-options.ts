@@ -7,7 +7,7 @@ import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from
 
 type Options = Record<string, string>
 
-/** The users with which nodes log in. There are two, so that one's password can change while the other is in use. */
+/** The users with which nodes log in. Having two allows password rotation: change one while nodes use the other. */
 const NODE_USERS = ['node', 'node2']
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required;'
@@ -20,7 +20,7 @@ export function writeRunFile(pod: Pod, name: string, text: string): string {
   return path
 }
 
-/** Writes server.properties, and returns its path. Throws if a Secret lacks a key or sets an option of the chart. */
+/** Writes server.properties and returns its path. Throws on a missing Secret key or a reserved option. */
 export function writeNodeOptions(pod: Pod, nodeId: number, placement: PodPlacement): string {
   const settings = pod.settings()
   const fixed = { ...topologyOptions(settings, nodeId, placement), ...securityOptions(pod, settings) }
@@ -121,7 +121,7 @@ function defaultOptions(pod: Pod, settings: PodSettings, { rack, external }: Pod
   }
 }
 
-/** Chooses the trust store: ca.crt if present, else the Secret's own authority, else the public authorities. */
+/** Chooses whom to trust: the Secret's ca.crt if present, else its tls.crt if that is a CA, else the public CAs. */
 function trustOptions(pod: Pod, { hasAuthority }: PodSettings): Options {
   const key = pod.secret('tls', 'ca.crt')?.trim() ? 'ca.crt' : hasAuthority ? 'tls.crt' : null
   return key === null ? {} : { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': `${pod.mounts}/tls/${key}` }

@@ -1,6 +1,6 @@
 /**
- * Finds what only Kubernetes knows about a pod: the zone of its node, and its address for clients outside. An init
- * container does that, so that the container of the node needs no token for the API.
+ * Asks the Kubernetes API for a pod's zone and for its address for external clients. This runs in an init container, so
+ * that the broker's container needs no API token.
  */
 
 import { readFileSync } from 'node:fs'

@@ -21,10 +21,10 @@ export interface PodSettings {
   readonly options: Readonly<Record<string, string | number | boolean>>
   readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
   readonly hasSeed: boolean
-  /** The label of the Kubernetes node that holds the rack; null if the pod need not read it from the API. */
+  /** The Kubernetes node label whose value becomes `broker.rack`; null if no such lookup is needed. */
   readonly rackLabel: string | null
   readonly external: ExternalSettings | null
-  /** How long a pod waits until it is safe to stop. */
+  /** The longest time that a stopping pod waits for its stop to become safe. */
   readonly stopWaitSeconds: number
   /** Further arguments of `ottla cluster remove`. */
   readonly removeArguments: readonly string[]
@@ -65,7 +65,7 @@ export class Pod {
     this.run = run
   }
 
-  /** Kubernetes updates live.json while the pod runs, so each call reads the files again. */
+  /** Reads the pod's settings. They are not cached, because Kubernetes updates live.json while the pod runs. */
   settings(): PodSettings {
     const read = (name: string): object => JSON.parse(readFileSync(`${this.mounts}/settings/${name}`, 'utf8'))
     return { ...read('pod.json'), ...read('live.json') } as PodSettings
@@ -86,7 +86,6 @@ export function hostOf({ name, domain }: PodSettings, nodeId: number): string {
   return `${name}-${nodeId}.${domain}`
 }
 
-/** The ids from 0 to `count` - 1. */
 export function idsBelow(count: number): number[] {
   return Array.from({ length: count }, (_, id) => id)
 }

@@ -1,8 +1,9 @@
 /**
- * `ottla pod shrink`: the Job that removes the leaving nodes from the cluster before Helm lowers the number of pods.
+ * `ottla pod shrink`: the Job that removes nodes from the cluster before Helm deletes their pods.
  *
- * Helm renders the hook of a rollback long before it runs, so the chart cannot know whether pods will leave. The Job
- * runs before every upgrade and asks the cluster. It must not block the upgrade that repairs a broken cluster.
+ * The chart cannot know in advance whether pods will be deleted, because Helm renders a rollback's hooks long before
+ * they run. So the Job runs before every upgrade and asks the cluster. If the cluster is down and no running pod would
+ * be deleted, the Job succeeds, so that it does not block an upgrade that repairs the cluster.
  */
 import { ascending } from '../../../base/lists.js'
 import { registeredBrokers } from '../../../kafka-client/admin/registrations.js'

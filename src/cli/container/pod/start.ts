@@ -107,7 +107,7 @@ interface Attempt {
   readonly line: string
 }
 
-/** Repeats an attempt until it is done, and logs each new line. Resolves with false if the process must stop first. */
+/** Repeats `attempt` until it is done, logging its message when that changes. Returns false on a stop request. */
 async function repeat(stop: StopRequests, log: (line: string) => void, attempt: () => Promise<Attempt>) {
   let isStopped = false
   void stop.first.then(() => (isStopped = true))

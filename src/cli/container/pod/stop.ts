@@ -36,7 +36,7 @@ export async function stop(pod: Pod): Promise<number> {
   const settings = pod.settings()
   const { stopWaitSeconds } = settings
   const nodeId = nodeIdOf(settings, process.env.POD_NAME)
-  // Check like `ottla cluster safe-to-stop --accept-downtime`: waiting cannot help a partition with no spare replica.
+  // Accept downtime for partitions that have no spare replica, because no amount of waiting would protect them.
   const question = { stopping: [nodeId], acceptsDowntime: true }
   let obstacles: readonly string[] = []
   const isDone = await waitUntilSafe(stopWaitSeconds * 1000, {

@@ -12,7 +12,7 @@ const BATCH_BYTES_MAX = 256 * 1024
 /** The most that a record's size can grow when its timestamp and offset deltas are not 0. */
 const DELTA_BYTES_MAX = 12
 
-/** A producer id from 6 bytes, far above those that the controller hands out. */
+/** Derives a producer id from 6 bytes. It is at least 2^52, so it cannot clash with ids from the controller. */
 export function ownProducerId(bytes: Buffer): number {
   return 2 ** 52 + bytes.readUIntBE(0, 6)
 }
@@ -53,7 +53,7 @@ export function byPartition(records: readonly InputRecord[], partitions: number)
   return groupBy(records, ({ partition, key }) => partition ?? (key === null ? 0 : partitionOfKey(key, partitions)))
 }
 
-/** Builds one batch from `records[start]` up to the returned `end`. A record's index is its sequence number. */
+/** Builds a batch of the records in [start, end), as many as fit. A record's index is its sequence number. */
 export function batchFrom(
   records: readonly InputRecord[],
   start: number,
@@ -61,7 +61,7 @@ export function batchFrom(
   config: TopicConfig,
   nowMs: Millis,
 ): { readonly batch: Buffer; readonly end: number } {
-  // A batch fills only half of the topic's limits, because the topic's compression can enlarge it.
+  // Use only half of the topic's size limits, because the broker may compress the batch, which can make it larger.
   let room = Math.min(BATCH_BYTES_MAX, config.maxMessageBytes / 2, config.segmentBytes / 2) - BATCH_HEADER_BYTES
   let end = start
   for (; end < records.length; end++) {
@@ -72,7 +72,7 @@ export function batchFrom(
   return { batch: buildBatch({ ...producer, baseSequence: start, records: stamped }), end }
 }
 
-/** Returns a record's encoded size as the first of a batch, where its attributes and both deltas take a byte each. */
+/** Returns a record's encoded size, assuming one byte each for its attributes, timestamp delta and offset delta. */
 function recordBytes({ key, value, headers }: InputRecord): number {
   const sized = (length = 0): number => varintBytes(length) + length
   let bytes = 3 + sized(key?.length) + sized(value?.length) + varintBytes(headers.length)

@@ -54,7 +54,10 @@ export async function checkTopics(operation: Operation, topics: readonly InputTo
   }
 }
 
-/** Validates two topic names that differ only in case. The controller sees a collision only within one request. */
+/**
+ * Asks the controller whether two new topics whose names differ only in case would collide. Neither exists yet, so the
+ * controller can tell only if both are validated in the same request.
+ */
 async function checkTogether(operation: Operation, first: InputTopic, second: InputTopic): Promise<void> {
   const request = { topics: [first, second].map(creationOf), timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: true }
   const result = (await operation.callController(CreateTopics, request)).topics[1]!

@@ -94,7 +94,7 @@ class FirstFetches {
     for (const partition of assignedHere(operation, group)) {
       if (offsets.get(partition.topic.name)?.has(partition.index)) continue
       fetches.#partitions.set(partition, { groups: 1, connections: new Set() })
-      // Ignore fetches that already wait. With the new group protocols, they may belong to an earlier assignment.
+      // Ignore fetches that are already waiting. Except in a classic group, they may predate the current assignment.
       if (group.type !== 'classic') for (const fetch of waitingFetches(partition)) fetches.#earlier.add(fetch)
     }
     if (fetches.#partitions.size === 0) return fetches

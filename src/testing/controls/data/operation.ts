@@ -17,7 +17,7 @@ import type { WaitOptions } from './data-types.js'
 
 /** The back-off between attempts. It is short, because every pause makes a test slower. */
 const BACK_OFF = { firstMs: 1, factor: 1.1, maxMs: 25 }
-/** A request waits at least this long for its response, even after the timeout. So a timeout of 0 allows one try. */
+/** The minimum wait for a response, even past the operation's deadline. So a timeout of 0 allows one attempt. */
 const RESPONSE_MS_MIN = 1000
 /** How long `catchUp` waits for the other nodes to get the newest metadata. A node that is cut off never does. */
 const CATCH_UP_MS_MAX = 1000
@@ -31,8 +31,8 @@ export interface OperationLimits {
 }
 
 /**
- * One call of a test control: its requests to the cluster, its retries and its timeout in real time. It follows leader
- * changes and restarts of single nodes. It fails when all nodes stop, so that it does not outlive a reset.
+ * Carries out one call such as `produce` or `records`: sends its requests, retries them, and enforces its timeout in
+ * real time. It survives leader changes and node restarts, but fails once all nodes stop, so it cannot outlive a reset.
  */
 export class Operation {
   readonly #title: string

@@ -5,7 +5,7 @@ import { fetchedBatches, type LeaderFetch } from '../../../kafka-client/leader-r
 import { NotYet } from './operation.js'
 import type { PartitionRequests } from './partition-requests.js'
 
-/** Reads a partition as a consumer does: without markers and, unless `uncommitted`, only committed records. */
+/** Reads a partition like a consumer. It skips transaction markers and, by default, uncommitted records. */
 export class PartitionReader {
   /** Whether the last `read` ended at an open transaction. */
   isBlocked = false

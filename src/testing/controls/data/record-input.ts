@@ -47,7 +47,7 @@ export interface TopicRecords {
 const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp']
 const NO_HEADERS: readonly RecordHeader[] = []
 
-/** Validates and encodes a list of `RecordToProduce`. With `mayHaveSchema`, keys and values stay pending. */
+/** Validates and encodes a list of `RecordToProduce`. With `mayHaveSchema`, keys and values are encoded later. */
 export function parseRecords(given: unknown, place: Place, mayHaveSchema = false): InputRecord[] {
   return place.list(given).map((record, index) => parseRecord(record, index, place.at(index), mayHaveSchema))
 }

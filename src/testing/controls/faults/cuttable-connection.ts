@@ -15,7 +15,7 @@ export class CuttableConnection implements Connection {
   readonly localPort: number
   readonly inner: Connection
   readonly link: Link
-  /** Null before `start` and after `onClose`. */
+  /** Receives the connection's events. It is null before `start` and after the connection has closed. */
   #handler: ConnectionHandler | null = null
   #unsent: { readonly chunks: readonly Uint8Array[]; readonly done: (() => void) | undefined }[] = []
   #unsentBytes = 0
@@ -84,7 +84,7 @@ export class CuttableConnection implements Connection {
     else this.inner.destroy()
   }
 
-  /** Whether the link is cut. If so, `#catchUp` runs when it is healed. */
+  /** Returns whether the link is cut. If it is, also schedules `#catchUp` for when the link is healed. */
   #holds(): boolean {
     if (!this.link.isCut()) return false
     this.link.onceHealed(this.#catchUp)

@@ -2,7 +2,7 @@ import { type ClientRequest, matchesHeader } from '../../../services/trace/clien
 import type { FaultRule } from './fault-rule.js'
 import type { Fault } from './fault-types.js'
 
-/** The limit on active faults, which are those that are neither removed nor used up. */
+/** The maximum number of active faults. A fault is active until it is removed or has reached its hit limit. */
 export const FAULTS_MAX = 1000
 
 const NO_FAULTS: readonly ActiveFault[] = []
@@ -38,7 +38,7 @@ export class FaultList {
   /** The number of faults that were ever added. */
   added = 0
   #faults: ActiveFault[] = []
-  /** Maps each callback of `onceRemoved` to the faults that it waits for. A connection has at most one entry. */
+  /** Maps each `onceRemoved` callback to the faults that it waits for. Each connection registers at most one. */
   readonly #waiting = new Map<() => void, readonly ActiveFault[]>()
 
   add(rule: FaultRule): Fault {

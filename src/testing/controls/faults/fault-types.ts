@@ -1,6 +1,6 @@
 /**
  * Describes a fault: which client requests it hits, its effect, and how often. A request must match all filters that
- * are set. Choose one effect of `error`, `disconnect`, `noResponse` and `loseResponse`, or a `delay`, or both.
+ * are set. Use at most one of `error`, `disconnect`, `noResponse` and `loseResponse`. `delay` works with any or alone.
  */
 export interface FaultOptions {
   /** Filter: one or more API names, such as 'Produce'. Default: all but ApiVersions and the SASL requests. */

@@ -20,7 +20,7 @@ export class NodeAddresses {
     return new Set([...this.#local.keys(), ...this.#known().map(({ id }) => id)].sort((a, b) => a - b))
   }
 
-  /** Finds the node at an address. The port alone is only a fallback, because containers all use the same ports. */
+  /** Finds the node at an address. It matches by port alone only as a fallback, since containers share port numbers. */
   nodeAt({ host, port }: Address): number | undefined {
     const found = this.#known().find(({ endpoints }) => endpoints.some(one => one.host === host && one.port === port))
     return found?.id ?? this.#listening.get(port)

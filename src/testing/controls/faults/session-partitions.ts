@@ -9,7 +9,7 @@ import {
 /** The most partitions tracked for one session. It equals a broker's limit for all of its fetch sessions. */
 const PARTITIONS_MAX = 500_000
 
-/** Tracks the partitions of a connection's fetch session, whose requests name only the changes (KIP-227). */
+/** Tracks all partitions of a connection's fetch session, since incremental fetches list only changes (KIP-227). */
 export class SessionPartitions {
   /** The partition entries that the client last sent, by topic name or id and then by partition index. */
   readonly #topics = new Map<string, { topic: string; topicId: string; partitions: Map<number, ApiBody> }>()
@@ -35,8 +35,8 @@ export class SessionPartitions {
   }
 
   /**
-   * Rewrites the latest request so that it names all partitions and ends the session at the node. Returns null if the
-   * partitions are not known.
+   * Converts the latest Fetch request to a full, sessionless one, which also closes the broker's fetch session. Returns
+   * null if the session's partitions are unknown.
    */
   withoutSession(body: ApiBody): ApiBody | null {
     if (body.sessionEpoch === SESSIONLESS) return body

@@ -35,7 +35,8 @@ interface Exchange {
 }
 
 /**
- * Traces the requests of one client connection, and carries out the faults that hit them.
+ * Traces the requests of one client connection, and applies the faults that hit them. The top row is the path of a
+ * request. Below `onRequest` and `write` are the effects that each of these methods can apply.
  *
  *   ServerConnection -> onRequest -> dispatcher -> ResponseQueue -> write -> transport
  *                       delay, close, respond,                      add errors,
@@ -168,8 +169,8 @@ export class TappedConnection implements ResponseOutput {
   }
 
   /**
-   * Whether a matching fault was added while this Fetch was waiting. Such a Fetch is answered without records, so that
-   * the consumer fetches again. Otherwise records produced after the fault would slip past it.
+   * Whether a matching fault was added while this Fetch was waiting for records. If so, its records are withheld, so
+   * that the consumer sends a new Fetch, which the fault can hit. Otherwise it would receive records despite the fault.
    */
   #hasMissedFault({ request, faultsAdded }: Exchange): boolean {
     const { faults } = this.#parts
@@ -189,7 +190,7 @@ function requestFrame(request: ClientRequest, body: ApiBody): Buffer {
 }
 
 function responseFrame({ api, version, correlationId }: ClientRequest, body: ApiBody): Buffer {
-  // Send UNSUPPORTED_VERSION for ApiVersions in version 0, as a broker does and as clients expect.
+  // Encode an UNSUPPORTED_VERSION response to ApiVersions as version 0. Brokers do that, and clients expect it.
   const isVersionError = api.name === 'ApiVersions' && body.errorCode === ErrorCode.UNSUPPORTED_VERSION
   return Buffer.concat(encodeResponse(api, isVersionError ? 0 : version, correlationId, body))
 }

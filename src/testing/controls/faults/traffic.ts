@@ -31,7 +31,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     this.#trace = new TraceLog(clock)
   }
 
-  /** Wraps a node's ports to add faults, cuts and tracing. `voters` is its `controller.quorum.voters`. */
+  /** Adds fault injection, network cuts and tracing to a node. `voters` is its `controller.quorum.voters`. */
   portsOf(nodeId: number, ports: BrokerPorts, voters: readonly QuorumVoter[] = []): BrokerPorts {
     this.#nodeIds.add(nodeId)
     const trace = this.#trace

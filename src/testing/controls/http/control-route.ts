@@ -25,10 +25,10 @@ const STATUSES = [
 ] as const
 
 /**
- * Creates the route `POST /test/NAME`. `fields` lists the allowed body properties; null if the control checks them.
+ * Creates the route `POST /test/NAME`. `fields` lists the allowed body properties; with null, `handle` checks them.
  *
- * Even routes that only read use POST, so that web pages can be refused: a browser sends Origin with every POST, but
- * not with a GET after DNS rebinding.
+ * Requests from web pages are recognized by their Origin header, and refused. That is why even read-only routes use
+ * POST: a browser sends Origin with every POST, but omits it from a GET that DNS rebinding makes look same-origin.
  */
 export function controlRoute(
   name: string,

@@ -9,7 +9,7 @@ const KEPT_MAX = 10_000
 /** The routes for request faults and for network cuts between nodes. */
 export class FaultRoutes {
   readonly routes: readonly Route[]
-  /** The faults by id. `times` is set to 0 when a fault is removed. */
+  /** The faults by id. `times` is the hit limit; it is set to 0 on removal, so that the fault counts as ended. */
   readonly #faults = new Handles<{ readonly fault: Fault; times: number }>('fault')
 
   constructor(controls: FaultControls & Partial<PartitionControls>) {

@@ -103,7 +103,8 @@ export function endOldSessions({ quorum, controller, ports }: NodeParts, isResto
   }
   const onLeaderChange = (): void => {
     if (!isRestoring()) return
-    // Defer the command until the controller has handled the leader change. It is refused if another node leads.
+    // Defer `expire` until the controller has handled the leader change. If another node became the leader, the command
+    // fails with an ApiError, which is expected.
     Promise.resolve()
       .then(() => controller?.driver.run(expire))
       .catch(error => {

@@ -112,7 +112,7 @@ export class Lifecycle implements LifecycleControls {
     }
   }
 
-  /** Refuses further calls, and waits for those that were made. */
+  /** Refuses further calls, and waits for the queued ones to finish. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#last
@@ -158,7 +158,7 @@ export class Lifecycle implements LifecycleControls {
       throw new TypeError('restore: allowed is the result of `await snapshot()` of the same broker or cluster')
     })
 
-  /** Stops a single broker. The stop is queued with resets, because a reset starts the broker again. */
+  /** Stops a standalone broker. It shares a queue with resets, so that it cannot overlap with their restart. */
   stopAlone(stop: () => Promise<void>): Promise<void> {
     return this.#inOrder('stop', () => {
       // Check for nodes in other processes now, because `reset` cannot detect them once this node is stopped.
@@ -260,7 +260,7 @@ export class Lifecycle implements LifecycleControls {
       await settleReplication(clock, this.#serving, 'leaders')
       onRestored()
     } catch (error) {
-      // Serve no half-restored data. The next restore can start the nodes again.
+      // Kill the nodes, so that they do not serve half-restored data. The next restore can start them again.
       await nodes.kill()
       throw error
     } finally {
@@ -277,7 +277,7 @@ export class Lifecycle implements LifecycleControls {
   }
 }
 
-/** Logs info and warn lines as debug during a restore, in which the new nodes would wrongly report a crash. */
+/** Demotes info and warn lines to debug during a restore, because restored nodes log as if they had crashed. */
 function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
   return {
     trace: (fields, message) => logger.trace(fields, message),

@@ -3,13 +3,13 @@ import type { Millis } from '../../../runtime/ports.js'
 
 /** The moment before an advance of the clock. */
 export interface BeforeAdvance {
-  /** The virtual time. */
+  /** The virtual time at that moment. */
   readonly wallTime: Millis
   /** How far the virtual time was ahead of real time. */
   readonly skippedMs: Millis
 }
 
-/** A log's end offset just before an advance of the clock. It dates the records since the previous mark. */
+/** A log's end offset just before a clock advance. All records below that offset existed at that moment. */
 interface Mark extends BeforeAdvance {
   readonly endOffset: number
 }
@@ -52,7 +52,10 @@ export class LogAges {
     return new LogAges(marks)
   }
 
-  /** Dates a log's closed segments up to its last mark, oldest first. `remote` lists its segments in tiered storage. */
+  /**
+   * Returns a log's closed segments, oldest first, each with the virtual time of its newest record. Segments written
+   * since the last clock advance are left out. `remote` adds the segments that are only in tiered storage.
+   */
   segmentsOf(log: PartitionLog, remote: readonly UndatedSegment[] = []): DatedSegment[] {
     const marks = this.#marks.get(logKey(log)) ?? []
     const { segments } = log.state
@@ -65,7 +68,8 @@ export class LogAges {
       while (at < marks.length && marks[at]!.endOffset < endOffset) at++
       const mark = marks[at]
       if (mark === undefined) break
-      // Add the skipped time, but never go past the mark's time: some timestamps are already in virtual time.
+      // Convert the timestamp from real to virtual time. Some timestamps are virtual already and would be shifted
+      // twice, so never shift one beyond the time of the mark.
       const wallTime = Math.min(largestTimestamp + mark.skippedMs, Math.max(largestTimestamp, mark.wallTime))
       dated.push({ baseOffset, endOffset, wallTime })
     }

@@ -47,7 +47,7 @@ export class MovableConnection implements Connection {
   #onData(buffer: Buffer, start: number, end: number): boolean {
     this.#requests.add(buffer, start, end)
     if (this.#handler !== null) return this.#handler.onData(buffer, start, end)
-    // Close the connection if data arrives during the restart: the request may be meant for the previous node.
+    // A request has arrived during the restart. Close the connection, as it may refer to the state before the reset.
     this.destroy()
     return false
   }

@@ -8,7 +8,7 @@ export interface NodeSet {
   running(): readonly Broker[]
   /** Returns the node with this id, or the only node for null. Throws TypeError if there is no such node. */
   node(nodeId: number | null): NodeSwitch
-  /** The log directories of all nodes, also of stopped ones. */
+  /** The log directories of all nodes, including stopped nodes. */
   directories(): readonly string[]
   /** Ends all nodes without a shutdown. Resolves when nothing changes their files any more. */
   kill(): Promise<void>

@@ -11,7 +11,7 @@ interface Owner {
   readonly isPlaintext: boolean
 }
 
-/** A listening port. It refers only to the node's current run, so that earlier runs can be garbage-collected. */
+/** A listening port that outlives restarts. Its callbacks are replaced each time, so old brokers can be freed. */
 interface Port extends Owner {
   options: ListenOptions
   /** The underlying listener; null while the port is still being opened. */
@@ -89,7 +89,8 @@ export class RestartGate {
   }
 
   async #connect(network: Network, { tls, ...options }: ConnectOptions): Promise<Connection> {
-    // Connect without TLS first: the gate must admit the connection before the handshake can succeed.
+    // Connect over plain TCP first, and register the connection as a node's own. Until then the gate holds it back like
+    // a client's, so the TLS handshake would hang.
     const connection = await network.connect(options)
     if (this.#isShut) this.#ownConnections.add(`${connection.localPort} ${options.port}`)
     this.#admit()

@@ -62,7 +62,7 @@ export function withQueuedWrites(disk: Disk, open: readonly LogDirectory[]): Rea
   }
 }
 
-/** Reads log directories in one synchronous step. The result is what a killed process would leave. */
+/** Copies the log directories into memory synchronously, so the copy is as consistent as after `kill -9`. */
 export function saveFiles(disk: Reads, directories: readonly string[], bytesMax = SNAPSHOT_BYTES_MAX): SavedFiles {
   const { folders, paths } = listOwn(disk, directories, { withDeleted: false })
   const saved = paths.filter(path => !NOT_SAVED.test(path))
@@ -77,7 +77,7 @@ export function expectSnapshotSize(bytes: number, bytesMax = SNAPSHOT_BYTES_MAX)
   }
 }
 
-/** Replaces the files of stopped nodes by saved ones. `directories` must include all that may have data now. */
+/** Restores the saved files of stopped nodes. `directories` must list every log directory that has data now. */
 export function restoreFiles(disk: Disk, directories: readonly string[], saved: SavedFiles): void {
   const { folders, paths } = listOwn(disk, directories, { withDeleted: true })
   for (const path of paths) if (!saved.files.has(path)) disk.remove(path)

@@ -7,8 +7,9 @@ import { expectSnapshotSize } from './saved-files.js'
 export type SavedObjects = ReadonlyMap<string, Buffer>
 
 /**
- * Reads all objects of tiered storage. Call it synchronously after `saveFiles`. Objects may appear or vanish meanwhile,
- * but the saved metadata shows their upload or deletion as unfinished, so restored nodes do not need them.
+ * Reads all objects in tiered storage. Call it right after `saveFiles`, with no `await` in between. Background threads
+ * may still add or delete objects during the read. That is harmless: the saved metadata shows those uploads and
+ * deletions as unfinished, so restored nodes do not rely on these objects.
  */
 export function saveObjects(disk: Disk, folder: string, bytesBefore: number): SavedObjects {
   const saved = new Map<string, Buffer>()
@@ -28,7 +29,7 @@ export async function restoreObjects(disk: Disk, folder: string, saved: SavedObj
   // A thread may still be deleting a file for a node that was killed.
   await folderCallsEnded()
   for (const path of filesIn(disk, folder)) if (!saved.has(path)) disk.remove(path)
-  // The key of an object is used only once, so an object that exists is unchanged.
+  // Objects are never overwritten, so one that still exists does not need to be restored.
   for (const [path, content] of saved) {
     if (disk.exists(path)) continue
     disk.makeDirectory(parentOf(path))

@@ -12,7 +12,7 @@ import { VirtualClock } from './virtual-clock.js'
  */
 const FIRST_STEP_MS = 1000
 const STEPPED_MS_MAX = 3_600_000
-/** How long an advance waits for the coordinators. They cannot finish while nodes are stopped or cut off. */
+/** How long a clock advance waits for the coordinators, which may never finish if nodes are stopped or cut off. */
 const COORDINATORS_MS_MAX = 5000
 const YEARS_MAX = 1000
 const YEAR_MS = 365 * 86_400_000
@@ -26,7 +26,7 @@ export class VirtualTime {
   readonly #real: Clock
   readonly #nodes: () => readonly NodeParts[]
   #ages = new LogAges()
-  /** The virtual time before the first advance made while no node was running; null if there was no such advance. */
+  /** If the clock was advanced while no node ran, the virtual time before the first such advance. Otherwise null. */
   #missedFrom: Millis | null = null
 
   constructor(real: Clock, nodes: () => readonly NodeParts[]) {

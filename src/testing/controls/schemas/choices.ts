@@ -12,7 +12,7 @@ const FORMATS = ['auto', 'schema', ...PLAIN_FORMATS] as const
 
 export interface Choice extends PartChoice {
   readonly version: number | null
-  /** The name of the option that makes this choice need a registry, if any. It appears in error messages. */
+  /** The option that requires a schema registry, if any. It is named in the error if there is no registry. */
   readonly registryOption: string | undefined
 }
 

@@ -1,4 +1,4 @@
-/** Converts JSON to JavaScript values without rounding numbers, as `JSON.parse` would. */
+/** Converts JSON to JavaScript values. Unlike `JSON.parse`, it does not round numbers. */
 import { type Json, JsonNumber, parseJson } from '../../../serde/formats/json-text.js'
 import { RawJson } from '../data/json-input.js'
 
@@ -7,8 +7,8 @@ const LONG_NUMBER = /[\d.]{16}|\d[eE]/
 
 /**
  * Parses JSON without losing digits. An integer beyond 2^53 becomes a bigint, and a decimal that a double would round
- * is passed to `inexact`. `typed` returns the same content as its schema decodes it, which shows the fields that really
- * are doubles. Throws FormatError if the JSON exceeds the parser's limits.
+ * is converted by `inexact`. `typed` returns the same data as decoded with its schema: any field that is a number
+ * there, such as a large double, stays a number. Throws FormatError if the JSON exceeds the parser's limits.
  */
 export function parseExactly(json: string, inexact: (text: string) => unknown, typed: () => unknown): unknown {
   if (!LONG_NUMBER.test(json)) return JSON.parse(json)

@@ -40,7 +40,7 @@ export async function encodeProduced(
   }
 }
 
-/** Checks the options of `produce` or `records`. */
+/** Reads the encoding options of a `produce` or `records` call, and creates the call's schema lookup. */
 export async function openCall(
   operation: Operation,
   options: GivenOptions,

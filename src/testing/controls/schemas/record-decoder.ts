@@ -51,7 +51,7 @@ export class RecordDecoder {
     const codec = this.#codec
     await codec.load(record)
     const result = this.#settings.filter?.test({ ...record, topic: codec.topic, partition }, codec) ?? true
-    // A mismatch on a tombstone does not show that the filter works: even a misspelled field gives that result.
+    // Rejecting a tombstone does not prove that the filter works: a filter with a misspelled field would do so too.
     this.#hasResult ||= result === true || (result === false && record.value !== null)
     if (typeof result === 'boolean') return result
     if (this.#undecided++ === 0) this.#reason = `partition ${partition}, offset ${record.offset}: ${result}`
@@ -63,7 +63,7 @@ export class RecordDecoder {
     return this.#codec.content(record, part, SHOWN_LENGTH_MAX)?.text
   }
 
-  /** Lines for the message after a timeout. */
+  /** Describes what the filter has seen so far, for the timeout error. */
   get notes(): string[] {
     if (this.#settings.filter === null) return []
     const undecided = this.#undecided === 0 ? '' : ` It has no result for ${this.#undecided} of them: ${this.#reason}`

@@ -68,7 +68,7 @@ function schemaTextOf(schema: unknown, place: Place): string {
   }
 }
 
-/** Replaces null in lists of types by the name "null", because YAML reads `[null, string]` with the value null. */
+/** Replaces null with the type name "null" in type lists. YAML parses the null in `[null, string]` as a value. */
 function withNullTypes(json: Json, isType: boolean): Json {
   if (Array.isArray(json)) return json.map(item => (isType && item === null ? 'null' : withNullTypes(item, false)))
   if (!(json instanceof Map)) return json

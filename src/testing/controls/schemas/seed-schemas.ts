@@ -95,7 +95,10 @@ class SeedTopic {
     })
   }
 
-  /** Chooses the schema version for an input. Exported records match by hash, as their ids are another registry's. */
+  /**
+   * Chooses the seed's schema version for a key or value. A record exported from another cluster is matched by its
+   * schema hash, because its schema id is valid only in that cluster's registry.
+   */
   #versionOf(input: TextInput, part: Part): SeedVersion | undefined {
     const { decoding = 'auto', schema, subject: chosenSubject, version = null } = this.#choices[part] ?? {}
     const isPlain = (input.format ?? 'schema') !== 'schema' || (decoding !== 'auto' && decoding !== 'schema')

@@ -39,7 +39,8 @@ export async function applySeed(
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
   await begin(timeouts.stepMs).run(async operation => {
-    // Skip the seed on a pure controller: it cannot log in to brokers, and they may be waiting for it to be ready.
+    // Skip the seed on a controller-only node. It cannot log in to the brokers, and waiting for them could deadlock,
+    // because they may be waiting for this node to become ready.
     if (operation.nodes.every(node => node.parts!.broker === null)) {
       return warn(operation, 'this node ignores the seed: only nodes with the role broker apply it')
     }
@@ -82,7 +83,8 @@ async function registerSchemas(
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
     const topic = operation.image.topics.byName(operation.config.get('registry.topic')!)
-    // Wait longer, as a new cluster may still be starting. But a leaderless schemas topic must not block a restart.
+    // Retry with the long timeout, because a new cluster may still be starting. But give up if the schemas topic exists
+    // without a leader: this node must be able to restart while other nodes are down.
     if (topic?.partitions[0]?.leader !== NO_LEADER) return await schemas!.register(operation, registry)
     warn(operation, `skipping the seed's schemas and the records that need them: ${error.message}`)
     return records.filter(({ topic }) => !schemas!.topics.includes(topic))

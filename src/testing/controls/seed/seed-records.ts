@@ -13,15 +13,15 @@ import { type PartitionRequests, partitionsOf } from '../data/partition-requests
 import type { InputRecord, TopicRecords } from '../data/record-input.js'
 
 /*
- * The records of a seed are written once, and the log itself tells how far that has come:
+ * A seed's records are written only once. The progress is read from the log itself:
  *
- * - The producer id is a hash of the records. So all nodes, at every start, are the same idempotent producer.
- * - The sequence number of a record is its position among the seed's records for its partition. So the leader appends
- *   a batch only once, however many nodes send it.
- * - The leader's state of that producer says where to continue. After that state has expired, the last batch says it.
+ * - The producer id is a hash of the records. So all nodes, at every start, act as the same idempotent producer.
+ * - A record's sequence number is its position among the seed's records for its partition. So the leader appends a
+ *   batch only once, however many nodes send it.
+ * - The leader's producer state tells where to continue. If that state has expired, the log's last batch does.
  *
- * A log that has records but neither sign of the seed is left alone: retention or compaction may have removed the
- * seed's records, and writing them again would replace newer values.
+ * A non-empty log is left alone if neither of these has the seed's producer id. Retention or compaction may have
+ * removed the seed's records, and writing them again would replace newer values.
  */
 
 /** How many of the seed's records a partition has; null if it has records that cannot be traced to the seed. */
@@ -35,7 +35,10 @@ export async function needsRecords(operation: Operation, input: TopicRecords): P
   return [...lists].some(([index, { length }]) => index >= all.length || (all[index] ?? length) < length)
 }
 
-/** Writes the missing records. If this node just created the topic (`isNew`), clients' records do not prevent that. */
+/**
+ * Writes the seed records that a topic still lacks. A partition that holds only other producers' records is skipped,
+ * unless this node has just created the topic (`isNew`).
+ */
 export async function writeRecords(operation: Operation, input: TopicRecords, isNew: boolean): Promise<void> {
   const { partitions, lists, producerId } = await planWrites(operation, input)
   const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, input.topic))

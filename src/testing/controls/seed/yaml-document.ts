@@ -3,11 +3,11 @@ import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../../../base/doc
 import { kindOf, type Path, Place } from '../../../base/place.js'
 import { JSON_NUMBER, RawJson } from '../data/json-input.js'
 
-/** The size limit after aliases are expanded. Each value counts with its characters plus VALUE_SIZE. */
+/** The size limit after expanding YAML aliases. A value's size is its length plus the overhead VALUE_SIZE. */
 const EXPANDED_SIZE_MAX = 64 * 1024 * 1024
 const VALUE_SIZE = 30
 const QUOTE = 'put text with special characters in quotes'
-/** Replacements for the parser's error messages, which may quote a password from the file. */
+/** Our own messages for YAML errors. The parser's messages are not used, because they may quote a password. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: 'unknown escape in double quotes',
   BAD_INDENT: 'wrong indentation, or a bracket is not closed',
@@ -19,12 +19,12 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 }
 
 /**
- * What a number or a boolean becomes:
+ * How an unquoted YAML number or boolean is read:
  *
- *   text     the text that was written
- *   content  RawJson with that text, or the text if it is not JSON
- *   exact    its value, or RawJson if that has another text
- *   value    its value, which must not lose digits
+ *   text     as a string with its original spelling: 1.10 gives '1.10'
+ *   content  as RawJson with its original spelling, or as a string if that is not valid JSON, such as 007
+ *   exact    as a JavaScript value, or as RawJson if the value would print differently, such as 1.10
+ *   value    as a JavaScript value; a number that would lose digits is an error
  */
 export type ScalarForm = 'text' | 'content' | 'exact' | 'value'
 
@@ -45,7 +45,7 @@ export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): Par
 class YamlValues {
   readonly #formOf: (path: Path) => ScalarForm
   readonly #anchors = new Map<string, ParsedNode>()
-  /** The target of each alias when it was first resolved. It is kept because an anchor can be redefined later. */
+  /** Remembers each alias's target, so that expanding it again is unaffected if its anchor has been redefined. */
   readonly #targets = new Map<ParsedNode, ParsedNode>()
   readonly #anchored = new Set<ParsedNode>()
   #size = 0
