@@ -99,7 +99,7 @@ function describe(args: ToolArguments): ToolTask {
 }
 
 function partitionLine({ topic, partition, leader, replicas, isr }: PartitionInfo): string {
-  return `\t${columns({ Topic: topic, PartitionInfo: partition, Leader: leader ?? 'none', Replicas: replicas, Isr: isr })}`
+  return `\t${columns({ Topic: topic, Partition: partition, Leader: leader ?? 'none', Replicas: replicas, Isr: isr })}`
 }
 
 function columns(values: Readonly<Record<string, unknown>>): string {
